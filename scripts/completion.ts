@@ -1,92 +1,44 @@
 // `bun run completion`: writes the shell completions for bash, zsh and fish to packaging/completion. They are
-// generated from the output of --help and checked against the command line parser, so that all three agree.
+// made from the table of commands.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseFlags } from "../src/cli/flags.ts";
-import { USAGE } from "../src/cli/usage.ts";
+import { COMMANDS } from "../src/cli/commands.ts";
+import { HELP } from "../src/cli/flags.ts";
 
-interface Flag {
-  /** As typed: one dash before a letter, two before a word. */
+interface CompletedFlag {
   readonly names: readonly string[];
   readonly takes: "file" | "value" | "nothing";
   readonly says: string;
-}
-
-interface Subcommand {
-  readonly name: string;
-  readonly flags: readonly Flag[];
 }
 
 const FOLDER = join(import.meta.dir, "../packaging/completion");
 const NOTE = "Written by `bun run completion` from src/cli; not to be edited.";
 
 /** The flags of the server itself, in the order of --help. */
-const FLAGS = optionLines(USAGE);
-const SUBCOMMANDS = subcommandsOf(USAGE);
+const FLAGS = flagsOf("");
+const SUBCOMMANDS = Object.keys(COMMANDS)
+  .filter((name) => name !== "")
+  .map((name) => ({ name, flags: flagsOf(name) }));
 
 /** The text of each completion file, by file name. */
 export function completionFiles(): Record<string, string> {
   return { "isthmus.bash": bash(), _isthmus: zsh(), "isthmus.fish": fish() };
 }
 
-/** All names of the server's flags, for a test that compares them. */
-export function completedFlags(): string[] {
-  return FLAGS.flatMap(({ names }) => names);
+function flagsOf(command: string): CompletedFlag[] {
+  return [...COMMANDS[command]!.flags, HELP].map(({ names, takes, says }) => ({
+    names,
+    takes: takes === undefined ? "nothing" : takes === "file" ? "file" : "value",
+    says: says.replace(/ \(.*$/, ""),
+  }));
 }
 
-/** Parses lines such as `-p, --port <port> Use port`. A line that ends with a comma continues on the next
- *  one. */
-function optionLines(usage: string): Flag[] {
-  const flags: Flag[] = [];
-  let held: string[] = [];
-  const lines = usage.split("\n");
-  for (const [at, line] of lines.entries()) {
-    const found = /^ {4,8}(-[^ ]+(?:, -[^ ]+)*)(?: (<\w+>))?(?: {2,}(\S.*))?$/.exec(line);
-    if (found === null) continue;
-    const names = [...held, ...found[1]!.split(", ")];
-    if (found[3] === undefined && /^ +--/.test(lines[at + 1] ?? "")) {
-      held = names;
-      continue;
-    }
-    held = [];
-    flags.push({ names, takes: takes(found[2]), says: (found[3] ?? "").replace(/ \(.*$/, "") });
-  }
-  return flags.map((flag) => ({ ...flag, names: flag.names.filter(isTaken) }));
-}
-
-/** Whether the command line parser accepts the flag, with or without a value. */
-function isTaken(name: string): boolean {
-  const outcomes = [[name], [name, "1"], ["-c", "x", name]].map((argv) => parseFlags(argv));
-  return outcomes.some((command) => command.is !== "mistake" || /needs|value/.test(command.message));
-}
-
-function takes(value: string | undefined): Flag["takes"] {
-  if (value === undefined) return "nothing";
-  return /file|yaml|conf/.test(value) ? "file" : "value";
-}
-
-/** Parses lines such as `isthmus plan -c <new.yaml> [--from <running.yaml>]`. A following line that starts
- *  with a bracket continues the command. */
-function subcommandsOf(usage: string): Subcommand[] {
-  const joined = usage.replace(/\n {9,}(?=\[)/g, " ");
-  const lines = [...joined.matchAll(/^(?:Usage:|) +isthmus ([a-z][\w-]*)(.*)$/gm)];
-  return lines.map(([, name = "", rest = ""]) => {
-    const flags = [...rest.matchAll(/(--?\w[\w-]*)(?: (<[^>]+>))?/g)];
-    return {
-      name,
-      flags: flags.map(([, flag = "", value]) => ({ names: [flag], takes: takes(value), says: "" })),
-    };
-  });
-}
-
-const namesOf = (flags: readonly Flag[], kind?: Flag["takes"]): string[] =>
+const namesOf = (flags: readonly CompletedFlag[], kind?: CompletedFlag["takes"]): string[] =>
   flags.filter((flag) => kind === undefined || flag.takes === kind).flatMap(({ names }) => names);
 
 function bash(): string {
-  const cases = SUBCOMMANDS.map(
-    ({ name, flags }) => `    ${name}) words="${["--help", ...namesOf(flags)].join(" ")}" ;;`,
-  );
+  const cases = SUBCOMMANDS.map(({ name, flags }) => `    ${name}) words="${namesOf(flags).join(" ")}" ;;`);
   const subs = SUBCOMMANDS.flatMap(({ flags }) => flags);
   const files = [...new Set([...namesOf(FLAGS, "file"), ...namesOf(subs, "file")])];
   return `# ${NOTE}
@@ -111,10 +63,10 @@ complete -o filenames -F _isthmus isthmus
 }
 
 function zsh(): string {
-  const spec = ({ names, takes, says }: Flag): string[] => {
+  const spec = ({ names, takes, says }: CompletedFlag): string[] => {
     const value = takes === "nothing" ? "" : takes === "file" ? ":file:_files" : ":value:";
     const excluded = names.length > 1 ? `(${names.join(" ")})` : "";
-    const told = says === "" ? "" : `[${says.replace(/[[\]:]/g, "\\$&").replaceAll("'", "'\\''")}]`;
+    const told = `[${says.replace(/[[\]:]/g, "\\$&").replaceAll("'", "'\\''")}]`;
     return names.map((name) => `'${excluded}${name}${told}${value}'`);
   };
   const cases = SUBCOMMANDS.map(
@@ -137,9 +89,9 @@ function fish(): string {
     if (name.startsWith("--")) return `-l ${name.slice(2)}`;
     return name.length === 2 ? `-s ${name.slice(1)}` : `-o ${name.slice(1)}`;
   };
-  const line = ({ names, takes, says }: Flag, when: string): string => {
+  const line = ({ names, takes, says }: CompletedFlag, when: string): string => {
     const value = takes === "nothing" ? "" : takes === "file" ? " -r -F" : " -x";
-    const told = says === "" ? "" : ` -d '${says.replaceAll("'", "\\'")}'`;
+    const told = ` -d '${says.replaceAll("'", "\\'")}'`;
     return `complete -c isthmus -n '${when}' ${names.map(option).join(" ")}${value}${told}`;
   };
   const subs = SUBCOMMANDS.map(({ name }) => name);

@@ -4,24 +4,24 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -P|--pid|-c|--config|-l|--log|-o|--from|--admin) COMPREPLY=($(compgen -f -- "$current")); return ;;
-    -a|--addr|--net|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
+    -c|--config|-P|--pid|-l|--log|-o|--output|--from|--admin) COMPREPLY=($(compgen -f -- "$current")); return ;;
+    -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
-    check) words="--help -c --json" ;;
-    import) words="--help --sidecar -o" ;;
-    plan) words="--help -c --from" ;;
-    explain) words="--help --reply --from --size --json --admin --url" ;;
-    healthcheck) words="--help --ready --live --timeout --json --admin --url" ;;
-    top) words="--help --once --interval --rows --json --admin --url" ;;
-    tap) words="--help --account --subject --limit --rate --seconds --payload --json --admin" ;;
-    diag) words="--help -o --json --admin --url" ;;
-    reload) words="--help --json --admin" ;;
-    drain) words="--help --json --admin" ;;
-    kick) words="--help --json --admin" ;;
-    log-level) words="--help --json --admin" ;;
-    yield) words="--help --json --admin" ;;
-    *) words="-a --addr --net -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port -c --config -t -sl --signal --ports_file_dir -l --log -T --logtime --log_size_limit -D --debug -V --trace -VV -DV -DVV -h --help -v --version"
+    check) words="-c --config --json -h --help" ;;
+    import) words="--sidecar -o --output -h --help" ;;
+    plan) words="-c --config --from -h --help" ;;
+    explain) words="--reply --from --size --json --admin --url -h --help" ;;
+    healthcheck) words="--ready --live --timeout --json --admin --url -h --help" ;;
+    top) words="--once --interval --rows --json --admin --url -h --help" ;;
+    tap) words="--account --subject --limit --rate --seconds --payload --json --admin -h --help" ;;
+    diag) words="-o --output --json --admin --url -h --help" ;;
+    reload) words="--json --admin -h --help" ;;
+    drain) words="--json --admin -h --help" ;;
+    kick) words="--json --admin -h --help" ;;
+    log-level) words="--json --admin -h --help" ;;
+    yield) words="--json --admin -h --help" ;;
+    *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
       if [ "$COMP_CWORD" = 1 ]; then words="check import plan explain healthcheck top tap diag reload drain kick log-level yield $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))

@@ -13,69 +13,82 @@ complete -c isthmus -n __fish_use_subcommand -a drain
 complete -c isthmus -n __fish_use_subcommand -a kick
 complete -c isthmus -n __fish_use_subcommand -a log-level
 complete -c isthmus -n __fish_use_subcommand -a yield
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s a -l addr -l net -x -d 'Bind to host address'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s p -l port -x -d 'Use port for clients'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s n -l name -l server_name -x -d 'Server name'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s P -l pid -r -F -d 'File to store PID'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s m -l http_port -x -d 'Use port for http monitoring'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -o ms -l https_port -x -d 'Use port for https monitoring'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s c -l config -r -F -d 'Configuration file'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s t -d 'Test configuration and exit'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -o sl -l signal -x -d 'Send signal to a running isthmus'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s a -l net -l addr -x -d 'Bind to host address'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s p -l port -x -d 'Port for clients'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s n -l name -l server_name -x -d 'Server name'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s P -l pid -r -F -d 'File to store PID'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s m -l http_port -x -d 'Port for HTTP monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -o sl -l signal -x -d 'Signal a running server'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s l -l log -r -F -d 'File to redirect log output'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s T -l logtime -d 'Timestamp log entries'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s l -l log -r -F -d 'File for the log'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -l log_size_limit -x -d 'Size at which the log file is rotated'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s T -l logtime -d 'Timestamp log entries'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s D -l debug -d 'Enable debugging output'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s V -l trace -d 'Trace the raw protocol'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -o VV -d 'Verbose trace'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -o DV -d 'Debug and trace'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -o DVV -d 'Debug and verbose trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s h -l help -d 'Show this message'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s v -l version -d 'Show version'
-complete -c isthmus -n '__fish_seen_subcommand_from check' -s c -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from check' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from import' -l sidecar
-complete -c isthmus -n '__fish_seen_subcommand_from import' -s o -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from plan' -s c -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from plan' -l from -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from explain' -l reply -x
-complete -c isthmus -n '__fish_seen_subcommand_from explain' -l from -x
-complete -c isthmus -n '__fish_seen_subcommand_from explain' -l size -x
-complete -c isthmus -n '__fish_seen_subcommand_from explain' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from explain' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from explain' -l url -x
-complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l ready
-complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l live
-complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l timeout -x
-complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l url -x
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l once
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l interval -x
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l rows -x
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l url -x
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l account -x
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l subject -x
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l limit -x
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l rate -x
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l seconds -x
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l payload
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from tap' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from diag' -s o -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from diag' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from diag' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from diag' -l url -x
-complete -c isthmus -n '__fish_seen_subcommand_from reload' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from reload' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from drain' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from drain' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from kick' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from kick' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from log-level' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from log-level' -l admin -r -F
-complete -c isthmus -n '__fish_seen_subcommand_from yield' -l json
-complete -c isthmus -n '__fish_seen_subcommand_from yield' -l admin -r -F
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap diag reload drain kick log-level yield' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from check' -s c -l config -r -F -d 'Configuration file'
+complete -c isthmus -n '__fish_seen_subcommand_from check' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from check' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from import' -l sidecar -d 'Write the files for a server beside the cluster'
+complete -c isthmus -n '__fish_seen_subcommand_from import' -s o -l output -r -F -d 'File to write; with --sidecar, a folder'
+complete -c isthmus -n '__fish_seen_subcommand_from import' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from plan' -s c -l config -r -F -d 'New configuration'
+complete -c isthmus -n '__fish_seen_subcommand_from plan' -l from -r -F -d 'Running configuration'
+complete -c isthmus -n '__fish_seen_subcommand_from plan' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -l reply -x -d 'Reply subject of the message'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -l from -x -d 'Its source'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -l size -x -d 'Its size'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -l url -x -d 'Its monitoring port'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l ready -d 'Query /readyz instead'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l live -d 'Query /livez instead'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l timeout -x -d 'Time limit for the response'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l url -x -d 'Its monitoring port'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from top' -l once -d 'Print one sample and exit'
+complete -c isthmus -n '__fish_seen_subcommand_from top' -l interval -x -d 'Time between two samples'
+complete -c isthmus -n '__fish_seen_subcommand_from top' -l rows -x -d 'Maximum number of rows in a table'
+complete -c isthmus -n '__fish_seen_subcommand_from top' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from top' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from top' -l url -x -d 'Its monitoring port'
+complete -c isthmus -n '__fish_seen_subcommand_from top' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l account -x -d 'Only messages of this account'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l subject -x -d 'Only messages on these subjects'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l limit -x -d 'Exit after this many messages'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l rate -x -d 'Maximum number of messages per second'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l seconds -x -d 'Exit after this time'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l payload -d 'Show payloads'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from tap' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from diag' -s o -l output -r -F -d 'File to write'
+complete -c isthmus -n '__fish_seen_subcommand_from diag' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from diag' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from diag' -l url -x -d 'Its monitoring port'
+complete -c isthmus -n '__fish_seen_subcommand_from diag' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from reload' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from reload' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from reload' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from drain' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from drain' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from drain' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from kick' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from kick' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from kick' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from log-level' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from log-level' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from log-level' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from yield' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from yield' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from yield' -s h -l help -d 'Show this message'

@@ -3,44 +3,30 @@
 import { missingHost, TlsContexts } from "../appliance/tls-contexts.ts";
 import { ConfigurationError, type Finding, formatFinding } from "../config/finding.ts";
 import { loadConfiguration } from "../config/load.ts";
+import type { Overrides } from "../config/overrides.ts";
 import type { Loaded } from "../config/read.ts";
-import type { Environment } from "../config/schema/yaml.ts";
-import type { CheckCommand, RunCommand } from "./flags.ts";
+import type { Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
 
-/** The output and exit code of a command. */
-export interface Outcome {
-  readonly exitCode: number;
-  readonly stdout?: string;
-  readonly stderr: string;
-}
+/** The configuration file of commands that name none. */
+export const DEFAULT_FILE = "appliance.yaml";
 
 type Checked = { readonly digest: string | null; readonly findings: readonly Finding[] };
 
-/** Exits with 0 and prints the digest if the file is valid, else exits with 1; prints all findings. */
-export function checkConfiguration(command: RunCommand, environment: Environment): Outcome {
-  const { configFile, overrides } = command;
-  return outcomeOf(
-    configFile ?? "(none)",
-    checkFile(configFile ?? "(none)", () => loadConfiguration(configFile, { environment, overrides })),
-  );
-}
-
 /**
- * `isthmus check`: validates a file without flags. With `asJson`, prints a JSON array with an object per
- * finding to standard output, and nothing to standard error.
+ * Prints all findings to standard error, and the digest of a valid file. With --json, prints an array of the
+ * findings to standard output instead. Exits with 0 if the file is valid, else with 1.
  */
-export function runCheck(
-  { file, asJson }: CheckCommand,
-  environment: Environment,
-): Outcome & { readonly stdout: string } {
-  const judged = checkFile(file, () => loadConfiguration(file, { environment }));
-  if (!asJson) return { ...outcomeOf(file, judged), stdout: "" };
-  const stdout = `${JSON.stringify(judged.findings.map(plainFinding), null, 2)}\n`;
-  return { exitCode: judged.digest === null ? 1 : 0, stdout, stderr: "" };
+export function check({ flags, environment }: Invocation, out: Out, overrides: Overrides = {}): number {
+  const file = flags["config"] ?? DEFAULT_FILE;
+  const checked = checkFile(file, () => loadConfiguration(file, { environment, overrides }));
+  if (flags["json"] !== "true") out.write("stderr", report(file, checked));
+  else out.write("stdout", `${JSON.stringify(checked.findings.map(plainFinding), null, 2)}\n`);
+  return checked.digest === null ? 1 : 0;
 }
 
 /** Returns every finding on its own line, followed by the number of errors. */
-export function explain(error: ConfigurationError): string {
+export function errorReport(error: ConfigurationError): string {
   const count = error.findings.filter(isError).length;
   return `${findingLines(error.findings)}isthmus: ${counted(count, "error")} in the configuration\n`;
 }
@@ -70,11 +56,11 @@ function tlsFindings(file: string, configuration: Loaded["configuration"]): Find
   }
 }
 
-function outcomeOf(file: string, { digest, findings }: Checked): Outcome {
-  if (digest === null) return { exitCode: 1, stderr: explain(new ConfigurationError(findings)) };
+function report(file: string, { digest, findings }: Checked): string {
+  if (digest === null) return errorReport(new ConfigurationError(findings));
   const warnings = findings.length === 0 ? "" : `, with ${counted(findings.length, "warning")}`;
   const valid = `isthmus: configuration file ${file} is valid (${digest})${warnings}\n`;
-  return { exitCode: 0, stderr: findingLines(findings) + valid };
+  return findingLines(findings) + valid;
 }
 
 /** Renames the finding's `path` to `key`, the term used in the output. */

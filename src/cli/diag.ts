@@ -3,9 +3,9 @@
 import { writeFileSync } from "node:fs";
 import { withoutSecrets } from "../config/schema/effective.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
-import { EXIT_REFUSED, type ServerClient, ToolError } from "./server-client.ts";
-import type { ToolCommand } from "./tool-flags.ts";
-import type { Out } from "./tools.ts";
+import type { Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
+import type { ServerClient } from "./server-client.ts";
 
 /** Monitoring endpoints by file name in the archive. */
 const ENDPOINTS: Readonly<Record<string, string>> = {
@@ -35,7 +35,7 @@ const ADMIN_ENDPOINTS: Readonly<Record<string, string>> = {
 /** Only the owner may read the archive. */
 const MODE = 0o600;
 
-export async function diagnose(server: ServerClient, { flags }: ToolCommand, out: Out): Promise<number> {
+export async function diagnose(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
   const folder = `isthmus-diag-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, "")}`;
   const file = flags["output"] ?? `${folder}.tar.gz`;
   const { files, missing } = await collect(server);
@@ -46,14 +46,14 @@ export async function diagnose(server: ServerClient, { flags }: ToolCommand, out
     writeFileSync(file, archive, { flag: "wx", mode: MODE });
   } catch (error) {
     const why = (error as { code?: string }).code === "EEXIST" ? "already exists" : (error as Error).message;
-    throw new ToolError(`${file}: ${why}`, EXIT_REFUSED);
+    throw new Error(`${file}: ${why}`);
   }
-  if (flags["json"] !== undefined) out.line(JSON.stringify({ file, files: [...files.keys()], missing }));
+  if (flags["json"] === "true") out.line(JSON.stringify({ file, files: [...files.keys()], missing }));
   else out.line(summary(file, files.size, missing, server));
   return 0;
 }
 
-/** Throws ToolError if the server cannot be reached. If a single endpoint fails, keeps its error message. */
+/** Throws an Error if the server cannot be reached. If a single endpoint fails, keeps its error message. */
 async function collect(server: ServerClient): Promise<{ files: Map<string, string>; missing: string[] }> {
   const files = new Map<string, string>();
   const missing = server.isAdmin ? [] : Object.keys(ADMIN_ENDPOINTS);

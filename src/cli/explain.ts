@@ -1,9 +1,9 @@
 // `isthmus explain`: prints who receives a message, by which rule and over which link, from /explainz.
 
+import type { Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
 import { table } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
-import type { ToolCommand } from "./tool-flags.ts";
-import type { Out } from "./tools.ts";
 
 /** The response of /explainz, described in docs/operate/tools.md. */
 interface Explained {
@@ -73,13 +73,13 @@ type Head = Explained & {
 
 export async function explainMessage(
   server: ServerClient,
-  { words, flags }: ToolCommand,
+  { words, flags }: Invocation,
   out: Out,
 ): Promise<number> {
   const query = new URLSearchParams({ acc: words[0]!, subject: words[1]! });
   for (const name of ["reply", "from", "size"]) if (flags[name] !== undefined) query.set(name, flags[name]);
   const found = (await server.get(`/explainz?${query}`)) as Head;
-  if (flags["json"] !== undefined) out.line(JSON.stringify(found, null, 2));
+  if (flags["json"] === "true") out.line(JSON.stringify(found, null, 2));
   else for (const line of explained(found)) out.line(line);
   return 0;
 }

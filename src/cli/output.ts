@@ -1,11 +1,45 @@
 // Output of commands: prints text until everything is written, and formats rows as aligned columns.
 
+import { printable } from "../lib/printable.ts";
+
+type OutputStream = "stdout" | "stderr";
+
+/** Moves the cursor to the upper left corner and clears the screen. */
+const CLEAR = "\x1b[H\x1b[J";
+
+/** The output of a command. */
+export class Out {
+  readonly #lastWrites = { stdout: Promise.resolve(), stderr: Promise.resolve() };
+
+  constructor(private readonly sink = print) {}
+
+  /** Prints the text as it is. */
+  write(to: OutputStream, text: string): void {
+    this.#lastWrites[to] = this.sink(to, text);
+  }
+
+  /** Prints lines with their control characters escaped; `isRedrawn`: clears the terminal first. */
+  lines(lines: readonly string[], isRedrawn: boolean): void {
+    this.write("stdout", (isRedrawn ? CLEAR : "") + lines.map((line) => `${printable(line)}\n`).join(""));
+  }
+
+  /** The same for a text, which may have several lines. */
+  line(text: string): void {
+    this.lines(text.split("\n"), false);
+  }
+
+  /** Resolves when all output is written. */
+  async flushed(): Promise<void> {
+    await Promise.all(Object.values(this.#lastWrites));
+  }
+}
+
 /**
  * Resolves once all of `text` has been written, even to a pipe, which accepts 64 KiB at a time. A closed pipe
  * is not an error. Does not use Bun.write: with an empty text, it truncates a file to which the output is
  * appended.
  */
-export function print(to: "stdout" | "stderr", text: string): Promise<void> {
+function print(to: OutputStream, text: string): Promise<void> {
   return new Promise((resolve) => process[to].write(text, () => resolve()));
 }
 

@@ -1,26 +1,19 @@
 // `isthmus plan`: shows what a reload with another configuration would change.
 
-import { ConfigurationError } from "../config/finding.ts";
 import { loadConfiguration } from "../config/load.ts";
 import { planLine, planOf } from "../config/plan.ts";
-import type { Environment } from "../config/schema/yaml.ts";
-import { explain } from "./check.ts";
-import type { PlanCommand } from "./flags.ts";
+import { DEFAULT_FILE } from "./check.ts";
+import type { Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
 
 /** Exits with 0 if a reload can apply the change, 1 if a file is invalid or a restart is needed. */
-export function runPlan(
-  { from, to }: PlanCommand,
-  environment: Environment,
-): { exitCode: number; stdout: string; stderr: string } {
-  try {
-    const [before, after] = [from, to].map((file) => loadConfiguration(file, { environment }).configuration);
-    const changes = planOf(before!, after!);
-    const needsRestart = changes.some(({ effect }) => effect === "restart");
-    const lines = changes.length === 0 ? ["no changes"] : changes.map(planLine);
-    if (needsRestart) lines.push("A reload would reject this configuration; restart the server to apply it.");
-    return { exitCode: needsRestart ? 1 : 0, stdout: `${lines.join("\n")}\n`, stderr: "" };
-  } catch (error) {
-    if (!(error instanceof ConfigurationError)) throw error;
-    return { exitCode: 1, stdout: "", stderr: explain(error) };
-  }
+export function plan({ flags, environment }: Invocation, out: Out): number {
+  const { from = DEFAULT_FILE, config: to } = flags;
+  if (to === undefined) throw new Error("the new configuration is missing; write -c <file>");
+  const [before, after] = [from, to].map((file) => loadConfiguration(file, { environment }).configuration);
+  const changes = planOf(before!, after!);
+  const needsRestart = changes.some(({ effect }) => effect === "restart");
+  out.lines(changes.length === 0 ? ["no changes"] : changes.map(planLine), false);
+  if (needsRestart) out.line("A reload would reject this configuration; restart the server to apply it.");
+  return needsRestart ? 1 : 0;
 }

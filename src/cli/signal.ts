@@ -2,7 +2,6 @@
 // server/signal.go.
 
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
-import type { SignalCommand } from "./flags.ts";
 
 /** The signal of each command. `stop` kills the process immediately, as in nats-server. */
 export const SIGNALS: Readonly<Record<string, NodeJS.Signals>> = {
@@ -15,28 +14,31 @@ export const SIGNALS: Readonly<Record<string, NodeJS.Signals>> = {
 };
 
 /** A process on this machine and its command line. */
-export interface Running {
+export interface LocalProcess {
   readonly pid: number;
   readonly argv: readonly string[];
 }
 
-/** Exits with 0 if the signal was sent; else with 1 and nats-server's message. */
-export function runSignal(
-  { signal, target }: SignalCommand,
-  processes: () => readonly Running[] = running,
-): { exitCode: number; stdout: string; stderr: string } {
-  const fail = (why: string) => ({ exitCode: 1, stdout: "", stderr: `isthmus: ${why}\n` });
-  const pids = pidsOf(target, processes);
-  if (typeof pids === "string") return fail(pids);
+/** Takes `reload`, or `reload=` with a target of `pidsOf`. Throws an Error with nats-server's message. */
+export function sendSignal(written: string): void {
+  const [signal = "", target = "", ...rest] = written.split("=");
+  if (rest.length > 0) throw new Error(`invalid signal parameters: ${rest.join("=")}`);
+  if (!Object.hasOwn(SIGNALS, signal)) {
+    throw new Error(
+      `unknown signal ${JSON.stringify(signal)}; use one of ${Object.keys(SIGNALS).join(", ")}`,
+    );
+  }
+  const pids = pidsOf(target, running);
+  if (typeof pids === "string") throw new Error(pids);
   const problems = pids.map((pid) => send(pid, signal)).filter((problem) => problem !== null);
-  return problems.length > 0 ? fail(problems.join("\n")) : { exitCode: 0, stdout: "", stderr: "" };
+  if (problems.length > 0) throw new Error(problems.join("\n"));
 }
 
 /**
  * Returns the process ids of a target: a process id, a file that contains one, a prefix of ids followed by
  * `*`, or "" for the only running server. Returns an error message if there is none.
  */
-export function pidsOf(target: string, processes: () => readonly Running[]): number[] | string {
+export function pidsOf(target: string, processes: () => readonly LocalProcess[]): number[] | string {
   const written = existsSync(target) ? readFileSync(target, "utf8").trim() : target;
   const isGlob = written.endsWith("*");
   const digits = isGlob ? written.slice(0, -1) : written;
@@ -52,7 +54,11 @@ export function pidsOf(target: string, processes: () => readonly Running[]): num
  * Returns the processes that are servers: a binary named isthmus, or Bun with the same script as this
  * process. Excludes commands such as `isthmus top`.
  */
-export function serversAmong(processes: readonly Running[], own = process.pid, main = Bun.main): number[] {
+export function serversAmong(
+  processes: readonly LocalProcess[],
+  own = process.pid,
+  main = Bun.main,
+): number[] {
   return processes.flatMap(({ pid, argv }) => {
     const [program = "", script = ""] = argv;
     const isBinary = baseName(program) === "isthmus";
@@ -74,7 +80,7 @@ function send(pid: number, signal: string): string | null {
   }
 }
 
-function running(): Running[] {
+function running(): LocalProcess[] {
   if (existsSync("/proc/self/cmdline")) {
     return readdirSync("/proc")
       .filter((name) => /^\d+$/.test(name))

@@ -1,8 +1,8 @@
 // `isthmus tap`: prints the messages on a link until a limit is reached.
 
-import { EXIT_REFUSED, type ServerClient, ToolError } from "./server-client.ts";
-import type { ToolCommand } from "./tool-flags.ts";
-import type { Out } from "./tools.ts";
+import type { Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
+import type { ServerClient } from "./server-client.ts";
 
 /** A line of the stream, described in docs/operate/admin.md. */
 interface Line {
@@ -25,26 +25,26 @@ interface Line {
 }
 
 /** Exits with 0 if the tap reached its limit, 1 if the link does not exist or the connection was lost. */
-export async function tap(server: ServerClient, { words, flags }: ToolCommand, out: Out): Promise<number> {
+export async function tap(server: ServerClient, { words, flags }: Invocation, out: Out): Promise<number> {
   server.requireAdmin();
   const query = new URLSearchParams({ link: words[0]! });
   for (const name of ["account", "subject", "limit", "rate", "seconds"]) {
     if (flags[name] !== undefined) query.set(name, flags[name]);
   }
-  if (flags["payload"] !== undefined) query.set("payload", "1");
+  if (flags["payload"] === "true") query.set("payload", "1");
   const answer = await server.open(`/-/tap?${query}`, new AbortController().signal);
   if (answer.status !== 200) {
     const { error } = (await answer.json()) as { error: string };
-    throw new ToolError(error, EXIT_REFUSED);
+    throw new Error(error);
   }
   let isOver = false;
   for await (const line of linesOf(answer)) {
     const event = JSON.parse(line) as Line;
     isOver = event.ended !== undefined;
-    out.line(flags["json"] === undefined ? lineText(event) : line);
+    out.line(flags["json"] !== "true" ? lineText(event) : line);
   }
   if (isOver) return 0;
-  throw new ToolError("the server closed the tap", EXIT_REFUSED);
+  throw new Error("the server closed the tap");
 }
 
 async function* linesOf(answer: Response): AsyncGenerator<string> {

@@ -1,9 +1,9 @@
 // `isthmus top`: shows the current rates of links, accounts and clients, once or continuously.
 
+import type { Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
 import { table } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
-import type { ToolCommand } from "./tool-flags.ts";
-import type { Out } from "./tools.ts";
 import { type Rated, rated, type Sample, type Sent, sample } from "./top-sample.ts";
 
 const INTERVAL_SECONDS = 1;
@@ -18,7 +18,7 @@ interface Rates {
 }
 
 /** Runs until it is interrupted; with `--once`, compares two samples and exits. */
-export async function top(server: ServerClient, { flags }: ToolCommand, out: Out): Promise<number> {
+export async function top(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
   const millis = Math.max(100, Number(flags["interval"] ?? INTERVAL_SECONDS) * 1_000);
   const rows = Number(flags["rows"] ?? ROWS);
   let before = await sample(server);
@@ -27,9 +27,9 @@ export async function top(server: ServerClient, { flags }: ToolCommand, out: Out
     const now = await sample(server);
     const picture = compare(before, now, rows);
     before = now;
-    if (flags["json"] !== undefined) out.line(JSON.stringify(picture));
-    else out.lines(linesOf(picture, server.address), flags["once"] === undefined);
-    if (flags["once"] !== undefined) return 0;
+    if (flags["json"] === "true") out.line(JSON.stringify(picture));
+    else out.lines(linesOf(picture, server.address), flags["once"] !== "true");
+    if (flags["once"] === "true") return 0;
   }
 }
 

@@ -4,9 +4,8 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkConfiguration, runCheck } from "../../src/cli/check.ts";
-import { parseFlags } from "../../src/cli/flags.ts";
 import { Authority, whyNoCertificates } from "../support/certificates.ts";
+import { commandLine } from "../support/command-line.ts";
 
 let folder = "";
 beforeAll(() => {
@@ -14,17 +13,15 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-function check(text: string, ...flags: string[]) {
+async function check(text: string, ...flags: string[]) {
   const file = join(folder, "isthmus.yaml");
   writeFileSync(file, text);
-  const command = parseFlags(["-t", "-c", file, ...flags]);
-  if (command.is !== "run" || !command.checkOnly) throw new Error("the flags ask for no check");
-  const { exitCode, stderr } = checkConfiguration(command, { SET: "5222" });
+  const { exitCode, stderr } = await commandLine(["-t", "-c", file, ...flags], { SET: "5222" });
   return { exitCode, lines: stderr.replaceAll(file, "isthmus.yaml").split("\n") };
 }
 
-test("a valid file is reported with its digest", () => {
-  const { exitCode, lines } = check("server_name: isthmus\n");
+test("a valid file is reported with its digest", async () => {
+  const { exitCode, lines } = await check("server_name: isthmus\n");
   expect(exitCode).toBe(0);
   expect(lines).toEqual([
     expect.stringMatching(/^isthmus: configuration file isthmus.yaml is valid \(sha256:[0-9a-f]{64}\)$/),
@@ -32,8 +29,8 @@ test("a valid file is reported with its digest", () => {
   ]);
 });
 
-test("a file with warnings is valid, and the warnings are printed", () => {
-  const { exitCode, lines } = check("port: $SET\n");
+test("a file with warnings is valid, and the warnings are printed", async () => {
+  const { exitCode, lines } = await check("port: $SET\n");
   expect(exitCode).toBe(0);
   expect(lines[0]).toStartWith("isthmus.yaml:1:1 port: warning: without a host");
   expect(lines[1]).toMatch(
@@ -41,8 +38,8 @@ test("a file with warnings is valid, and the warnings are printed", () => {
   );
 });
 
-test("an invalid file is reported with all findings and the number of errors", () => {
-  const { exitCode, lines } = check("prot: 1\nport: 1\nmax_payload: 1XB\n");
+test("an invalid file is reported with all findings and the number of errors", async () => {
+  const { exitCode, lines } = await check("prot: 1\nport: 1\nmax_payload: 1XB\n");
   expect(exitCode).toBe(1);
   expect(lines).toEqual([
     "isthmus.yaml:1:1 prot: unknown key; did you mean port?",
@@ -53,8 +50,8 @@ test("an invalid file is reported with all findings and the number of errors", (
   ]);
 });
 
-test("flags and file are checked together", () => {
-  const { exitCode, lines } = check("http: 127.0.0.1:8222\n", "-p", "8222");
+test("flags and file are checked together", async () => {
+  const { exitCode, lines } = await check("http: 127.0.0.1:8222\n", "-p", "8222");
   expect(exitCode).toBe(1);
   expect(lines.slice(0, 2)).toEqual([
     "isthmus.yaml:1:7 http: monitoring cannot listen on 127.0.0.1:8222, where clients do",
@@ -63,26 +60,27 @@ test("flags and file are checked together", () => {
 });
 
 describe("isthmus check", () => {
-  function told(text: string, ...flags: string[]) {
+  async function told(text: string, ...flags: string[]) {
     const file = join(folder, "isthmus.yaml");
     writeFileSync(file, text);
-    const command = parseFlags(["check", "-c", file, ...flags]);
-    if (command.is !== "check") throw new Error("the words ask for no check");
-    const { exitCode, stdout, stderr } = runCheck(command, {});
+    const { exitCode, stdout, stderr } = await commandLine(["check", "-c", file, ...flags]);
     return { exitCode, stdout: stdout.replaceAll(file, "isthmus.yaml"), stderr };
   }
 
   test.each(["server_name: isthmus\n", "port: 5222\n", "host: h\n", "prot: 1\nhost: h\n", "[\n"])(
     "has the same output and exit code as -t for %p",
-    (text) => {
-      const { exitCode, stderr, stdout } = told(text);
+    async (text) => {
+      const { exitCode, stderr, stdout } = await told(text);
       const lines = stderr.replaceAll(join(folder, "isthmus.yaml"), "isthmus.yaml").split("\n");
-      expect({ exitCode, lines, stdout }).toEqual({ ...check(text), stdout: "" });
+      expect({ exitCode, lines, stdout }).toEqual({ ...(await check(text)), stdout: "" });
     },
   );
 
-  test("exits with 0 if there are only warnings, and --json lists them", () => {
-    const { exitCode, stdout, stderr } = told("max_payload: 9MB\nclient_advertise: gw.local\n", "--json");
+  test("exits with 0 if there are only warnings, and --json lists them", async () => {
+    const { exitCode, stdout, stderr } = await told(
+      "max_payload: 9MB\nclient_advertise: gw.local\n",
+      "--json",
+    );
     expect([exitCode, stderr]).toEqual([0, ""]);
     const place = { file: "isthmus.yaml", severity: "warning", message: expect.any(String) };
     expect(JSON.parse(stdout)).toEqual([
@@ -91,8 +89,8 @@ describe("isthmus check", () => {
     ]);
   });
 
-  test("exits with 1 if there are errors, and --json has the allowed values and the nearest key", () => {
-    const { exitCode, stdout, stderr } = told(
+  test("exits with 1 if there are errors, and --json has the allowed values and the nearest key", async () => {
+    const { exitCode, stdout, stderr } = await told(
       "gateway: {name: a, host: ::1, advertize: h}\nhttp_port: x\n",
       "--json",
     );
@@ -107,45 +105,48 @@ describe("isthmus check", () => {
     expect(value).not.toHaveProperty("nearest");
   });
 
-  test("--json reports a missing file like other findings", () => {
-    const command = { is: "check", file: join(folder, "none.yaml"), asJson: true } as const;
-    const { exitCode, stdout } = runCheck(command, {});
+  test("--json reports a missing file like other findings", async () => {
+    const { exitCode, stdout } = await commandLine(["check", "-c", join(folder, "none.yaml"), "--json"]);
     expect(exitCode).toBe(1);
     expect(JSON.parse(stdout)).toMatchObject([
       { line: 0, key: "", severity: "error", message: "no such file" },
     ]);
   });
 
-  test("--json prints an empty list for a valid file", () => {
-    expect(told("server_name: isthmus\n", "--json")).toEqual({ exitCode: 0, stdout: "[]\n", stderr: "" });
+  test("--json prints an empty list for a valid file", async () => {
+    expect(await told("server_name: isthmus\n", "--json")).toEqual({
+      exitCode: 0,
+      stdout: "[]\n",
+      stderr: "",
+    });
   });
 });
 
-test.skipIf(whyNoCertificates() !== undefined)("a key of another certificate is an error", () => {
+test.skipIf(whyNoCertificates() !== undefined)("a key of another certificate is an error", async () => {
   const authority = new Authority(folder, "check");
   const [one, other] = ["one", "other"].map((holder) => authority.tls(holder));
   const text = (key: unknown) =>
     `tls: {cert_file: ${one!["cert_file"]}, key_file: ${key}}\nhost: 127.0.0.1\n`;
-  expect(check(text(one!["key_file"])).exitCode).toBe(0);
-  const { exitCode, lines } = check(text(other!["key_file"]));
+  expect((await check(text(one!["key_file"]))).exitCode).toBe(0);
+  const { exitCode, lines } = await check(text(other!["key_file"]));
   expect(exitCode).toBe(1);
   expect(lines[0]).toContain("TLS of clients: the private key does not match the certificate");
 });
 
 test.skipIf(whyNoCertificates() !== undefined)(
   "a certificate without the host of gateway.advertise is a warning",
-  () => {
+  async () => {
     const { cert_file, key_file, ca_file } = new Authority(folder, "advertised").tls("one");
     const tls = `{cert_file: ${cert_file}, key_file: ${key_file}, ca_file: ${ca_file}}`;
     const text = (host: string) =>
       `host: 127.0.0.1\ngateway: {name: A, host: 127.0.0.1, advertise: ${host}, tls: ${tls}}\n`;
     const wanted = "is not valid for gw.example.com, which is advertised: peers will refuse it";
-    const { exitCode, lines } = check(text("gw.example.com"));
+    const { exitCode, lines } = await check(text("gw.example.com"));
     expect([exitCode, lines.filter((line) => line.includes("warning:") && line.includes(wanted))]).toEqual([
       0,
       [expect.stringContaining("TLS of gateways")],
     ]);
     for (const host of ["localhost", "10.0.0.1"])
-      expect(check(text(host)).lines.join()).not.toContain("is not valid");
+      expect((await check(text(host))).lines.join()).not.toContain("is not valid");
   },
 );

@@ -2,140 +2,141 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { type Command, parseFlags } from "../../src/cli/flags.ts";
-import { USAGE, versionLine } from "../../src/cli/usage.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { parseArguments } from "../../src/cli/flags.ts";
+import { overridesOf } from "../../src/cli/serve.ts";
+import { PRODUCT_VERSION } from "../../src/lib/version.ts";
+import { commandLine } from "../support/command-line.ts";
 
-function parse(line: string): Command {
-  return parseFlags(line.split(" ").filter((word) => word !== ""));
-}
+const split = (line: string): string[] => line.split(" ").filter((word) => word !== "");
+const overrides = (argv: string[]) => overridesOf(parseArguments(COMMANDS[""]!, argv).flags);
 
-function run(overrides: object, configFile: string | null = null, checkOnly = false): Command {
-  return { is: "run", configFile, checkOnly, overrides };
-}
+describe("flags of the server", () => {
+  test.each<[string, object]>([
+    ["", {}],
+    ["-p 5222", { port: 5222 }],
+    ["-p -1", { port: 0 }],
+    ["--port=5222 -m 8222", { port: 5222, httpPort: 8222 }],
+    ["--http_port 8222", { httpPort: 8222 }],
+    ["-a 0.0.0.0", { host: "0.0.0.0" }],
+    ["--addr ::1", { host: "::1" }],
+    ["-net h", { host: "h" }],
+    ["-n a --name b", { serverName: "b" }],
+    ["--server_name c", { serverName: "c" }],
+    ["-P isthmus.pid -l isthmus.log", { pidFile: "isthmus.pid", logFile: "isthmus.log" }],
+    ["--pid a --log b", { pidFile: "a", logFile: "b" }],
+    ["-T=false", { logtime: false }],
+    ["--logtime", { logtime: true }],
+    ["-D", { debug: true }],
+    ["--debug --trace", { debug: true, trace: true }],
+    ["-V", { trace: true }],
+    ["-VV", { trace: true, traceVerbose: true }],
+    ["-DV", { debug: true, trace: true }],
+    ["-DVV", { debug: true, trace: true, traceVerbose: true }],
+    ["-DVV -D=0", { debug: false, trace: true, traceVerbose: true }],
+    ["-D -DV -D=0", { debug: false, trace: true }],
+  ])("%p", (line, wanted) => expect(overrides(split(line))).toEqual(wanted));
 
-describe("flags", () => {
-  test.each<[string, Command]>([
-    ["", run({})],
-    ["-c isthmus.yaml", run({}, "isthmus.yaml")],
-    ["--config=isthmus.yaml -t", run({}, "isthmus.yaml", true)],
-    ["-config a.yaml --config b.yaml", run({}, "b.yaml")],
-    ["-p 5222", run({ port: 5222 })],
-    ["-p -1", run({ port: 0 })],
-    ["--port=5222 -m 8222", run({ port: 5222, httpPort: 8222 })],
-    ["--http_port 8222", run({ httpPort: 8222 })],
-    ["-a 0.0.0.0", run({ host: "0.0.0.0" })],
-    ["--addr ::1", run({ host: "::1" })],
-    ["-net h", run({ host: "h" })],
-    ["-n a --name b", run({ serverName: "b" })],
-    ["--server_name c", run({ serverName: "c" })],
-    ["-P isthmus.pid -l isthmus.log", run({ pidFile: "isthmus.pid", logFile: "isthmus.log" })],
-    ["--pid a --log b", run({ pidFile: "a", logFile: "b" })],
-    ["-T=false", run({ logtime: false })],
-    ["--logtime", run({ logtime: true })],
-    ["-D", run({ debug: true })],
-    ["--debug --trace", run({ debug: true, trace: true })],
-    ["-V", run({ trace: true })],
-    ["-VV", run({ trace: true, traceVerbose: true })],
-    ["-DV", run({ debug: true, trace: true })],
-    ["-DVV", run({ debug: true, trace: true, traceVerbose: true })],
-    ["-DVV -D=0", run({ debug: false, trace: true, traceVerbose: true })],
-    ["-v", { is: "version" }],
-    ["--version", { is: "version" }],
-    ["version", { is: "version" }],
-    ["-h", { is: "help" }],
-    ["--help -p 1", { is: "help" }],
-    ["help", { is: "help" }],
-  ])("%p", (line, command) => expect(parse(line)).toEqual(command));
-
-  test("a value may contain blanks or an equals sign, be empty, or look like a flag", () => {
-    expect(parseFlags(["-l", "a b=c"])).toEqual(run({ logFile: "a b=c" }));
-    expect(parseFlags(["--log=-D"])).toEqual(run({ logFile: "-D" }));
+  test("a value may contain blanks or an equals sign, or look like a flag", () => {
+    expect(overrides(["-l", "a b=c"])).toEqual({ logFile: "a b=c" });
+    expect(overrides(["--log=-D"])).toEqual({ logFile: "-D" });
   });
 });
 
-describe("check", () => {
-  test.each<[string, Command]>([
-    ["check", { is: "check", file: "appliance.yaml", asJson: false }],
-    ["check --json", { is: "check", file: "appliance.yaml", asJson: true }],
-    ["check -c isthmus.yaml", { is: "check", file: "isthmus.yaml", asJson: false }],
-    ["check --config=isthmus.yaml -json", { is: "check", file: "isthmus.yaml", asJson: true }],
-    ["check --json -config a -c b", { is: "check", file: "b", asJson: true }],
-    ["check --help", { is: "help" }],
-    ["check -c", { is: "mistake", message: "-c requires a configuration file" }],
-    ["check isthmus.yaml", { is: "mistake", message: 'check accepts -c and --json, not "isthmus.yaml"' }],
-    ["check -p 1", { is: "mistake", message: 'check accepts -c and --json, not "-p"' }],
-  ])("%p", (line, command) => expect(parse(line)).toEqual(command));
+test.each<[string, string, string[], Record<string, string>]>([
+  ["", "--config=a.yaml -t", [], { config: "a.yaml", t: "true" }],
+  ["check", "-json -config a -c b", [], { config: "b", json: "true" }],
+  ["import", "-o=b a.conf", ["a.conf"], { output: "b" }],
+  ["explain", "A b --reply r --from=leaf --size 5", ["A", "b"], { reply: "r", from: "leaf", size: "5" }],
+  ["explain", "A -- -b", ["A", "-b"], {}],
+  ["top", "--once=0 --url http://h:1/base", [], { once: "false", url: "http://h:1/base" }],
+  ["log-level", "", [], {}],
+  ["log-level", "debug --admin=/a.sock", ["debug"], { admin: "/a.sock" }],
+])("the arguments of %p: %p", (name, line, words, flags) => {
+  expect(parseArguments(COMMANDS[name]!, split(line))).toEqual({ words, flags });
 });
 
 describe("mistakes", () => {
   test.each([
-    ["-q", "unknown flag -q; isthmus --help lists all flags"],
+    ["-q", "unknown flag -q; see --help"],
     ["--prot 5", "unknown flag --prot; did you mean --port?"],
-    ["-constructor", "unknown flag -constructor; isthmus --help lists all flags"],
-    ["--jetstream", "--jetstream is not supported yet; isthmus --help lists all flags"],
-    ["-s", "-s is not supported yet; isthmus --help lists all flags"],
+    ["-constructor", "unknown flag -constructor; see --help"],
+    ["--jetstream", "--jetstream is not supported yet; see --help"],
     ["-sl restart", 'unknown signal "restart"; use one of ldm, stop, quit, term, reopen, reload'],
     ["-sl reload=1=2", "invalid signal parameters: 2"],
-    ["-ms 0", "--ms: a port must be between 1 and 65535, or -1 for a free port, not 0"],
+    ["-ms 0", "--https_port: a port must be between 1 and 65535, or -1 for a free port, not 0"],
     ["--log_size_limit 5", "--log_size_limit: too small: the minimum is 1024 bytes"],
-    ["-p", "-p requires a value; isthmus --help lists all flags"],
-    ["-p x", '-p requires a port, not "x"'],
-    ["-p 1.5", '-p requires a port, not "1.5"'],
-    ["-m 99999", "-m: a port must be between 1 and 65535, or -1 for a free port, not 99999"],
-    ["--port 0", "--port: a port must be between 1 and 65535, or -1 for a free port, not 0"],
-    ["-a nats://h", "-a: expected a host name or address without a port; write 127.0.0.1"],
-    ["-n=", "-n: a name cannot be empty"],
+    ["-p", "-p requires a value; write -p <port>"],
+    ["-p 1.5", 'invalid value "1.5"; write -p <port>'],
+    ["-m 99999", "--http_port: a port must be between 1 and 65535, or -1 for a free port, not 99999"],
+    ["-a nats://h", "--addr: expected a host name or address without a port; write 127.0.0.1"],
     ["-D=maybe", '-D must be true or false, not "maybe"'],
-    ["-t", "-t requires a configuration file; write -c FILE"],
-    ["-c=", "-c requires a configuration file"],
-    ["serve", 'unknown command "serve"; isthmus --help lists all flags'],
-    ["-- help me", 'unknown command "me"; isthmus --help lists all flags'],
-    ["-", "invalid flag -; isthmus --help lists all flags"],
-    ["---p 1", "invalid flag ---p; isthmus --help lists all flags"],
-  ])("%p", (line, message) => expect(parse(line)).toEqual({ is: "mistake", message }));
+    ["-t", "-t requires a configuration file; write -c <file>"],
+    ["-c=", "-c requires a value; write -c <file>"],
+    ["serve", 'unknown command "serve"; see --help'],
+    ["relaod", 'unknown command "relaod"; did you mean reload?'],
+    ["-D top", 'unexpected argument "top"; see --help'],
+    ["-", "invalid flag -; see --help"],
+    ["---p 1", "invalid flag ---p; see --help"],
+  ])("%p", async (line, message) => {
+    expect(await commandLine(split(line))).toEqual({
+      exitCode: 1,
+      stdout: "",
+      stderr: `isthmus: ${message}\n`,
+    });
+  });
 
-  test("parsing never throws, whatever the arguments", () => {
-    const word = fc.oneof(
-      fc.string({ maxLength: 6 }),
-      fc.constantFrom(
-        "-p",
-        "-c",
-        "--",
-        "-DV",
-        "-T=",
-        "-t",
-        "--log",
-        "=",
-        "-=",
-        "--=x",
-        "-p=-p",
-        "__proto__",
-        "--__proto__",
-      ),
-    );
-    fc.assert(
-      fc.property(fc.array(word, { maxLength: 6 }), (argv) => {
-        return ["run", "help", "version", "mistake"].includes(parseFlags(argv).is);
-      }),
-      { numRuns: 500 },
-    );
+  test.each([
+    ["check isthmus.yaml", 'unexpected argument "isthmus.yaml"; see --help'],
+    ["check -p 1", "unknown flag -p; see --help"],
+    ["import", "missing <nats.conf>; see --help"],
+    ["explain a", "missing <subject>; see --help"],
+    ["explain a b c", 'unexpected argument "c"; see --help'],
+    ["explain a b --from moon", 'invalid value "moon"; write --from <client|leaf|gateway>'],
+    ["top --url h:1", 'invalid value "h:1"; write --url <http://host:port>'],
+    ["top --url http://h --admin s", "--admin and --url cannot be combined"],
+    ["top --__proto__ x", "unknown flag --__proto__; see --help"],
+  ])("%p", async (line, message) => {
+    const stderr = `isthmus ${split(line)[0]}: ${message}\n`;
+    expect(await commandLine(split(line))).toEqual({ exitCode: 1, stdout: "", stderr });
+  });
+
+  test("any arguments are parsed, or refused with a message of our own", () => {
+    const odd = split("-p -c -- -DV -T= -t --log = -= --=x -p=-p __proto__ --__proto__");
+    const word = fc.oneof(fc.string({ maxLength: 6 }), fc.constantFrom(...odd));
+    const parse = (argv: string[]): void => {
+      try {
+        overrides(argv);
+      } catch (error) {
+        expect((error as Error).name).toBe("Error");
+      }
+    };
+    fc.assert(fc.property(fc.array(word, { maxLength: 6 }), parse), { numRuns: 500 });
   });
 });
 
-test("the help lists exactly the supported flags", () => {
-  const named = [...USAGE.matchAll(/(?<=^ +|, )--?(\w+)/gm)].map((match) => match[1]!);
-  expect(named).toHaveLength(36);
-  for (const flag of named) {
-    const given = ["t"].includes(flag) ? [`-${flag}`, "-c", "x"] : [`-${flag}`];
-    const { is, ...rest } = parseFlags(given);
-    const wantsValue =
-      is === "mistake" &&
-      "message" in rest &&
-      rest.message === `-${flag} requires a value; isthmus --help lists all flags`;
-    expect(is !== "mistake" || wantsValue).toBe(true);
-  }
+test.each(["-h", "--help -p 1", "help"])(
+  "%p lists the flags of the server and all commands",
+  async (line) => {
+    const { exitCode, stdout } = await commandLine(split(line));
+    expect(exitCode).toBe(0);
+    expect(stdout.match(/(?<=^ +|, )--?\w+/gm)).toHaveLength(36);
+    expect(stdout).toMatch(/^ +explain <account> <subject> +Show who receives/m);
+  },
+);
+
+test.each(["kick -h", "help kick"])("%p shows the help of one command", async (line) => {
+  expect((await commandLine(split(line))).stdout).toBe(`Usage: isthmus kick <connection> [options]
+
+Close a connection: cid:N, gid:N, lid:N.
+
+Options:
+    --json          Print JSON
+    --admin <file>  Admin socket of the server
+    -h, --help      Show this message
+`);
 });
 
-test("the version is printed on one line", () => {
-  expect(versionLine("1.2.3")).toBe("isthmus: v1.2.3\n");
+test.each(["-v", "--version", "version"])("%p prints the version on one line", async (line) => {
+  expect((await commandLine([line])).stdout).toBe(`isthmus: v${PRODUCT_VERSION}\n`);
 });

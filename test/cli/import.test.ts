@@ -4,9 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkConfiguration } from "../../src/cli/check.ts";
-import { parseFlags } from "../../src/cli/flags.ts";
-import { runImport } from "../../src/cli/import.ts";
+import { commandLine } from "../support/command-line.ts";
 
 const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;
 
@@ -23,73 +21,39 @@ function write(name: string, text: string): string {
 }
 
 /** Runs the command in this process; paths are shown without the folder. */
-function run(words: string[], environment: Record<string, string> = {}) {
-  const command = parseFlags(["import", ...words]);
-  if (command.is !== "import") throw new Error("the words ask for no import");
-  const { exitCode, stdout, stderr } = runImport(command, environment);
+async function run(words: string[], environment: Record<string, string> = {}) {
+  const { exitCode, stdout, stderr } = await commandLine(["import", ...words], environment);
   return { exitCode, stdout, lines: stderr.replaceAll(`${folder}/`, "").trimEnd().split("\n") };
 }
 
 /** The output of `-t -c FILE`. */
-function check(file: string, environment: Record<string, string> = {}) {
-  const command = parseFlags(["-t", "-c", file]);
-  if (command.is !== "run") throw new Error("the flags ask for no check");
-  const { exitCode, stderr } = checkConfiguration(command, environment);
+async function check(file: string, environment: Record<string, string> = {}) {
+  const { exitCode, stderr } = await commandLine(["-t", "-c", file], environment);
   return { exitCode, lines: stderr.replaceAll(`${folder}/`, "").trimEnd().split("\n") };
 }
 
-test("the command has a file and an optional output file, and errors name what is missing", () => {
-  const mistake = (...words: string[]) => parseFlags(["import", ...words]);
-  expect(parseFlags(["import", "a.conf"])).toEqual({
-    is: "import",
-    file: "a.conf",
-    output: null,
-    asSidecar: false,
-  });
-  for (const flags of [["-o", "b"], ["-o=b"], ["--output", "b"], ["--output=b"]]) {
-    expect(parseFlags(["import", ...flags, "a.conf"])).toEqual({
-      is: "import",
-      file: "a.conf",
-      output: "b",
-      asSidecar: false,
-    });
-  }
-  expect(mistake("-h")).toEqual({ is: "help" });
-  expect(mistake()).toMatchObject({
-    is: "mistake",
-    message: expect.stringContaining("write import nats.conf"),
-  });
-  expect(mistake("a", "b")).toMatchObject({ message: 'import takes one file; unexpected argument "b"' });
-  expect(mistake("a", "-o")).toMatchObject({
-    message: expect.stringContaining("-o requires a file name"),
-  });
-  expect(mistake("a", "-c", "b")).toMatchObject({
-    message: expect.stringContaining("unknown flag -c of import"),
-  });
-});
-
 describe("a configuration", () => {
-  test("that was converted completely exits with 0, and the result is valid", () => {
+  test("that was converted completely exits with 0, and the result is valid", async () => {
     write("users.conf", "authorization { user: a, password: $PW }\n");
     const file = write(
       "whole.conf",
       "listen: localhost:-1\ninclude users.conf\ngateway { name: A, listen: localhost:-1 }\n",
     );
     const output = join(folder, "whole.yaml");
-    const { exitCode, stdout, lines } = run([file, "-o", output], { PW: "s3cret" });
+    const { exitCode, stdout, lines } = await run([file, "-o", output], { PW: "s3cret" });
     expect([exitCode, stdout, lines]).toEqual([0, "", ["isthmus: whole.conf was converted completely"]]);
-    expect(check(output, { PW: "s3cret" }).exitCode).toBe(0);
+    expect((await check(output, { PW: "s3cret" })).exitCode).toBe(0);
     expect(readFileSync(output, "utf8")).toContain("password: $PW");
   });
 
-  test("without -o is written to standard output", () => {
-    const { exitCode, stdout } = run([write("out.conf", "host: h\nport: 5222\n")]);
+  test("without -o is written to standard output", async () => {
+    const { exitCode, stdout } = await run([write("out.conf", "host: h\nport: 5222\n")]);
     expect(exitCode).toBe(0);
     expect(stdout).toContain("host: h\nport: 5222\n");
   });
 
-  test("with notes exits with 0, and prints the notes to standard error", () => {
-    const { exitCode, lines } = run([
+  test("with notes exits with 0, and prints the notes to standard error", async () => {
+    const { exitCode, lines } = await run([
       write("notes.conf", "host: localhost\n  jetstream: enabled\nmqtt {}\n"),
     ]);
     expect(exitCode).toBe(0);
@@ -100,9 +64,13 @@ describe("a configuration", () => {
     ]);
   });
 
-  test("that needs changes exits with 1, and the result is written nevertheless", () => {
+  test("that needs changes exits with 1, and the result is written nevertheless", async () => {
     const output = join(folder, "wrong.yaml");
-    const { exitCode, lines } = run([write("wrong.conf", "host: localhost\nport: 70000\n"), "-o", output]);
+    const { exitCode, lines } = await run([
+      write("wrong.conf", "host: localhost\nport: 70000\n"),
+      "-o",
+      output,
+    ]);
     expect(exitCode).toBe(1);
     expect(lines).toEqual([
       "wrong.conf:2:1 port: a port must be between 1 and 65535, or -1 for a free port, not 70000",
@@ -111,37 +79,39 @@ describe("a configuration", () => {
     expect(readFileSync(output, "utf8")).toContain("port: 70000");
   });
 
-  test("that cannot be read exits with 1 and writes no file", () => {
+  test("that cannot be read exits with 1 and writes no file", async () => {
     const output = join(folder, "none.yaml");
-    const { exitCode, stdout, lines } = run([write("bad.conf", "port: [\n"), "-o", output]);
+    const { exitCode, stdout, lines } = await run([write("bad.conf", "port: [\n"), "-o", output]);
     expect([exitCode, stdout]).toEqual([1, ""]);
     expect(lines).toEqual([
       "bad.conf:1:7: the list is not closed; write ] at its end",
       "isthmus: 1 error in the configuration",
     ]);
     expect(() => statSync(output)).toThrow();
-    expect(run([join(folder, "missing.conf")])).toMatchObject({
+    expect(await run([join(folder, "missing.conf")])).toMatchObject({
       exitCode: 1,
       lines: ["missing.conf: no such file", expect.anything()],
     });
   });
 
-  test("is readable by its owner only, and never overwrites a file", () => {
+  test("is readable by its owner only, and never overwrites a file", async () => {
     const file = write("again.conf", "port: 5222\n");
     const output = join(folder, "again.yaml");
-    expect(run([file, "-o", output]).exitCode).toBe(0);
+    expect((await run([file, "-o", output])).exitCode).toBe(0);
     expect(statSync(output).mode & 0o777).toBe(0o600);
-    expect(run([file, "-o", output])).toMatchObject({
+    expect(await run([file, "-o", output])).toMatchObject({
       exitCode: 1,
-      lines: ["isthmus: again.yaml: already exists"],
+      lines: ["isthmus import: again.yaml: already exists"],
     });
   });
 });
 
 describe("-c with a file that ends in .conf", () => {
-  test("reads nats-server's syntax", () => {
+  test("reads nats-server's syntax", async () => {
     expect(
-      check(write("isthmus.conf", "listen = 127.0.0.1:-1; gateway { name: A, listen: 127.0.0.1:-1 }\n")),
+      await check(
+        write("isthmus.conf", "listen = 127.0.0.1:-1; gateway { name: A, listen: 127.0.0.1:-1 }\n"),
+      ),
     ).toEqual({
       exitCode: 0,
       lines: [
@@ -150,10 +120,10 @@ describe("-c with a file that ends in .conf", () => {
     });
   });
 
-  test("rejects unsupported settings and missing files", () => {
+  test("rejects unsupported settings and missing files", async () => {
     const text =
       "host: ::1\njetstream {}\nleafnodes { host: ::1, port: -1, tls { cert_file: no.pem, key_file: no.pem } }\n";
-    expect(check(write("cannot.conf", text))).toEqual({
+    expect(await check(write("cannot.conf", text))).toEqual({
       exitCode: 1,
       lines: [
         expect.stringMatching(/^cannot\.conf:2:1 jetstream: not converted: no support for JetStream; /),

@@ -190,8 +190,10 @@ describe("the process", () => {
     "prints a long text completely to a slow pipe",
     async () => {
       const program = `
-        import { print } from ${JSON.stringify(join(dirname(MAIN), "cli/output.ts"))};
-        await print("stdout", "x".repeat(1_000_000));
+        import { Out } from ${JSON.stringify(join(dirname(MAIN), "cli/output.ts"))};
+        const out = new Out();
+        out.write("stdout", "x".repeat(1_000_000));
+        await out.flushed();
         process.exit(0);`;
       const piped = ["sh", "-c", '"$0" -e "$1" | { sleep 0.3; wc -c; }', process.execPath, program];
       const child = Bun.spawn(piped, { stdin: "ignore", stdout: "pipe" });

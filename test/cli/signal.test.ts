@@ -4,17 +4,21 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pidsOf, type Running, runSignal, serversAmong } from "../../src/cli/signal.ts";
+import { type LocalProcess, pidsOf, serversAmong } from "../../src/cli/signal.ts";
+import { commandLine } from "../support/command-line.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "isthmus-signal-"));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;
-const isthmus = (pid: number): Running => ({ pid, argv: ["/usr/local/bin/isthmus", "-c", "isthmus.yaml"] });
+const isthmus = (pid: number): LocalProcess => ({
+  pid,
+  argv: ["/usr/local/bin/isthmus", "-c", "isthmus.yaml"],
+});
 
 describe("the search for Isthmus servers on this machine", () => {
   test("finds running servers, but no tools, other programs or this process", () => {
-    const processes: Running[] = [
+    const processes: LocalProcess[] = [
       isthmus(10),
       { pid: 11, argv: ["isthmus"] },
       { pid: 12, argv: ["isthmus", "top"] },
@@ -52,14 +56,14 @@ describe("the target of a signal", () => {
 
 test("the signal goes to the given process, and a missing process is reported", async () => {
   const child = Bun.spawn(["sleep", "30"], { stdin: "ignore" });
-  expect(runSignal({ is: "signal", signal: "term", target: String(child.pid) })).toEqual({
+  expect(await commandLine(["--signal", `term=${child.pid}`])).toEqual({
     exitCode: 0,
     stdout: "",
     stderr: "",
   });
   await child.exited;
   expect(child.signalCode).toBe("SIGTERM");
-  const gone = runSignal({ is: "signal", signal: "ldm", target: String(child.pid) });
+  const gone = await commandLine(["--signal", `ldm=${child.pid}`]);
   expect(gone).toEqual({
     exitCode: 1,
     stdout: "",

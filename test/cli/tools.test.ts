@@ -1,57 +1,17 @@
-// The command line tools: their arguments, and their messages if the appliance is missing or has problems.
+// Commands that ask a running server, and their messages if the server is missing or has problems.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
-import { type Command, parseFlags } from "../../src/cli/flags.ts";
-import { defaultPlace, ServerClient } from "../../src/cli/server-client.ts";
+import { ServerClient } from "../../src/cli/server-client.ts";
 import { IsthmusProcess, isthmus } from "../support/admin.ts";
 import { freePort } from "../support/ports.ts";
 import { guardProcesses } from "../support/process.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
-
-const tool = (name: string, words: string[], flags: Record<string, string> = {}): Command =>
-  ({ is: "tool", tool: name, words, flags }) as Command;
-
-describe("a command line", () => {
-  test.each<[string, Command]>([
-    ["explain $G orders.eu", tool("explain", ["$G", "orders.eu"])],
-    [
-      "explain A b --reply r --from=leaf --size 5 --json",
-      tool("explain", ["A", "b"], { reply: "r", from: "leaf", size: "5", json: "true" }),
-    ],
-    ["healthcheck -ready --admin /a.sock", tool("healthcheck", [], { ready: "true", admin: "/a.sock" })],
-    ["top --once --url http://h:1/base", tool("top", [], { once: "true", url: "http://h:1/base" })],
-    ["top --help", { is: "help" }],
-    ["log-level", tool("log-level", [])],
-    ["log-level debug --admin=/a.sock", tool("log-level", ["debug"], { admin: "/a.sock" })],
-  ])("%p", (line, command) => expect(parseFlags(line.split(" "))).toEqual(command));
-
-  test.each([
-    ["explain", "explain takes <account> <subject>"],
-    ["explain a b c", "explain takes <account> <subject>"],
-    ["explain a b --from moon", 'invalid value "moon" for --from of explain'],
-    ["explain a b --size", 'invalid value "" for --size of explain'],
-    ["healthcheck now", "healthcheck takes no arguments"],
-    ["yield a b", "yield takes [account]"],
-    ["kick", "kick takes <connection>"],
-    [
-      "healthcheck --once",
-      "healthcheck accepts --timeout, --ready, --live, --json, --admin, --url, not --once",
-    ],
-    ["top --once=1", "top accepts --interval, --rows, --once, --json, --admin, --url, not --once=1"],
-    ["top --url h:1", 'invalid value "h:1" for --url of top'],
-    ["top --url http://h --admin s", "--admin and --url cannot be combined"],
-    ["top --__proto__ x", "top accepts --interval, --rows, --once, --json, --admin, --url, not --__proto__"],
-  ])("%p is rejected with the reason", (line, message) => {
-    const wanted = { is: "mistake", message: `${message}; isthmus --help lists all flags` } as const;
-    expect(parseFlags(line.split(" "))).toEqual(wanted);
-  });
-});
 
 describe("Isthmus", () => {
   let dir: string;
@@ -151,18 +111,17 @@ describe("Isthmus", () => {
     ]);
     expect(await run("yield")).toEqual([1, "isthmus yield: there is no standby in any account\n"]);
     expect(await run("drain")).toEqual([0, "the server closes its clients one by one, and then stops\n"]);
-    const told = await isthmus("reload", "--url", "http://127.0.0.1:1");
-    expect(told).toMatchObject({ code: 1, err: expect.stringContaining("write --admin SOCKET") });
   });
 
   test("without an address, commands use the default socket if it answers, else the monitoring port", async () => {
     server = await IsthmusProcess.start(dir);
-    const found = new ServerClient(await defaultPlace(server.socket));
+    const found = await ServerClient.find({}, server.socket);
     expect([found.isAdmin, found.address]).toEqual([true, server.socket]);
     expect(await found.get("/-/log-level")).toEqual({ level: "info" });
     await server.process.kill();
     expect(existsSync(server.socket)).toBe(true);
-    const left = new ServerClient(await defaultPlace(server.socket));
+    const left = await ServerClient.find({}, server.socket);
     expect([left.isAdmin, left.address]).toEqual([false, "http://127.0.0.1:8222"]);
+    expect(() => left.requireAdmin()).toThrow("write --admin SOCKET");
   });
 });

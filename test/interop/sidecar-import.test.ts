@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { runImport } from "../../src/cli/import.ts";
+import { commandLine } from "../support/command-line.ts";
 import { commandFor, HAS_STAND_IN, whyAbsent } from "../support/member.ts";
 import { reaches } from "../support/messages.ts";
 import { REPO_ROOT } from "../support/nats-server.ts";
@@ -102,9 +102,7 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
     const folder = name.replaceAll(" ", "-");
     const file = join(dir, folder, "nats.conf");
     await Bun.write(file, `listen: 127.0.0.1:-1\n${conf}`);
-    expect(runImport({ is: "import", asSidecar: true, file, output: join(dir, folder) }, {}).exitCode).toBe(
-      0,
-    );
+    expect((await commandLine(["import", "--sidecar", file, "-o", join(dir, folder)])).exitCode).toBe(0);
     await edit(`${folder}/leafnodes.conf`, ["0.0.0.0:7422", "127.0.0.1:-1"]);
     await Bun.write(file, `${await Bun.file(file).text()}\ninclude ./leafnodes.conf\n`);
     await start(folder, "2.15", `${folder}/nats.conf`);

@@ -202,7 +202,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
       code: 1,
       err: 'isthmus tap: link "nobody" not found, or it already has a tap\n',
     });
-    expect((await isthmus("tap", "quiet", "--url", url)).err).toContain("this needs the admin socket");
+    expect((await isthmus("tap", "quiet", "--url", url)).err).toContain("unknown flag --url");
   });
 
   test("healthcheck returns an exit code and a text", async () => {

@@ -3,40 +3,14 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { completedFlags, completionFiles } from "../../scripts/completion.ts";
-import { parseFlags } from "../../src/cli/flags.ts";
+import { completionFiles } from "../../scripts/completion.ts";
 import { ROOT } from "../tidy/sources.ts";
 
 setDefaultTimeout(20_000);
 
-const FLAGS_SOURCE = readFileSync(join(ROOT, "src/cli/flags.ts"), "utf8");
-
 test("the files are written anew after a change: bun run completion", () => {
   for (const [name, text] of Object.entries(completionFiles())) {
     expect(readFileSync(join(ROOT, "packaging/completion", name), "utf8")).toBe(text);
-  }
-});
-
-test("every flag that is completed is one, and every flag is completed", () => {
-  const completed = completedFlags();
-  for (const flag of completed) {
-    const command = parseFlags([flag, "1", "-c", "x"]);
-    if (command.is === "mistake") expect(command.message).not.toMatch(/unknown flag|not supported|no flag/);
-  }
-  const table = /const FLAGS\b[\s\S]*?\n};/.exec(FLAGS_SOURCE)![0];
-  const names = [...table.matchAll(/(\w+): (?:[A-Z_]+\b|effect\()/g)].map(([, name]) => name!);
-  expect(names.length).toBeGreaterThan(20);
-  const dashed = names.map((name) => (/^(?:\w|ms|sl|VV|DVV?)$/.test(name) ? `-${name}` : `--${name}`));
-  expect(completed.toSorted()).toEqual(dashed.toSorted());
-});
-
-test("every command is completed", () => {
-  const commands = [...FLAGS_SOURCE.matchAll(/argv\[0\] === "(\w+)"\)/g)].map(([, name]) => name!);
-  expect(commands.length).toBeGreaterThan(2);
-  for (const command of commands) {
-    for (const [, text] of Object.entries(completionFiles())) {
-      expect(text).toMatch(new RegExp(`\\b${command}\\b`));
-    }
   }
 });
 

@@ -5,7 +5,8 @@
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { USAGE } from "../../src/cli/usage.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { usage } from "../../src/cli/usage.ts";
 import { formatFinding } from "../../src/config/finding.ts";
 import { readConfiguration } from "../../src/config/read.ts";
 import * as limits from "../../src/lib/limits.ts";
@@ -68,8 +69,9 @@ test("every command and flag of Isthmus on a page exists", () => {
   for (const page of PAGES) {
     for (const [, command] of read(page).matchAll(/(?:`|^(?:\$ )?)isthmus ([a-z][^`\n#]*)/gm)) {
       const words = [command!.split(" ")[0]!, ...(command!.match(/--[a-z-]+/g) ?? [])];
+      const help = usage(words[0]! in COMMANDS ? words[0]! : "");
       for (const word of words)
-        expect([page, command, word, USAGE.includes(word)]).toEqual([page, command, word, true]);
+        expect([page, command, word, help.includes(word)]).toEqual([page, command, word, true]);
     }
   }
 });

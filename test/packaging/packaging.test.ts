@@ -5,7 +5,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { parseFlags } from "../../src/cli/flags.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { parseArguments } from "../../src/cli/flags.ts";
 import { filesOf, ROOT } from "../tidy/sources.ts";
 
 setDefaultTimeout(20_000);
@@ -39,8 +40,11 @@ test("the image opens the ports of the product, and has files that the build sen
   for (const file of copied) expect(sent).toContain(`!${file.replace("$TARGETARCH", "*")}`);
   expect(/^USER (\d+):\d+$/m.exec(dockerfile)![1]).not.toBe("0");
   const probe = JSON.parse(/^HEALTHCHECK [^\n]*\n +CMD (\[.*\])$/m.exec(dockerfile)![1]!) as string[];
-  expect(parseFlags(probe.slice(1))).toMatchObject({ is: "tool", tool: "healthcheck" });
-  expect(parseFlags(JSON.parse(/^CMD (\[.*\])$/m.exec(dockerfile)![1]!) as string[]).is).toBe("run");
+  expect(probe[1]).toBe("healthcheck");
+  expect(() => parseArguments(COMMANDS["healthcheck"]!, probe.slice(2))).not.toThrow();
+  expect(
+    parseArguments(COMMANDS[""]!, JSON.parse(/^CMD (\[.*\])$/m.exec(dockerfile)![1]!) as string[]).flags,
+  ).toHaveProperty("config");
 });
 
 test("Grafana of compose asks its Prometheus, and shows the dashboard that is mounted where it looks", () => {
@@ -109,9 +113,8 @@ test("the unit of systemd leaves the JIT alive, reloads by HUP and restarts afte
     expect(lines).toContain(line);
   }
   for (const [, , rest] of unit.matchAll(/^(ExecStart|ExecStartPre)=\/usr\/local\/bin\/isthmus (.*)$/gm)) {
-    expect(parseFlags(rest!.split(" "))).toMatchObject({
-      is: "run",
-      configFile: "/etc/isthmus/appliance.yaml",
+    expect(parseArguments(COMMANDS[""]!, rest!.split(" ")).flags).toMatchObject({
+      config: "/etc/isthmus/appliance.yaml",
     });
   }
 });

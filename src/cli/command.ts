@@ -1,0 +1,54 @@
+// What a command of the command line declares, and what it is given when it runs.
+
+import type { Environment } from "../config/schema/yaml.ts";
+import type { Out } from "./output.ts";
+
+export interface Flag {
+  /** As typed, such as `-c` and `--config`. */
+  readonly names: readonly string[];
+  /** What the help calls its value; shells complete a `file`. Absent: the flag is a switch. */
+  readonly takes?: string;
+  /** Absent: every value that is not empty. */
+  readonly pattern?: RegExp;
+  readonly says: string;
+}
+
+export interface Command {
+  /** Its arguments as the help shows them: `<required>` or `[optional]`. */
+  readonly words: readonly string[];
+  readonly flags: readonly Flag[];
+  readonly says: string;
+  /** Returns the exit code. The message of an error that it throws is shown to the user. */
+  run(invocation: Invocation, out: Out): number | Promise<number>;
+}
+
+/** A parsed command line. */
+export interface Arguments {
+  readonly words: readonly string[];
+  /** Values as written, in the order of the command line. A switch is "true" or "false". */
+  readonly flags: Readonly<Record<string, string>>;
+}
+
+export interface Invocation extends Arguments {
+  readonly environment: Environment;
+  /** Ends the process at once. */
+  exit(code: number): void;
+}
+
+/** The command line is invalid, or the server refused the request. */
+export const EXIT_REFUSED = 1;
+
+/** An error with the exit code of the command. All other errors give EXIT_REFUSED. */
+export class CommandError extends Error {
+  constructor(
+    message: string,
+    readonly exitCode: number,
+  ) {
+    super(message);
+  }
+}
+
+/** The key of a flag in `Invocation.flags`: its last name, without dashes. */
+export function keyOf({ names }: Flag): string {
+  return names.at(-1)!.replace(/^-+/, "");
+}

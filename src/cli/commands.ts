@@ -1,0 +1,156 @@
+// The table of all commands. Parser, help and shell completions are made from it.
+
+import { drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
+import { check, DEFAULT_FILE } from "./check.ts";
+import type { Command, Flag, Invocation } from "./command.ts";
+import { diagnose } from "./diag.ts";
+import { explainMessage } from "./explain.ts";
+import { healthcheck } from "./healthcheck.ts";
+import { importFile } from "./import.ts";
+import type { Out } from "./output.ts";
+import { plan } from "./plan.ts";
+import { SERVER_FLAGS, serve } from "./serve.ts";
+import { ServerClient } from "./server-client.ts";
+import { tap } from "./tap.ts";
+import { top } from "./top.ts";
+
+const COUNT = { takes: "count", pattern: /^\d{1,9}$/ };
+const SECONDS = { takes: "seconds", pattern: /^\d{1,6}(?:\.\d+)?$/ };
+
+const JSON_OUTPUT: Flag = { names: ["--json"], says: "Print JSON" };
+const CONFIG: Flag = {
+  names: ["-c", "--config"],
+  takes: "file",
+  says: `Configuration file (default: ${DEFAULT_FILE})`,
+};
+
+/** The flags of commands that need the admin socket. */
+const BY_SOCKET: readonly Flag[] = [
+  JSON_OUTPUT,
+  { names: ["--admin"], takes: "file", says: "Admin socket of the server" },
+];
+
+/** The flags of commands that the monitoring port answers too. */
+const BY_SOCKET_OR_PORT: readonly Flag[] = [
+  ...BY_SOCKET,
+  { names: ["--url"], takes: "http://host:port", pattern: /^https?:\/\/\S+$/, says: "Its monitoring port" },
+];
+
+/** By name; "" is the server itself. */
+export const COMMANDS: Readonly<Record<string, Command>> = {
+  "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
+  check: {
+    says: "Report all errors and warnings of a configuration file",
+    words: [],
+    flags: [CONFIG, JSON_OUTPUT],
+    run: check,
+  },
+  import: {
+    says: "Convert a nats-server configuration to YAML",
+    words: ["<nats.conf>"],
+    flags: [
+      { names: ["--sidecar"], says: "Write the files for a server beside the cluster" },
+      { names: ["-o", "--output"], takes: "file", says: "File to write; with --sidecar, a folder" },
+    ],
+    run: importFile,
+  },
+  plan: {
+    says: "Show what a reload with another configuration would change",
+    words: [],
+    flags: [
+      { ...CONFIG, says: "New configuration" },
+      { names: ["--from"], takes: "file", says: `Running configuration (default: ${DEFAULT_FILE})` },
+    ],
+    run: plan,
+  },
+  explain: {
+    says: "Show who receives a message, and why others do not",
+    words: ["<account>", "<subject>"],
+    flags: [
+      { names: ["--reply"], takes: "subject", says: "Reply subject of the message" },
+      {
+        names: ["--from"],
+        takes: "client|leaf|gateway",
+        pattern: /^(?:client|leaf|gateway)$/,
+        says: "Its source",
+      },
+      { names: ["--size"], ...COUNT, takes: "bytes", says: "Its size" },
+      ...BY_SOCKET_OR_PORT,
+    ],
+    run: asking(explainMessage),
+  },
+  healthcheck: {
+    says: "Query /healthz, and exit with 0 or 1",
+    words: [],
+    flags: [
+      { names: ["--ready"], says: "Query /readyz instead" },
+      { names: ["--live"], says: "Query /livez instead" },
+      { names: ["--timeout"], ...SECONDS, says: "Time limit for the response" },
+      ...BY_SOCKET_OR_PORT,
+    ],
+    run: asking(healthcheck),
+  },
+  top: {
+    says: "Show rates of links, accounts and clients",
+    words: [],
+    flags: [
+      { names: ["--once"], says: "Print one sample and exit" },
+      { names: ["--interval"], ...SECONDS, says: "Time between two samples" },
+      { names: ["--rows"], ...COUNT, says: "Maximum number of rows in a table" },
+      ...BY_SOCKET_OR_PORT,
+    ],
+    run: asking(top),
+  },
+  tap: {
+    says: "Show the messages on a link, given by its name or as cid:N, gid:N, lid:N",
+    words: ["<link>"],
+    flags: [
+      { names: ["--account"], takes: "name", says: "Only messages of this account" },
+      { names: ["--subject"], takes: "pattern", says: "Only messages on these subjects" },
+      { names: ["--limit"], ...COUNT, says: "Exit after this many messages" },
+      { names: ["--rate"], ...COUNT, says: "Maximum number of messages per second" },
+      { names: ["--seconds"], ...SECONDS, says: "Exit after this time" },
+      { names: ["--payload"], says: "Show payloads" },
+      ...BY_SOCKET,
+    ],
+    run: asking(tap),
+  },
+  diag: {
+    says: "Write an archive for a bug report, without secrets",
+    words: [],
+    flags: [{ names: ["-o", "--output"], takes: "file", says: "File to write" }, ...BY_SOCKET_OR_PORT],
+    run: asking(diagnose),
+  },
+  reload: {
+    says: "Reload the configuration file, and show what changed",
+    words: [],
+    flags: BY_SOCKET,
+    run: asking(reload),
+  },
+  drain: { says: "Close clients one by one, then stop", words: [], flags: BY_SOCKET, run: asking(drain) },
+  kick: {
+    says: "Close a connection: cid:N, gid:N, lid:N",
+    words: ["<connection>"],
+    flags: BY_SOCKET,
+    run: asking(kick),
+  },
+  "log-level": {
+    says: "Show or set the log level: error, warn, info, debug, trace",
+    words: ["[level]"],
+    flags: BY_SOCKET,
+    run: asking(logLevel),
+  },
+  yield: {
+    says: "Let the standby take over, in one account or in all",
+    words: ["[account]"],
+    flags: BY_SOCKET,
+    run: asking(yieldToStandby),
+  },
+};
+
+/** Gives a command the running server that its flags name. */
+function asking(
+  run: (server: ServerClient, invocation: Invocation, out: Out) => Promise<number>,
+): Command["run"] {
+  return async (invocation, out) => run(await ServerClient.find(invocation.flags), invocation, out);
+}

@@ -1,0 +1,46 @@
+// Runs a command line: finds its command, parses the arguments, and reports errors.
+
+import { ConfigurationError } from "../config/finding.ts";
+import { nearest } from "../config/schema/nearest.ts";
+import { printable } from "../lib/printable.ts";
+import { errorReport } from "./check.ts";
+import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
+import { COMMANDS } from "./commands.ts";
+import { parseArguments } from "./flags.ts";
+import type { Out } from "./output.ts";
+import { usage } from "./usage.ts";
+
+/** Takes the arguments after the program's name, and returns the exit code. Never throws. */
+export async function runCommandLine(
+  argv: readonly string[],
+  process: Pick<Invocation, "environment" | "exit">,
+  out: Out,
+): Promise<number> {
+  let name = "";
+  try {
+    let rest: readonly string[];
+    [name, rest] = splitCommand(argv);
+    const command = COMMANDS[name]!;
+    const parsed = parseArguments(command, rest);
+    if (parsed.flags["help"] !== "true") return await command.run({ ...parsed, ...process }, out);
+    out.write("stdout", usage(name));
+    return 0;
+  } catch (error) {
+    const message = `${`isthmus ${name}`.trim()}: ${(error as Error).message}`;
+    const lines = message.split("\n").map((line) => `${printable(line)}\n`);
+    out.write("stderr", error instanceof ConfigurationError ? errorReport(error) : lines.join(""));
+    return error instanceof CommandError ? error.exitCode : EXIT_REFUSED;
+  }
+}
+
+function splitCommand(argv: readonly string[]): [name: string, rest: readonly string[]] {
+  const [first = "", ...rest] = argv;
+  // nats-server accepts these two words as well as the flags.
+  if (first === "help" || first === "version") return splitCommand([...rest, `--${first}`]);
+  if (first.startsWith("-")) return ["", argv];
+  if (Object.hasOwn(COMMANDS, first)) return [first, rest];
+  const near = nearest(first, Object.keys(COMMANDS));
+  throw new Error(
+    `unknown command ${JSON.stringify(first)}; ${near === null ? "see --help" : `did you mean ${near}?`}`,
+  );
+}

@@ -1,0 +1,142 @@
+// `isthmus` without a command: runs the server. Its flags are those of nats-server.
+
+import { Appliance } from "../appliance/appliance.ts";
+import type { Load } from "../appliance/control.ts";
+import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
+import { processCount } from "../appliance/processes/seat.ts";
+import { Supervisor } from "../appliance/processes/supervisor.ts";
+import { warmUp } from "../appliance/warm-up.ts";
+import { SETTINGS } from "../config/config.ts";
+import { loadConfiguration, loadText } from "../config/load.ts";
+import type { Overrides } from "../config/overrides.ts";
+import { type Key, readScalar } from "../config/schema/schema.ts";
+import { PRODUCT_VERSION } from "../lib/version.ts";
+import { check } from "./check.ts";
+import { type Arguments, type Flag, type Invocation, keyOf } from "./command.ts";
+import type { Out } from "./output.ts";
+import { SIGNALS, sendSignal } from "./signal.ts";
+
+interface ServerFlag extends Flag {
+  /** The settings that it overrides. */
+  readonly sets?: readonly (keyof Overrides)[];
+  /** Validates its value, so that file and command line accept the same values. */
+  readonly key?: Key;
+}
+
+const { keys } = SETTINGS;
+const PORT = { takes: "port", pattern: /^-?\d+$/ };
+
+export const SERVER_FLAGS: readonly ServerFlag[] = [
+  {
+    names: ["-c", "--config"],
+    takes: "file",
+    says: "Configuration file (YAML, JSON, or nats-server's .conf)",
+  },
+  { names: ["-t"], says: "Test configuration and exit" },
+  {
+    names: ["-a", "--net", "--addr"],
+    takes: "host",
+    says: "Bind to host address (default: 127.0.0.1)",
+    sets: ["host"],
+    key: keys.host,
+  },
+  {
+    names: ["-p", "--port"],
+    ...PORT,
+    says: "Port for clients (default: 4222)",
+    sets: ["port"],
+    key: keys.port,
+  },
+  {
+    names: ["-n", "--name", "--server_name"],
+    takes: "name",
+    says: "Server name (default: auto)",
+    sets: ["serverName"],
+    key: keys.server_name,
+  },
+  { names: ["-P", "--pid"], takes: "file", says: "File to store PID", sets: ["pidFile"], key: keys.pid_file },
+  {
+    names: ["-m", "--http_port"],
+    ...PORT,
+    says: "Port for HTTP monitoring",
+    sets: ["httpPort"],
+    key: keys.http_port,
+  },
+  {
+    names: ["-ms", "--https_port"],
+    ...PORT,
+    says: "Port for HTTPS monitoring",
+    sets: ["httpsPort"],
+    key: keys.https_port,
+  },
+  {
+    names: ["-sl", "--signal"],
+    takes: "signal[=pid]",
+    says: `Signal a running server (${Object.keys(SIGNALS).join(", ")})`,
+  },
+  {
+    names: ["--ports_file_dir"],
+    takes: "dir",
+    says: "Write the listen addresses to isthmus_<pid>.ports here",
+    sets: ["portsFileDir"],
+    key: keys.ports_file_dir,
+  },
+  { names: ["-l", "--log"], takes: "file", says: "File for the log", sets: ["logFile"], key: keys.log_file },
+  {
+    names: ["--log_size_limit"],
+    takes: "size",
+    says: "Size at which the log file is rotated (default: never)",
+    sets: ["logSizeLimit"],
+    key: keys.log_size_limit,
+  },
+  { names: ["-T", "--logtime"], says: "Timestamp log entries (default: true)", sets: ["logtime"] },
+  { names: ["-D", "--debug"], says: "Enable debugging output", sets: ["debug"] },
+  { names: ["-V", "--trace"], says: "Trace the raw protocol", sets: ["trace"] },
+  { names: ["-VV"], says: "Verbose trace (traces system account as well)", sets: ["trace", "traceVerbose"] },
+  { names: ["-DV"], says: "Debug and trace", sets: ["debug", "trace"] },
+  { names: ["-DVV"], says: "Debug and verbose trace", sets: ["debug", "trace", "traceVerbose"] },
+  { names: ["-v", "--version"], says: "Show version" },
+];
+
+/** Runs the server until it is stopped, unless a flag asks for something else. */
+export async function serve(invocation: Invocation, out: Out): Promise<number> {
+  const { flags, environment, exit } = invocation;
+  const file = flags["config"] ?? null;
+  const options = { environment, overrides: overridesOf(flags) };
+  if (flags["version"] === "true") out.line(`isthmus: v${PRODUCT_VERSION}`);
+  else if (flags["signal"] !== undefined) sendSignal(flags["signal"]);
+  else if (flags["t"] === "true") {
+    if (file === null) throw new Error("-t requires a configuration file; write -c <file>");
+    return check(invocation, out, options.overrides);
+  } else {
+    const load: Load = (text) =>
+      text === undefined ? loadConfiguration(file, options) : loadText(text, "request", options);
+    await runServer(load, exit);
+  }
+  return 0;
+}
+
+/** Signal handlers are installed before the first listener opens, so that every stop is clean. */
+async function runServer(load: Load, exit: Invocation["exit"]): Promise<void> {
+  const loaded = load();
+  const isAlone = processCount(loaded.configuration) === 1;
+  const server = isAlone ? new Appliance(loaded, load) : new Supervisor(loaded, load);
+  handleSignals(server, exit);
+  handleUncaughtErrors(server, exit);
+  if (isAlone) warmUp();
+  await Promise.race([server.start(), server.ended]);
+  server.control.watchSecrets(loaded);
+  await server.ended;
+}
+
+/** The settings that the flags override; a later flag wins. Throws an Error that names an invalid one. */
+export function overridesOf(flags: Arguments["flags"]): Overrides {
+  const entries = Object.entries(flags).flatMap(([name, written]) => {
+    const { sets = [], key, takes } = SERVER_FLAGS.find((flag) => keyOf(flag) === name) ?? {};
+    if (key === undefined) return sets.map((setting) => [setting, written === "true"]);
+    const read = readScalar(key.kind, takes === PORT.takes ? Number(written) : written);
+    if ("problem" in read) throw new Error(`--${name}: ${read.problem}`);
+    return sets.map((setting) => [setting, read.value]);
+  });
+  return Object.fromEntries(entries);
+}
