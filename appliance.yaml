@@ -726,7 +726,7 @@ listen: 127.0.0.1:4222
       #publish: {allow: ">", deny: ["admin.>"]}
       #subscribe: {allow: ">", deny: ["admin.>"]}
       #allow_responses: {max: 1, expires: 2m}
-    # Allows the account to use JetStream of other regions (default: only $G, if there are no other accounts).
+    # Allows the account to use JetStream of other servers (default: only $G, if there are no other accounts).
     #jetstream: true
     # Limits of the account and of its connections.
     #limits:

@@ -1,4 +1,4 @@
-// Which accounts may use JetStream in other regions: the same as with a nats-server that has no JetStream
+// Which accounts may use JetStream of other servers: the same as with a nats-server that has no JetStream
 // itself.
 
 import { expect, test } from "bun:test";
@@ -8,7 +8,9 @@ const GATEWAY = "gateway: {name: E, listen: 127.0.0.1:7222}";
 
 test.each([
   ["$G where there is no other account", GATEWAY, ["$G from $SYS"]],
-  ["no account without gateways", "listen: 127.0.0.1:4222", []],
+  ["$G in a cluster without gateways", "cluster: {name: E, listen: 127.0.0.1:6222}", ["$G from $SYS"]],
+  ["no account of a single server", "listen: 127.0.0.1:4222", []],
+  ["no account in a cluster that has only a name", "cluster: {name: E}", []],
   ["no account without a jetstream key", `${GATEWAY}\naccounts: {A: {}}`, []],
   ["an account that enables it", `${GATEWAY}\naccounts: {A: {jetstream: enabled}, B: {}}`, ["A from $SYS"]],
   [

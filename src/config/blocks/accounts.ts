@@ -95,7 +95,7 @@ const ACCOUNT = block(
     ),
     jetstream: key(
       jetStream(),
-      "Allows the account to use JetStream of other regions (default: only $G, if there are no other accounts).",
+      "Allows the account to use JetStream of other servers (default: only $G, if there are no other accounts).",
     ),
     limits: key(LIMITS, "Limits of the account and of its connections."),
     exports: key(EXPORTS, "Streams and services that other accounts may import."),

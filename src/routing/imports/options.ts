@@ -50,7 +50,7 @@ export interface ImportOptions {
   readonly mappings: readonly MappingOptions[];
 }
 
-/** Lets an account use JetStream of other regions. A server without JetStream imports its API from the
+/** Lets an account use JetStream of other servers. A server without JetStream imports its API from the
  *  system account, where all JetStream servers subscribe to it. Source: nats-server 2.15,
  *  enableAllJetStreamServiceImportsAndMappings. Adds the JetStream API to an account's service imports,
  *  unless it has it or is the system account. */
