@@ -21,6 +21,12 @@
 # Name of this server, unique in the super-cluster (default: a generated id). Example:
 #server_name: isthmus-1
 
+# Tags in /varz and in the system account, whose requests can select servers by them. Example:
+#server_tags: ["cloud:aws", "az:1"]
+
+# Texts in /varz and in the system account. Isthmus itself sets product and product_version. Example:
+#server_metadata: {team: platform}
+
 
 # ── Gateways ─────────────────────────────────────────────────────────────────────────────────────────
 

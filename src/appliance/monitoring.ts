@@ -78,9 +78,8 @@ function factsOf(wiring: ApplianceState): MonitorFacts {
     configLoadedAt: wiring.loadedAt,
     reloadFailed: wiring.reloadFailed,
     configDigest: digest,
-    productName: "isthmus",
-    productVersion: PRODUCT_VERSION,
-    tags: [],
+    tags: configuration.labels.tags,
+    metadata: { ...configuration.labels.metadata, product: "isthmus", product_version: PRODUCT_VERSION },
   };
 }
 

@@ -4,6 +4,7 @@ import { ACCOUNTS, AUTHORIZATION, buildIdentity, checkAccounts, operated } from 
 import { buildClient, CLIENTS, checkClients, checkClientTls } from "./blocks/clients.ts";
 import { buildCluster, CLUSTER, checkCluster } from "./blocks/cluster.ts";
 import { buildGateway, checkGateway, GATEWAY } from "./blocks/gateway.ts";
+import { buildLabels, LABELS } from "./blocks/labels.ts";
 import { buildLeaf, checkLeaf, LEAFNODES } from "./blocks/leafnodes.ts";
 import { buildLog, LOGGING } from "./blocks/logging.ts";
 import { buildMonitor, checkMonitoring, MONITORING } from "./blocks/monitoring.ts";
@@ -25,6 +26,7 @@ const IDENTITY = {
     "Name of this server, unique in the super-cluster (default: a generated id).",
     { restart: true },
   ),
+  ...LABELS,
   cluster: key(CLUSTER, "The cluster of this server: its name, and routes to its other servers."),
 };
 
@@ -103,8 +105,6 @@ export const SETTINGS = block(
     write_timeout: SLOW_WRITES,
     connect_error_reports: { what: "how often connection errors are logged" },
     reconnect_error_reports: { what: "how often connection errors are logged" },
-    server_tags: { what: "server tags" },
-    server_metadata: { what: "server metadata" },
     feature_flags: { what: "feature flags" },
     max_closed_clients: { what: "the number of stored closed connections" },
     include: { what: "included files" },
@@ -153,6 +153,7 @@ export function build(settings: Settings, operator: OperatorConfiguration | null
   return {
     /** Null: the server uses its generated id as its name. */
     serverName: settings.server_name ?? null,
+    labels: buildLabels(settings),
     clusterName: cluster?.name ?? gateway?.name ?? null,
     cluster: cluster === undefined ? null : buildCluster(settings, cluster),
     client: buildClient(settings),

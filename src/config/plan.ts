@@ -46,6 +46,7 @@ export function planOf(before: Configuration, after: Configuration): Change[] {
   compare("max_connections, login timeouts", ofArrivals(before), ofArrivals(after), "later");
   compare("write_deadline", deadlines(before), deadlines(after), "now");
   compare("connection_rate", before.connectionRates, after.connectionRates, "now", NEW_CONNECTIONS);
+  compare("server_tags, server_metadata", before.labels, after.labels, "now");
   compare("log", before.log, after.log, "now");
   compare("pid_file", before.pidFile, after.pidFile, "now");
   compare("ports_file_dir", before.portsFileDir, after.portsFileDir, "now");

@@ -79,9 +79,8 @@ export interface MonitorFacts {
   readonly reloadFailed: boolean | null;
   /** `sha256:` and hexadecimal digits. */
   readonly configDigest: string;
-  /** The product's name in `metadata` of /varz. */
-  readonly productName: string;
-  readonly productVersion: string;
+  /** `server_metadata`, with the name and version by which tools recognize Isthmus. */
+  readonly metadata: { readonly product: string; readonly product_version: string };
   readonly tags: readonly string[];
 }
 

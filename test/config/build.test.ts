@@ -14,6 +14,7 @@ const USUAL = { minVersion: "1.2", ciphers: null, curves: null } as const;
 test("an empty file opens only a client listener on loopback", () => {
   expect(configuration("")).toEqual({
     serverName: null,
+    labels: { tags: [], metadata: {} },
     clusterName: null,
     client: {
       listen: { host: "127.0.0.1", port: 4222 },

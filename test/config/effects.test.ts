@@ -25,6 +25,7 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
     "test/config/client-tls.test.ts",
     "insecure cipher suites are accepted with allow_insecure_cipher_suites",
   ],
+  [/^server_(tags|metadata)$/, "test/interop/system-requests.test.ts", "tags and metadata"],
   [/^http$|^http_port$/, "test/cli/process.test.ts", "prints its listen addresses"],
   [/^https$|^https_port$/, "test/interop/client-tls.test.ts", "https monitoring uses the same certificate"],
   [/^http_base_path$/, "test/monitoring/server.test.ts", "http_base_path is the prefix of all endpoints"],

@@ -225,6 +225,8 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
 /** The new values, by the key or the end of its path; flags are inverted. */
 const ENDS: readonly (readonly [string, Value])[] = [
   ["server_name", "other"],
+  ["server_tags", ["c"]],
+  ["server_metadata", { team: "c" }],
   ["cluster.name", "B"],
   ["gateway.name", "C"],
   ["gateways.*.name", "C"],

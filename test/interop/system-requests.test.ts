@@ -36,13 +36,19 @@ function plain(error: ServerReply["error"]): ServerReply["error"] {
   return { ...error, description: error.description.replace(/Go struct field \S+\.(\w+)/, "field $1") };
 }
 
+const labelled = (name: string) => ({
+  ...SYSTEM_ACCOUNTS.top,
+  server_tags: [" AZ:1 ", "az:1", "", name],
+  server_metadata: { Team: "Platform" },
+});
+
 describeWith("requests in the system account of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], () => {
   let world: SuperCluster;
   const ids = new Map<string, string>();
   beforeAll(async () => {
     world = await SuperCluster.start(
-      { name: "ISTHMUS", kind: "isthmus", ...SYSTEM_ACCOUNTS, accounts: ["APP", "OTHER", "SYS"] },
-      { name: "EAST", kind: "2.15", ...SYSTEM_ACCOUNTS, accounts: ["APP", "OTHER", "SYS"] },
+      { name: "ISTHMUS", kind: "isthmus", top: labelled("ISTHMUS"), accounts: ["APP", "OTHER", "SYS"] },
+      { name: "EAST", kind: "2.15", top: labelled("EAST"), accounts: ["APP", "OTHER", "SYS"] },
     );
     await world.meshed();
     for (const name of ["ISTHMUS", "EAST"]) ids.set(name, await idOf(world, name));
@@ -52,6 +58,12 @@ describeWith("requests in the system account of Isthmus and a nats-server 2.15",
 
   const operator = (at: string): Promise<NatsConnection> => world.client(at, { account: "SYS" });
   const of = (name: string, what: string): string => `$SYS.REQ.SERVER.${ids.get(name)}.${what}`;
+
+  test.each(["ISTHMUS", "EAST"])("%s shows its tags and metadata in /varz and in answers", async (name) => {
+    const labels = { tags: ["az:1", name.toLowerCase()], metadata: { Team: "Platform" } };
+    expect(await shown(world, name, "varz")).toMatchObject(labels);
+    expect((await asked(await operator(name), of(name, "STATSZ"))).server).toMatchObject(labels);
+  });
 
   describe.each(["ISTHMUS", "EAST"])("requested at %s", (at) => {
     test.each(VIEWS)("%s is answered by both, by id and all at once", async (what) => {
@@ -97,6 +109,8 @@ describeWith("requests in the system account of Isthmus and a nats-server 2.15",
       ["server_name by part", { server_name: "ISTH" }, ["ISTHMUS1"]],
       ["server_name exactly", { server_name: "ISTHMUS1", exact_match: true }, ["ISTHMUS1"]],
       ["cluster", { cluster: "EAST" }, ["EAST1"]],
+      ["a tag in another case", { tags: ["Az:1 "] }, ["EAST1", "ISTHMUS1"]],
+      ["all tags", { tags: ["az:1", "east"] }, ["EAST1"]],
       ["host", { host: "127.0.0" }, ["EAST1", "ISTHMUS1"]],
     ])("only the selected servers answer: %s", async (_title, filter, wanted) => {
       const client = await operator(at);

@@ -50,7 +50,7 @@ export function* varz(source: MonitorSource, listener: MonitorListener): Sliced<
     config_digest: facts.configDigest,
     ...(facts.tags.length === 0 ? {} : { tags: facts.tags }),
     ...(core.lame === null ? {} : { lame_duck_mode: true }),
-    metadata: { product: facts.productName, product_version: facts.productVersion },
+    metadata: facts.metadata,
     system_account: core.accounts.text(core.users.system),
     ...refused(source),
     ...omitEmpty({ unexpected_errors: core.world.log.errors.count }),

@@ -27,7 +27,7 @@ export class OwnServer {
   head(): Document {
     const { core } = this.source;
     const { serverName: name, host, cluster, version } = core.options.client;
-    const { productName, productVersion, tags } = this.source.facts();
+    const { tags, metadata } = this.source.facts();
     return {
       name,
       host,
@@ -35,7 +35,7 @@ export class OwnServer {
       ...omitEmpty({ cluster }),
       ver: version,
       ...omitEmpty({ tags }),
-      metadata: { product: productName, product_version: productVersion },
+      metadata,
       jetstream: false,
       flags: 0,
       seq: ++this.#sent,

@@ -139,7 +139,7 @@ export function isSelected(values: Values, self: ServerProperties): boolean {
   if (!fits("server_name", self.name) || !fits("host", self.host) || !fits("cluster", self.cluster))
     return false;
   const tags = (values.get("tags") as readonly string[] | undefined) ?? [];
-  if (!tags.every((tag) => self.tags.includes(tag))) return false;
+  if (!tags.every((tag) => self.tags.includes(tag.trim().toLowerCase()))) return false;
   // There is no JetStream, so no domain matches.
   return ((values.get("domain") as string | undefined) ?? "") === "";
 }

@@ -1,0 +1,27 @@
+// `server_tags` and `server_metadata`: labels that monitoring shows, and by which tools select servers.
+
+import type { Settings } from "../config.ts";
+import { key, listOrOne, scalar, table } from "../schema/schema.ts";
+
+/** Any text; nats-server accepts an empty one too. */
+const LABEL = scalar(["string"], { wants: "a text", example: '"az:1"' }, (value) => ({ value }));
+
+export const LABELS = {
+  server_tags: key(
+    listOrOne(LABEL, "a list of tags", '["az:1"]'),
+    "Tags in /varz and in the system account, whose requests can select servers by them.",
+  ),
+  server_metadata: key(
+    table(LABEL, { wants: "a block with a text for each name", example: "{team: platform}" }),
+    "Texts in /varz and in the system account. Isthmus itself sets product and product_version.",
+  ),
+};
+
+export function buildLabels({ server_tags = [], server_metadata = {} }: Settings) {
+  const tags = server_tags.map((tag) => tag.trim().toLowerCase()).filter((tag) => tag !== "");
+  return {
+    /** In lower case, each once. Source: nats-io/jwt, TagList.Add. */
+    tags: [...new Set(tags)],
+    metadata: server_metadata,
+  };
+}
