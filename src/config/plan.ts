@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { IdentityConfiguration } from "./blocks/accounts.ts";
-import type { RemoteConfiguration } from "./blocks/gateway.ts";
+import type { RemoteConfiguration } from "./blocks/gateway-remotes.ts";
 import type { LeafRemoteConfiguration } from "./blocks/leaf-remotes.ts";
 import type { Configuration } from "./config.ts";
 

@@ -1,32 +1,29 @@
 // The `remotes` of `leafnodes`: hubs that this server connects to.
 
 import { isSeed } from "../../accounts/nkey.ts";
-import type { LeafProxy, LeafUrl } from "../../sessions/leaf/options.ts";
+import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import { isSecure, isWebSocket, type Parsed, parseLeafUrl, parseProxyUrl } from "../schema/address.ts";
+import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
 import { duration, flag, JETSTREAM, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
 import { block, key, listOrOne, scalar } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
+import { buildProxy, checkProxy, checkTogether, PROXY } from "./leaf-proxy.ts";
 import type { LeafSettings } from "./leafnodes.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildTls,
-  CHOICES,
   COMMON,
-  callerTls,
-  checkChoices,
   checkPair,
   FILE,
   FIRST,
   HANDSHAKE_TIME,
   handshakeFirst,
   KNOWN_URLS,
-  TIME,
   UNSUPPORTED_CERTIFICATES,
 } from "./tls.ts";
-import { writtenTraffic } from "./traffic.ts";
+import { checkChoices } from "./tls-choices.ts";
 import { GLOBAL_ACCOUNT } from "./users.ts";
 
 const MIGRATE = { what: "JetStream (jetstream_cluster_migrate)", off: OFF };
@@ -34,11 +31,6 @@ const MIGRATE = { what: "JetStream (jetstream_cluster_migrate)", off: OFF };
 function leafUrl() {
   const note = { wants: "a URL", example: "nats://host:7422", secret: "in URL" } as const;
   return scalar(["string"], note, (value): Parsed<LeafUrl> => parseLeafUrl(value));
-}
-
-function proxyUrl() {
-  const note = { wants: "the URL of a proxy", example: "http://host:3128", secret: "in URL" } as const;
-  return scalar(["string"], note, (value): Parsed<string> => parseProxyUrl(value));
 }
 
 function userSeed() {
@@ -76,25 +68,6 @@ const LEAF_REMOTE_TLS = block(
     verify_cert_and_check_known_urls: KNOWN_URLS,
   },
 );
-
-const PROXY_TLS = block(
-  { ...callerTls("proxy"), ...TIME, ...CHOICES },
-  {
-    // nats-server rejects these keys for a proxy.
-    ...UNSUPPORTED_CERTIFICATES,
-    pinned_certs: { what: "pinned_certs for a proxy (nats-server has none either)" },
-  },
-);
-
-export const WAIT = { min: 1, max: 3_600_000 };
-
-const PROXY = block({
-  url: key(proxyUrl(), "URL of the proxy: http://host:port or https://host:port. Required."),
-  username: key(text("a user name", "proxy"), "User name for the proxy."),
-  password: key(secret("a password in quotes"), "Password for the proxy."),
-  timeout: key(duration(WAIT), "Time limit for the proxy to connect to the hub (default: dial_timeout)."),
-  tls: key(PROXY_TLS, "TLS settings for a proxy with an https:// URL."),
-});
 
 const HUB = {
   url: key(
@@ -193,75 +166,19 @@ export const REMOTE = block(
   },
 );
 
-type LeafRemoteSettings = NonNullable<LeafSettings["remotes"]>[number];
+export type LeafRemoteSettings = NonNullable<LeafSettings["remotes"]>[number];
 
 export function checkRemotes(
   remotes: readonly LeafRemoteSettings[],
   accounts: ReadonlySet<string> | null,
   places: Places,
 ): void {
-  const first = new Map<string, number>();
-  const clusters = new Map<string, number>();
   for (const [at, remote] of remotes.entries()) {
     const path: Path = ["leafnodes", "remotes", at];
     checkUrls(remote, path, places);
     checkLogin(remote, path, accounts, places);
     checkTransport(remote, path, places);
-    checkProxy(remote, path, places);
-    if (LINK_KEYS.some((key) => remote[key] === undefined && places.isGiven([...path, key]))) continue;
-    const before = first.get(linkOf(remote));
-    if (before === undefined) {
-      first.set(linkOf(remote), at);
-      warnDuplicateHub(remote, at, clusters, places);
-    } else if (leafUrlsOf(remote).length > 0) {
-      places.onKey(path, `URLs, account and credentials are the same as in remotes[${before}] already`);
-    }
-  }
-}
-
-/** Reports two links with the same login to the same cluster, detected by a common server in their URLs. */
-function warnDuplicateHub(
-  remote: LeafRemoteSettings,
-  at: number,
-  clusters: Map<string, number>,
-  places: Places,
-): void {
-  const { account = GLOBAL_ACCOUNT, credentials = null, nkey = null, disabled } = remote;
-  if (disabled) return;
-  const keys = leafUrlsOf(remote).map(({ host, port, user }) =>
-    JSON.stringify([host.toLowerCase(), port, user, account, credentials, nkey]),
-  );
-  const before = keys.map((key) => clusters.get(key)).find((other) => other !== undefined);
-  for (const key of keys) if (!clusters.has(key)) clusters.set(key, at);
-  if (before === undefined) return;
-  const message = `connects account ${account} to the cluster of remotes[${before}] again, so messages arrive twice; write all URLs of the cluster into one remote`;
-  places.onKey(["leafnodes", "remotes", at], message, "warning");
-}
-
-/**
- * Warns if two accounts are linked to the same cluster and one imports a stream from the other. The cluster
- * usually has the same import, so imported messages arrive over both links.
- */
-export function checkImporters(settings: Settings, places: Places): void {
-  const imports = new Set<string>();
-  for (const { account, imports: all } of writtenTraffic(settings)) {
-    for (const { stream } of all) {
-      if (stream?.account !== undefined) imports.add(pairOf(account, stream.account));
-    }
-  }
-  const remotes = (settings.leafnodes?.remotes ?? []).map((remote, at) => {
-    const servers = leafUrlsOf(remote).map(({ host, port }) => `${host.toLowerCase()}:${port}`);
-    return { at, account: remote.account ?? GLOBAL_ACCOUNT, servers, disabled: remote.disabled };
-  });
-  const linked = imports.size === 0 ? [] : remotes.filter(({ disabled }) => !disabled);
-  for (const { at, account, servers } of linked) {
-    const other = linked.find(
-      (each) =>
-        imports.has(pairOf(account, each.account)) && each.servers.some((one) => servers.includes(one)),
-    );
-    if (other === undefined) continue;
-    const message = `account ${account} imports from account ${other.account}, which remotes[${other.at}] connects to the same cluster: imported messages arrive twice if the cluster has this import too`;
-    places.onKey(["leafnodes", "remotes", at], message, "warning");
+    checkProxy(remote.proxy, path, places);
   }
 }
 
@@ -282,22 +199,7 @@ export function checkIsolation({ gateway, leafnodes }: Settings, places: Places)
   }
 }
 
-const pairOf = (importer: string, exporter: string): string => JSON.stringify([importer, exporter]);
-
 const LOGIN_KEYS = ["user", "password", "token"] as const;
-
-/** A remote with an invalid value in one of these keys is not compared with others. */
-const LINK_KEYS = ["url", "urls", "account", "user", "password", "token", "credentials", "nkey"] as const;
-
-/**
- * Returns a key that identifies the link. The hub closes one of two links with the same key, so they would
- * displace each other. Source: leafnode.md §7.
- */
-function linkOf(remote: LeafRemoteSettings): string {
-  const urls = leafUrlsOf(remote).map((url) => JSON.stringify(Object.entries(url)));
-  const { account = GLOBAL_ACCOUNT, credentials = null, nkey = null } = remote;
-  return JSON.stringify([urls.sort(), account, credentials, nkey]);
-}
 
 function checkUrls(remote: LeafRemoteSettings, path: Path, places: Places): void {
   const one = [...path, "url"];
@@ -361,31 +263,6 @@ function checkTransport(remote: LeafRemoteSettings, path: Path, places: Places):
   places.onKey([...path, "compression"], message, "warning");
 }
 
-function checkProxy({ proxy }: LeafRemoteSettings, path: Path, places: Places): void {
-  if (proxy === undefined) return;
-  const here = [...path, "proxy"];
-  if (places.isMissing([...here, "url"])) {
-    places.onValue([...here, "url"], "a proxy needs a URL; write url: http://host:3128");
-  }
-  checkTogether("username", "password", here, places);
-  if (proxy.tls === undefined) return;
-  checkPair([...here, "tls"], places);
-  checkChoices(proxy.tls, [...here, "tls"], places);
-  if (proxy.url === undefined || isSecure(proxy.url)) return;
-  places.onKey([...here, "tls"], "needs a proxy whose URL is https://");
-}
-
-/** Reports each of two keys that has no effect without the other one. */
-function checkTogether(first: string, second: string, path: Path, places: Places): void {
-  for (const [one, other] of [
-    [first, second],
-    [second, first],
-  ] as const) {
-    if (!places.isGiven([...path, one]) || !places.isMissing([...path, other])) continue;
-    places.onKey([...path, one], `${one} needs ${other} beside it`);
-  }
-}
-
 /** Returns every URL of a remote, `url` first. Those without a login have the one that is written beside
  *  them. */
 export function leafUrlsOf({ url, urls, user, password, token }: LeafRemoteSettings): readonly LeafUrl[] {
@@ -424,12 +301,6 @@ export function buildRemote(leaf: LeafSettings, remote: LeafRemoteSettings) {
 }
 
 export type LeafRemoteConfiguration = ReturnType<typeof buildRemote>;
-
-function buildProxy(proxy: LeafRemoteSettings["proxy"], timeoutMillis: number): LeafProxy | null {
-  if (proxy?.url === undefined) return null;
-  const { url, username = null, password = null, timeout } = proxy;
-  return { url, user: username, password, timeoutMillis: timeout ?? timeoutMillis };
-}
 
 /** An outbound connection starts with TLS or not; unlike a listener it has no first byte to wait for. */
 function buildRemoteTls(tls: NonNullable<LeafRemoteSettings["tls"]>) {

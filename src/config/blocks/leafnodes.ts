@@ -22,7 +22,9 @@ import {
 import { block, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { checkCompression, compressionOf, LEAF_COMPRESSION } from "./compression.ts";
-import { buildRemote, checkImporters, checkIsolation, checkRemotes, REMOTE, WAIT } from "./leaf-remotes.ts";
+import { checkImporters, checkRepeatedRemotes } from "./leaf-duplicates.ts";
+import { WAIT } from "./leaf-proxy.ts";
+import { buildRemote, checkIsolation, checkRemotes, REMOTE } from "./leaf-remotes.ts";
 import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
 import { streamOf } from "./link-stream.ts";
 import { authTimeout, checkListener, connectionRate, listenAddress } from "./listener.ts";
@@ -215,6 +217,7 @@ export function checkLeaf(settings: Settings, places: Places): void {
     checkCompression(remote.compression, [...HERE, "remotes", at, "compression"], places);
   }
   checkRemotes(leaf.remotes ?? [], accounts, places);
+  checkRepeatedRemotes(leaf.remotes ?? [], places);
   checkImporters(settings, places);
   checkIsolation(settings, places);
 }

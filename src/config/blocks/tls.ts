@@ -13,7 +13,7 @@ import {
   type ValueOf,
 } from "../schema/schema.ts";
 import { parseDurationMillis } from "../schema/units.ts";
-import { CIPHER_SUITES, CURVES, cipherSuite, curve, tlsVersion } from "./tls-names.ts";
+import { CHOICES, type ChosenTls, CURVES, checkChoices, versionAndCiphers } from "./tls-choices.ts";
 
 /** Unsupported keys of every `tls` block. */
 export const UNSUPPORTED_CERTIFICATES: UnsupportedKeys = {
@@ -77,22 +77,6 @@ export function handshakeFirst() {
 export const HANDSHAKE_TIME = { min: 1, max: 10 * 60_000 };
 
 export const FILE = "a file name";
-
-/** Keys for the TLS version, cipher suites and curves. */
-export const CHOICES = {
-  min_version: key(tlsVersion(), "Minimum TLS version, 1.2 or 1.3.", { default: "1.2" }),
-  cipher_suites: key(
-    list(cipherSuite(), "a list of cipher suites", "[TLS_...]"),
-    "Cipher suites for TLS 1.2, by their Go names (default: suites with forward secrecy).",
-  ),
-  allow_insecure_cipher_suites: key(flag(), "Allows suites without forward secrecy in cipher_suites.", {
-    default: false,
-  }),
-  curve_preferences: key(
-    list(curve(), "a list of curves", "[X25519]"),
-    "Curves for the key exchange (default: X25519, CurveP256 and CurveP384).",
-  ),
-};
 
 /** Both ends of a gateway connection or a route present a certificate, so inbound and outbound connections
  *  use the same files. */
@@ -265,37 +249,6 @@ export function checkCertificate(
   }
 }
 
-interface ChosenTls {
-  readonly min_version: string;
-  readonly cipher_suites?: readonly string[] | undefined;
-  readonly allow_insecure_cipher_suites: boolean;
-  readonly curve_preferences?: readonly string[] | undefined;
-}
-
-/** Checks the cipher suites and curves of any tls block. */
-export function checkChoices(tls: ChosenTls, path: Path, places: Places): void {
-  const { cipher_suites: suites, curve_preferences: curves } = tls;
-  for (const [key, list] of [
-    ["cipher_suites", suites],
-    ["curve_preferences", curves],
-  ] as const) {
-    if (list?.length === 0 && places.isMissing([...path, key, 0])) {
-      places.onValue([...path, key], "cannot be empty; remove it for the default");
-    }
-  }
-  for (const [at, name] of (suites ?? []).entries()) {
-    const suite = CIPHER_SUITES[name];
-    const here = [...path, "cipher_suites", at];
-    if (suite?.insecure && !tls.allow_insecure_cipher_suites) {
-      places.onValue(here, `${name} is insecure; write allow_insecure_cipher_suites: true to allow it`);
-    } else if (suite?.openssl === null) {
-      places.onValue(here, "without effect: all suites of TLS 1.3 are always enabled", "warning");
-    } else if (suite !== undefined && tls.min_version === "1.3") {
-      places.onValue(here, "without effect: it is a suite of TLS 1.2, and min_version is 1.3", "warning");
-    }
-  }
-}
-
 interface ListenerTls extends ChosenTls {
   readonly verify: boolean;
   readonly verify_and_map: boolean;
@@ -316,16 +269,13 @@ export function checkListenerTls(tls: ListenerTls, path: Path, places: Places): 
   );
 }
 
-interface TlsSettings {
+interface TlsSettings extends ChosenTls {
   readonly cert_file?: string | undefined;
   readonly key_file?: string | undefined;
   readonly ca_file?: string | undefined;
   readonly insecure: boolean;
   readonly timeout: number;
   readonly pinned_certs?: readonly string[] | undefined;
-  readonly min_version: "1.2" | "1.3";
-  readonly cipher_suites?: readonly string[] | undefined;
-  readonly curve_preferences?: readonly string[] | undefined;
 }
 
 interface ListenerTlsSettings extends Omit<TlsSettings, "insecure"> {
@@ -368,17 +318,4 @@ export function buildTcpTls(tls: ValueOf<typeof CLIENT_TLS>) {
     /** Maximum TLS handshakes started per second; null: no limit. */
     handshakesPerSecondMax: tls.connection_rate_limit ?? null,
   };
-}
-
-interface VersionAndCiphers {
-  readonly minVersion: "1.2" | "1.3";
-  /** OpenSSL's names of TLS 1.2 suites; null: the suites that nats-server accepts. */
-  readonly ciphers: readonly string[] | null;
-}
-
-/** If only TLS 1.3 suites are configured, TLS 1.2 is disabled, as in nats-server. */
-function versionAndCiphers({ min_version, cipher_suites }: TlsSettings): VersionAndCiphers {
-  if (cipher_suites === undefined) return { minVersion: min_version, ciphers: null };
-  const ciphers = cipher_suites.flatMap((name) => CIPHER_SUITES[name]?.openssl ?? []);
-  return ciphers.length === 0 ? { minVersion: "1.3", ciphers: null } : { minVersion: min_version, ciphers };
 }

@@ -9,13 +9,13 @@ import { checkListener, connectionRate, listenAddress } from "./listener.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildListenerTls,
-  CHOICES,
   checkListenerTls,
   HANDSHAKE_TIME,
   PINS,
   SHOWN,
   UNSUPPORTED_LISTENER_TLS,
 } from "./tls.ts";
+import { CHOICES } from "./tls-choices.ts";
 import { checkMapping, checkNoAuthUser, writtenUsers } from "./users.ts";
 
 const WEBSOCKET_HANDSHAKE = {

@@ -1,6 +1,6 @@
 // Warnings about who can connect, and about passwords.
 
-import { urlsOf } from "../blocks/gateway.ts";
+import { urlsOf } from "../blocks/gateway-remotes.ts";
 import { admitsGuests, calledBy, isOperated, writtenUsers } from "../blocks/users.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";

@@ -2,7 +2,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { isAddress } from "../../sessions/common/tls-name.ts";
-import { ALL_OTHERS, type GatewaySettings, type RemoteSettings, urlsOf } from "../blocks/gateway.ts";
+import type { GatewaySettings } from "../blocks/gateway.ts";
+import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
 import { rulesOf } from "../blocks/gateway-subjects.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import type { Path, Places } from "../finding.ts";

@@ -109,7 +109,7 @@ export type ValueOf<K> = K extends { readonly value?: infer T } ? Exclude<T, und
 type WithDefault = { readonly default: unknown };
 
 /** The type of a block with these keys. Keys without a default may be absent. */
-type ValuesOf<K extends Keys> = {
+export type ValuesOf<K extends Keys> = {
   [N in keyof K as K[N] extends WithDefault ? N : never]: ValueOf<K[N]["kind"]>;
 } & {
   [N in keyof K as K[N] extends WithDefault ? never : N]?: ValueOf<K[N]["kind"]> | undefined;

@@ -1,12 +1,14 @@
 // TLS versions, cipher suites and curves: nats-server's names and the corresponding OpenSSL names. Source:
 // nats-server 2.15 server/ciphersuites.go, which takes them from Go's crypto/tls.
 
+import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import { flag } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
-import { OTHER_KIND, scalar } from "../schema/schema.ts";
+import { key, list, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
 
 /** TLS 1.2 or 1.3; nats-server does not support older versions either. */
-export function tlsVersion() {
+function tlsVersion() {
   const note = { wants: "a version of TLS", example: '"1.3"', values: ["1.2", "1.3"] };
   return scalar(["string", "number"], note, (value): Parsed<"1.2" | "1.3"> => {
     const written = String(value);
@@ -18,13 +20,13 @@ export function tlsVersion() {
 }
 
 /** A cipher suite by its name in Go. */
-export function cipherSuite() {
+function cipherSuite() {
   const note = { wants: "the name of a cipher suite", example: "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384" };
   return named(note, "cipher suite", Object.keys(CIPHER_SUITES), ABSENT_SUITES);
 }
 
 /** A curve by its name in Go. */
-export function curve() {
+function curve() {
   return named(
     { wants: "the name of a curve", example: "X25519" },
     "curve",
@@ -56,7 +58,7 @@ interface CipherSuite {
   readonly insecure?: boolean;
 }
 
-export const CIPHER_SUITES: Readonly<Record<string, CipherSuite>> = {
+const CIPHER_SUITES: Readonly<Record<string, CipherSuite>> = {
   TLS_AES_128_GCM_SHA256: { openssl: null },
   TLS_AES_256_GCM_SHA384: { openssl: null },
   TLS_CHACHA20_POLY1305_SHA256: { openssl: null },
@@ -97,3 +99,58 @@ export const CURVES: Readonly<Record<string, string>> = {
 
 /** Curves that nats-server supports and the runtime lacks. */
 const ABSENT_CURVES: ReadonlySet<string> = new Set(["SecP256r1MLKEM768", "SecP384r1MLKEM1024"]);
+
+/** Keys for the TLS version, cipher suites and curves. */
+export const CHOICES = {
+  min_version: key(tlsVersion(), "Minimum TLS version, 1.2 or 1.3.", { default: "1.2" }),
+  cipher_suites: key(
+    list(cipherSuite(), "a list of cipher suites", "[TLS_...]"),
+    "Cipher suites for TLS 1.2, by their Go names (default: suites with forward secrecy).",
+  ),
+  allow_insecure_cipher_suites: key(flag(), "Allows suites without forward secrecy in cipher_suites.", {
+    default: false,
+  }),
+  curve_preferences: key(
+    list(curve(), "a list of curves", "[X25519]"),
+    "Curves for the key exchange (default: X25519, CurveP256 and CurveP384).",
+  ),
+};
+
+export type ChosenTls = ValuesOf<typeof CHOICES>;
+
+/** Checks the cipher suites and curves of any tls block. */
+export function checkChoices(tls: ChosenTls, path: Path, places: Places): void {
+  const { cipher_suites: suites, curve_preferences: curves } = tls;
+  for (const [key, list] of [
+    ["cipher_suites", suites],
+    ["curve_preferences", curves],
+  ] as const) {
+    if (list?.length === 0 && places.isMissing([...path, key, 0])) {
+      places.onValue([...path, key], "cannot be empty; remove it for the default");
+    }
+  }
+  for (const [at, name] of (suites ?? []).entries()) {
+    const suite = CIPHER_SUITES[name];
+    const here = [...path, "cipher_suites", at];
+    if (suite?.insecure && !tls.allow_insecure_cipher_suites) {
+      places.onValue(here, `${name} is insecure; write allow_insecure_cipher_suites: true to allow it`);
+    } else if (suite?.openssl === null) {
+      places.onValue(here, "without effect: all suites of TLS 1.3 are always enabled", "warning");
+    } else if (suite !== undefined && tls.min_version === "1.3") {
+      places.onValue(here, "without effect: it is a suite of TLS 1.2, and min_version is 1.3", "warning");
+    }
+  }
+}
+
+interface VersionAndCiphers {
+  readonly minVersion: "1.2" | "1.3";
+  /** OpenSSL's names of TLS 1.2 suites; null: the suites that nats-server accepts. */
+  readonly ciphers: readonly string[] | null;
+}
+
+/** If only TLS 1.3 suites are configured, TLS 1.2 is disabled, as in nats-server. */
+export function versionAndCiphers({ min_version, cipher_suites }: ChosenTls): VersionAndCiphers {
+  if (cipher_suites === undefined) return { minVersion: min_version, ciphers: null };
+  const ciphers = cipher_suites.flatMap((name) => CIPHER_SUITES[name]?.openssl ?? []);
+  return ciphers.length === 0 ? { minVersion: "1.3", ciphers: null } : { minVersion: min_version, ciphers };
+}

@@ -1,0 +1,143 @@
+// The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
+
+import type { ByRemote } from "../../sessions/gateway/options.ts";
+import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
+import type { Settings } from "../config.ts";
+import type { Path, Places } from "../finding.ts";
+import { type GatewayUrl, type Parsed, parseGatewayUrl } from "../schema/address.ts";
+import { name } from "../schema/kinds.ts";
+import { block, key, listOrOne, scalar } from "../schema/schema.ts";
+import type { GatewaySettings } from "./gateway.ts";
+import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
+import { RULES, rulesOf } from "./gateway-subjects.ts";
+import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
+import { buildTls, checkPair, REMOTE_TLS } from "./tls.ts";
+import { checkChoices } from "./tls-choices.ts";
+import { allAccounts } from "./users.ts";
+
+function gatewayUrl() {
+  const note = { wants: "a URL", example: "nats://host:7222", secret: "in URL" } as const;
+  return scalar(["string"], note, (value): Parsed<GatewayUrl> => parseGatewayUrl(value));
+}
+
+export const REMOTE = block({
+  name: key(
+    name("the name of a remote gateway", "region-b"),
+    "Name of the remote cluster: the gateway.name in its own configuration.",
+  ),
+  url: key(gatewayUrl(), "URL of a server in the remote cluster. Can be combined with urls."),
+  urls: key(
+    listOrOne(gatewayUrl(), "a list of URLs", '["nats://host:7222"]'),
+    "URLs of servers in the remote cluster. One reachable server is enough.",
+  ),
+  tls: key(REMOTE_TLS, "TLS settings for connections to this remote cluster (default: gateway.tls)."),
+  authorization: key(
+    REMOTE_AUTHORIZATION,
+    "Login for connections from this cluster, so that no other cluster can use its name.",
+  ),
+  link: key(GATEWAY_LINK, "Keys that differ from gateway.link for this remote cluster."),
+  ...RULES,
+});
+
+export type RemoteSettings = NonNullable<GatewaySettings["gateways"]>[number];
+
+/** The gateway entry whose rules apply to all remotes without their own. */
+export const ALL_OTHERS = "*";
+
+/** Returns every URL of a remote, `url` first. */
+export function urlsOf(remote: RemoteSettings): readonly GatewayUrl[] {
+  return [...(remote.url === undefined ? [] : [remote.url]), ...(remote.urls ?? [])];
+}
+
+export function checkRemotes(settings: Settings, gateway: GatewaySettings, places: Places): void {
+  const first = new Map<string, number>();
+  for (const [at, remote] of (gateway.gateways ?? []).entries()) {
+    const path = ["gateway", "gateways", at];
+    if (places.isMissing([...path, "name"]))
+      places.onValue([...path, "name"], "a remote gateway needs a name; write name: region-b");
+    if (remote.tls !== undefined) {
+      checkPair([...path, "tls"], places);
+      checkChoices(remote.tls, [...path, "tls"], places);
+    }
+    if (remote.name !== undefined) {
+      const before = first.get(remote.name);
+      if (before === undefined) first.set(remote.name, at);
+      else
+        places.onValue(
+          [...path, "name"],
+          `the gateway ${remote.name} is already listed as gateways[${before}]`,
+        );
+    }
+    if (remote.name !== ALL_OTHERS) checkUrls(gateway, remote, path, places);
+    else if (urlsOf(remote).length > 0) places.onValue(path, 'the entry "*" holds rules only, and no URL');
+    checkAccounts(settings, remote, path, places);
+    checkLink(settings, remote.link, [...path, "link"], places);
+  }
+}
+
+/** A rule for an account that does not exist has no effect, so it is an error. */
+function checkAccounts(settings: Settings, remote: RemoteSettings, path: Path, places: Places): void {
+  const known = allAccounts(settings);
+  for (const name of Object.keys(remote.accounts ?? {})) {
+    if (!known.includes(name)) places.onKey([...path, "accounts", name], `there is no account ${name}`);
+  }
+}
+
+function checkUrls(gateway: GatewaySettings, remote: RemoteSettings, path: Path, places: Places): void {
+  const [one, many] = [
+    [...path, "url"],
+    [...path, "urls"],
+  ];
+  const isEmpty = remote.urls !== undefined && remote.urls.length === 0 && places.isMissing([...many, 0]);
+  if (places.isMissing(one) && (places.isMissing(many) || isEmpty)) {
+    places.onValue(many, 'a remote gateway needs a URL; write urls: ["nats://host:7222"]');
+  }
+  const isPlain = gateway.tls === undefined && remote.tls === undefined && remote.name !== gateway.name;
+  const seen = new Set<string>();
+  for (const { scheme, host, port } of urlsOf(remote)) {
+    if (isPlain && scheme === "tls") {
+      places.onValue(
+        remote.urls === undefined ? one : many,
+        "a tls:// URL needs gateway.tls or a tls block beside it",
+      );
+    }
+    const address = `${host.toLowerCase()}:${port}`;
+    if (seen.has(address)) places.onValue(many, `${address} is listed twice`, "warning");
+    seen.add(address);
+  }
+}
+
+export function buildRules(entries: readonly RemoteSettings[]): GatewayRuleOptions {
+  const remotes = new Map<string, RemoteRuleOptions>();
+  for (const entry of entries) {
+    const { name = "" } = entry;
+    const rules = rulesOf(entry, `gateway.gateways[${name}]`);
+    if (rules !== null) remotes.set(name, rules);
+  }
+  return { others: remotes.get(ALL_OTHERS) ?? null, remotes };
+}
+
+/** An entry for all others replaces the keys of the `link` block, like that of a single remote. */
+export function byRemote<T>(
+  gateway: GatewaySettings,
+  entries: readonly RemoteSettings[],
+  build: (link: LinkSettings) => T,
+): ByRemote<T> {
+  const general = { ...gateway.link, ...entries.find(({ name }) => name === ALL_OTHERS)?.link };
+  const own = entries.filter(({ name, link }) => name !== ALL_OTHERS && link !== undefined);
+  const remotes = own.map(({ name = "", link }) => [name, build({ ...general, ...link })] as const);
+  return { others: build(general), remotes: new Map(remotes) };
+}
+
+export function buildRemote(gateway: GatewaySettings, remote: RemoteSettings) {
+  const tls = remote.tls ?? gateway.tls;
+  return {
+    name: remote.name ?? "",
+    urls: urlsOf(remote),
+    /** What this remote must present when it connects; null: the login of the gateway block. */
+    authorization: loginOf(remote.authorization),
+    tls: tls === undefined ? null : buildTls(tls),
+  };
+}
+
+export type RemoteConfiguration = ReturnType<typeof buildRemote>;

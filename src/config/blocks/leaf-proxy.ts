@@ -1,0 +1,66 @@
+// The `proxy` of a leaf node remote: an HTTP proxy on the way to the hub.
+
+import type { LeafProxy } from "../../sessions/leaf/options.ts";
+import type { Path, Places } from "../finding.ts";
+import { isSecure, type Parsed, parseProxyUrl } from "../schema/address.ts";
+import { duration, secret, text } from "../schema/kinds.ts";
+import { block, key, scalar, type ValueOf } from "../schema/schema.ts";
+import { callerTls, checkPair, TIME, UNSUPPORTED_CERTIFICATES } from "./tls.ts";
+import { CHOICES, checkChoices } from "./tls-choices.ts";
+
+function proxyUrl() {
+  const note = { wants: "the URL of a proxy", example: "http://host:3128", secret: "in URL" } as const;
+  return scalar(["string"], note, (value): Parsed<string> => parseProxyUrl(value));
+}
+
+const PROXY_TLS = block(
+  { ...callerTls("proxy"), ...TIME, ...CHOICES },
+  {
+    // nats-server rejects these keys for a proxy.
+    ...UNSUPPORTED_CERTIFICATES,
+    pinned_certs: { what: "pinned_certs for a proxy (nats-server has none either)" },
+  },
+);
+
+export const WAIT = { min: 1, max: 3_600_000 };
+
+export const PROXY = block({
+  url: key(proxyUrl(), "URL of the proxy: http://host:port or https://host:port. Required."),
+  username: key(text("a user name", "proxy"), "User name for the proxy."),
+  password: key(secret("a password in quotes"), "Password for the proxy."),
+  timeout: key(duration(WAIT), "Time limit for the proxy to connect to the hub (default: dial_timeout)."),
+  tls: key(PROXY_TLS, "TLS settings for a proxy with an https:// URL."),
+});
+
+type ProxySettings = ValueOf<typeof PROXY>;
+
+export function checkProxy(proxy: ProxySettings | undefined, path: Path, places: Places): void {
+  if (proxy === undefined) return;
+  const here = [...path, "proxy"];
+  if (places.isMissing([...here, "url"])) {
+    places.onValue([...here, "url"], "a proxy needs a URL; write url: http://host:3128");
+  }
+  checkTogether("username", "password", here, places);
+  if (proxy.tls === undefined) return;
+  checkPair([...here, "tls"], places);
+  checkChoices(proxy.tls, [...here, "tls"], places);
+  if (proxy.url === undefined || isSecure(proxy.url)) return;
+  places.onKey([...here, "tls"], "needs a proxy whose URL is https://");
+}
+
+/** Reports each of two keys that has no effect without the other one. */
+export function checkTogether(first: string, second: string, path: Path, places: Places): void {
+  for (const [one, other] of [
+    [first, second],
+    [second, first],
+  ] as const) {
+    if (!places.isGiven([...path, one]) || !places.isMissing([...path, other])) continue;
+    places.onKey([...path, one], `${one} needs ${other} beside it`);
+  }
+}
+
+export function buildProxy(proxy: ProxySettings | undefined, timeoutMillis: number): LeafProxy | null {
+  if (proxy?.url === undefined) return null;
+  const { url, username = null, password = null, timeout } = proxy;
+  return { url, user: username, password, timeoutMillis: timeout ?? timeoutMillis };
+}
