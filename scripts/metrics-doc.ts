@@ -24,7 +24,6 @@ const HEAD = `# Metrics
   \`gnatsd_gatewayz_*\`, \`gnatsd_leafz_*\`, …). Existing dashboards work without the exporter.
 
 \`/metrics?only=isthmus\` and \`/metrics?only=gnatsd\` return one of the two.
-\`/metrics?only=nats_core\` returns the names of nats-surveyor (\`nats_core_*\`).
 
 - A configured remote has its metrics even while it is down.
 - Counters start at 0 when the process starts, and continue after a reconnection.

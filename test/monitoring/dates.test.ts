@@ -21,7 +21,6 @@ const ASKED = [
   "/subsz",
   "/accountz",
   "/metrics",
-  "/metrics?only=nats_core",
 ];
 
 /** The lines of all documents and metrics. */

@@ -151,7 +151,6 @@ const HTTP = [
   "/leafz?subs=1",
   "/explainz?subject=x",
   "/metrics",
-  "/metrics?only=nats_core",
 ];
 
 const SUBS = '{"subscriptions":true,"limit":100000}';

@@ -1,20 +1,24 @@
 // Metrics of prometheus-nats-exporter under its names and labels, so that its dashboards and alerts work
 // here. As in the exporter, all are gauges.
 
+import { type Clock, dateOf } from "../../lib/clock.ts";
 import { addCounters, Count, makeCounters } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { accstatz } from "../documents/accstatz.ts";
 import { linkedLeafs } from "../documents/connection.ts";
 import { subscriptionCount } from "../documents/connz.ts";
 import type { Document } from "../documents/document.ts";
 import { healthz } from "../documents/healthz.ts";
+import { WHOLE } from "../documents/listing.ts";
 import { routez } from "../documents/routez.ts";
 import { subsz } from "../documents/subsz.ts";
 import { varz } from "../documents/varz.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { MonitorListener, MonitorSource } from "../source.ts";
+import { ACCOUNT_SERIES_MAX } from "./accounts.ts";
 import type { GatewayLink } from "./gateways.ts";
 import { LEAF_SERIES_MAX } from "./leafs.ts";
-import { accountStats, gatewayFigures } from "./shared-figures.ts";
 import { type Labels, labelsOf, type MetricsText, withLabels } from "./text.ts";
 
 /** The exporter omits these too. */
@@ -183,7 +187,9 @@ export class ExporterScrape {
   }
 
   *#accounts(): Sliced<void> {
-    for (const stat of yield* accountStats(this.source)) {
+    const listing = { ...WHOLE, limit: ACCOUNT_SERIES_MAX };
+    const { account_statz } = yield* accstatz(this.source, { unused: true, listing });
+    for (const stat of account_statz as AccountStat[]) {
       yield;
       const names = { account: stat.acc, account_id: stat.acc, account_name: stat.name };
       const labels = withLabels(this.#server, names);
@@ -192,11 +198,11 @@ export class ExporterScrape {
         total_connections: stat.total_conns,
         subscriptions: stat.num_subscriptions,
         leaf_nodes: stat.leafnodes,
-        sent_messages: stat.sent?.msgs ?? 0,
-        sent_bytes: stat.sent?.bytes ?? 0,
-        received_messages: stat.received?.msgs ?? 0,
-        received_bytes: stat.received?.bytes ?? 0,
-        slow_consumers: stat.slow_consumers ?? 0,
+        sent_messages: stat.sent.msgs,
+        sent_bytes: stat.sent.bytes,
+        received_messages: stat.received.msgs,
+        received_bytes: stat.received.bytes,
+        slow_consumers: stat.slow_consumers,
       };
       for (const [name, value] of Object.entries(figures)) {
         this.#add(`gnatsd_accstatz_${name}`, name, labels, value);
@@ -205,10 +211,49 @@ export class ExporterScrape {
   }
 }
 
+/** Values of one gateway connection; null for a remote that is down. */
+function gatewayFigures(
+  session: Session | null,
+  configured: boolean,
+  clock: Clock,
+): Readonly<Record<string, number>> {
+  const now = clock.now();
+  const start = session?.startedAt ?? now;
+  const last = session?.lastActivity ?? now;
+  return {
+    configured: configured ? 1 : 0,
+    conn_start_time_seconds: session === null ? 0 : Math.floor(dateOf(clock, start) / 1_000),
+    conn_last_activity_seconds: session === null ? 0 : Math.floor(dateOf(clock, last) / 1_000),
+    conn_uptime_seconds: Math.floor((now - start) / 1_000),
+    conn_idle_seconds: Math.floor((now - last) / 1_000),
+    conn_rtt: (session?.heartbeat.rttMillis ?? 0) / 1_000,
+    conn_pending_bytes: session?.egress.pendingBytes ?? 0,
+    conn_in_msgs: session?.counters[Count.InMessages] ?? 0,
+    conn_out_msgs: session?.counters[Count.OutMessages] ?? 0,
+    conn_in_bytes: session?.counters[Count.InBytes] ?? 0,
+    conn_out_bytes: session?.counters[Count.OutBytes] ?? 0,
+    // Only outbound connections receive the remote cluster's interest.
+    conn_subscriptions: session instanceof GatewayOutbound ? session.interestCount : 0,
+  };
+}
+
 function joined(path: readonly string[]): string {
   return path
     .join("_")
     .replaceAll(/[^a-zA-Z0-9_]/g, "_")
     .replaceAll(/_+/g, "_")
     .replaceAll(/^_|_$/g, "");
+}
+
+/** One account in /accstatz. */
+interface AccountStat {
+  readonly acc: string;
+  readonly name: string;
+  readonly conns: number;
+  readonly leafnodes: number;
+  readonly total_conns: number;
+  readonly num_subscriptions: number;
+  readonly sent: { readonly msgs: number; readonly bytes: number };
+  readonly received: { readonly msgs: number; readonly bytes: number };
+  readonly slow_consumers: number;
 }

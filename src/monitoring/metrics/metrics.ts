@@ -1,4 +1,4 @@
-// /metrics: Isthmus's own metrics, and those of prometheus-nats-exporter and nats-surveyor.
+// /metrics: Isthmus's own metrics, and those of prometheus-nats-exporter.
 
 import { type Query, QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
@@ -10,12 +10,11 @@ import { scrapeGateways, shownLinks } from "./gateways.ts";
 import { scrapeLeafs } from "./leafs.ts";
 import { scrapeProcess } from "./process.ts";
 import { scrapeRoutes } from "./routes.ts";
-import { SurveyorScrape } from "./surveyor.ts";
 import { MetricsText } from "./text.ts";
 
 export interface MetricsOptions {
-  /** Which metrics: Isthmus's own, the exporter's or the surveyor's; "" for the first two. */
-  readonly only: "" | "isthmus" | "gnatsd" | "nats_core";
+  /** Which metrics: Isthmus's own or the exporter's; "" for both. */
+  readonly only: "" | "isthmus" | "gnatsd";
 }
 
 export function metricsOptions(query: Query): MetricsOptions {
@@ -24,10 +23,13 @@ export function metricsOptions(query: Query): MetricsOptions {
     case "":
     case "isthmus":
     case "gnatsd":
-    case "nats_core":
       return { only };
+    case "nats_core":
+      throw new QueryError(
+        "only=nats_core was removed: use only=isthmus or only=gnatsd, or run nats-surveyor with a user of the system account",
+      );
   }
-  throw new QueryError("only can be isthmus, gnatsd or nats_core");
+  throw new QueryError("only can be isthmus or gnatsd");
 }
 
 /** A connection may close between two slices. Each series therefore adds up the closed and the open
@@ -52,6 +54,5 @@ export function* metrics(
   if (only === "" || only === "gnatsd") {
     yield* new ExporterScrape(text, source, listener).scrape(shownLinks(core, removedRemotes));
   }
-  if (only === "nats_core") yield* new SurveyorScrape(text, source).scrape(shownLinks(core, removedRemotes));
   return yield* text.bytes();
 }
