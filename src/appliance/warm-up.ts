@@ -3,7 +3,6 @@
 // remotes and clients reconnect at once. docs/develop/decisions/0014.
 
 import type { Clock, Millis } from "../lib/clock.ts";
-import { runAtOnce } from "../monitoring/slices.ts";
 import { Count } from "../sessions/common/counters.ts";
 import { Region } from "./warm-up-region.ts";
 
@@ -63,5 +62,5 @@ export function warmUp(millis = WARM_UP_MILLIS): number {
     for (const region of both) region.disconnect();
     runUntilIdle(both);
   }
-  return both.reduce((sum, { core }) => sum + runAtOnce(core.totals()).gateways[Count.InMessages]!, 0);
+  return both.reduce((sum, { core }) => sum + core.totals().gateways[Count.InMessages]!, 0);
 }

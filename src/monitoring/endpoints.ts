@@ -78,7 +78,7 @@ const json = (document: Document): Answer => ({ status: 200, document, indent: 2
 /** By path without the base path. */
 export const ENDPOINTS: ReadonlyMap<string, Endpoint> = new Map<string, Endpoint>([
   constant("/", (_source, _query, { basePath }) => ({ body: indexPage(basePath), type: HTML })),
-  endpoint("/varz", (source, _query, listener) => varz(source, listener)),
+  constant("/varz", (source, _query, listener) => json(varz(source, listener))),
   endpoint("/gatewayz", (source, query) => gatewayz(source, gatewayzOptions(query))),
   endpoint("/connz", (source, query) => connz(source, connzOptions(query))),
   SUBSZ,

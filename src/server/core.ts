@@ -435,8 +435,8 @@ export class Core implements ClientHost, RoutingHost {
     return new Egress(this.arena, this.dirties, pendingMax, lanes);
   }
 
-  /** Messages and bytes of all connections, open and closed. Yields between them. */
-  totals(): Generator<void, Totals> {
+  /** Messages and bytes of all connections, open and closed. */
+  totals(): Totals {
     return totalsOf(this.removedRemotes.counters, this.sessions.values());
   }
 }

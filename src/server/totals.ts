@@ -27,16 +27,8 @@ function countedKind({ kind }: Session): CountedKind {
   return kind === Kind.Client ? "clients" : "gateways";
 }
 
-/** Number of connections that are added in one step. */
-const ADDED_AT_ONCE = 32;
-
-/** Yields after a few connections, so that the caller can make pauses. The counters of closed connections and
- *  the list of open ones are taken at the same moment: one that closes in a pause is neither missing nor
- *  counted twice, so that the sums never decrease. */
-export function* totalsOf(
-  past: Readonly<Record<CountedKind, Float64Array>>,
-  open: Iterable<Session>,
-): Generator<void, Totals> {
+/** The counters of closed and open connections together. */
+export function totalsOf(past: Readonly<Record<CountedKind, Float64Array>>, open: Iterable<Session>): Totals {
   const totals = {
     clients: past.clients.slice(),
     gateways: past.gateways.slice(),
@@ -44,10 +36,7 @@ export function* totalsOf(
     routes: past.routes.slice(),
     all: makeCounters(),
   };
-  for (const [i, session] of [...open].entries()) {
-    addCounters(totals[countedKind(session)], session.counters);
-    if (i % ADDED_AT_ONCE === 0) yield;
-  }
+  for (const session of open) addCounters(totals[countedKind(session)], session.counters);
   for (const kind of ["clients", "gateways", "leafs", "routes"] as const)
     addCounters(totals.all, totals[kind]);
   return totals;

@@ -129,10 +129,7 @@ describe("a configured remote", () => {
     expect(web!.urls).toEqual(["wss://[::1]:443/base"]);
     instance.core.leafDialFailed(instance.leafDials.shift()!, "connection refused", instance.now);
     const listener = { host: "", port: 0, basePath: "", requests: new Map() };
-    const all = JSON.stringify([
-      ask(instance, "subs=1&history=1"),
-      runAtOnce(varz(instance.source, listener)),
-    ]);
+    const all = JSON.stringify([ask(instance, "subs=1&history=1"), varz(instance.source, listener)]);
     expect(all).not.toContain("secret");
     expect(all).not.toContain("u@");
   });

@@ -1,8 +1,9 @@
-// Every monitoring answer, over HTTP and in the system account, is made in slices with limited work each. The
-// tests count the work in virtual time.
+// Long lists in monitoring answers, over HTTP and in the system account, are made in slices with limited work
+// each. The tests count the work in virtual time.
 
 import { describe, expect, test } from "bun:test";
 import { jsonInSlices } from "../../src/monitoring/answer-text.ts";
+import { accstatz } from "../../src/monitoring/documents/accstatz.ts";
 import { subsz, subszOptions } from "../../src/monitoring/documents/subsz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
 import { Query } from "../../src/monitoring/query.ts";
@@ -39,7 +40,7 @@ class World implements BudgetClock {
   }
 }
 
-/** Counts how often the state of connections and subjects is read. */
+/** Counts reads of subjects, and of the fields of a connection that only its row or its sort key needs. */
 class Looks {
   now = 0;
   all = 0;
@@ -49,7 +50,7 @@ class Looks {
     const { core } = instance;
     this.#count(core.store, "subjectText", "subjectLength", "rowOwner");
     this.#count(core.subscriptions, "subject");
-    for (const session of core.sessions.values()) this.#countReads(session, "account", "counters");
+    for (const session of core.sessions.values()) this.#countReads(session, "remote", "lastActivity");
   }
 
   sliced(): void {
@@ -71,12 +72,15 @@ class Looks {
 
   #countReads(session: Session, ...fields: string[]): void {
     for (const name of fields) {
-      const value = Reflect.get(session, name) as unknown;
+      let value = Reflect.get(session, name) as unknown;
       const get = (): unknown => {
         this.now++;
         return value;
       };
-      Object.defineProperty(session, name, { get });
+      const set = (next: unknown): void => {
+        value = next;
+      };
+      Object.defineProperty(session, name, { get, set });
     }
   }
 }
@@ -138,45 +142,46 @@ class Crowd {
 
 const ID = OPTIONS.client.serverId;
 
+/** These only add up counters, which needs no pauses. */
+const HTTP_SUMS = ["/varz", "/accountz?acc=$G", "/accstatz", "/metrics"];
+
 const HTTP = [
-  "/varz",
   "/connz?subs=detail&limit=100000",
-  "/connz?sort=bytes_to&limit=100000",
+  "/connz?sort=last&limit=1",
   "/connz?acc=$G&filter_subject=t",
   "/subsz?subs=1&limit=100000",
   "/subsz?subs=1&test=t",
-  "/accountz?acc=$G",
-  "/accstatz",
   "/gatewayz?accs=1&subs=detail",
   "/leafz?subs=1",
   "/explainz?subject=x",
-  "/metrics",
 ];
 
 const SUBS = '{"subscriptions":true,"limit":100000}';
 const SYSTEM_REQUESTS: readonly (readonly [subject: string, body: string])[] = [
-  ["$SYS.REQ.SERVER.PING", ""],
   ["$SYS.REQ.SERVER.PING.CONNZ", SUBS],
-  [`$SYS.REQ.SERVER.${ID}.VARZ`, ""],
   [`$SYS.REQ.SERVER.${ID}.CONNZ`, SUBS],
   [`$SYS.REQ.SERVER.${ID}.SUBSZ`, SUBS],
   [`$SYS.REQ.SERVER.${ID}.GATEWAYZ`, '{"accounts":true,"subscriptions":true}'],
   [`$SYS.REQ.SERVER.${ID}.LEAFZ`, SUBS],
-  [`$SYS.REQ.SERVER.${ID}.ACCOUNTZ`, '{"account":"$G"}'],
-  [`$SYS.REQ.SERVER.${ID}.ACCSTATZ`, ""],
-  [`$SYS.REQ.SERVER.${ID}.STATSZ`, ""],
   ["$SYS.REQ.ACCOUNT.$G.CONNZ", SUBS],
   ["$SYS.REQ.ACCOUNT.$G.SUBSZ", ""],
   ["$SYS.REQ.ACCOUNT.$G.LEAFZ", SUBS],
-  ["$SYS.REQ.ACCOUNT.$G.INFO", ""],
-  ["$SYS.REQ.ACCOUNT.$G.STATZ", ""],
-  ["$SYS.REQ.ACCOUNT.$G.CONNS", ""],
   ["$SYS.REQ.ACCOUNT.NSUBS", '{"acc":"$G","subject":"s.>"}'],
 ];
 
+const SYSTEM_SUMS: typeof SYSTEM_REQUESTS = [
+  ["$SYS.REQ.SERVER.PING", ""],
+  [`$SYS.REQ.SERVER.${ID}.VARZ`, ""],
+  [`$SYS.REQ.SERVER.${ID}.ACCOUNTZ`, '{"account":"$G"}'],
+  [`$SYS.REQ.SERVER.${ID}.ACCSTATZ`, ""],
+  [`$SYS.REQ.SERVER.${ID}.STATSZ`, ""],
+  ["$SYS.REQ.ACCOUNT.$G.INFO", ""],
+  ["$SYS.REQ.ACCOUNT.$G.STATZ", ""],
+  ["$SYS.REQ.ACCOUNT.$G.CONNS", ""],
+];
+
 describe("messages are forwarded between the slices of", () => {
-  const isSliced = async (ask: (crowd: Crowd) => Promise<string>): Promise<void> => {
-    const crowd = new Crowd();
+  const isSliced = async (ask: (crowd: Crowd) => Promise<string>, crowd = new Crowd()): Promise<void> => {
     const looks = new Looks(crowd.instance);
     crowd.world.pause = () => looks.sliced();
     await ask(crowd);
@@ -186,6 +191,11 @@ describe("messages are forwarded between the slices of", () => {
   };
 
   test.each(HTTP)("%s", (path) => isSliced((crowd) => crowd.http(path)));
+  test.each(["/metrics", "/leafz"])("%s with many leaf nodes", (path) => {
+    const crowd = new Crowd();
+    for (let i = 0; i < MANY; i++) crowd.instance.spoke(`shop-${i}`, "sam");
+    return isSliced(() => crowd.http(path), crowd);
+  });
   test.each(SYSTEM_REQUESTS)("%s", (subject, body) => isSliced((crowd) => crowd.system(subject, body)));
 });
 
@@ -203,12 +213,12 @@ test("connections that open and close between two slices break no response", asy
     instance.feed(instance.client(), `SUB new.${pauses} 1\r\nSUB x q${pauses} q\r\n`);
     instance.feed(instance.spoke(`edge-${pauses}`), "LS+ new\r\n");
   };
-  for (const path of HTTP) {
+  for (const path of [...HTTP, ...HTTP_SUMS]) {
     changes = 0;
     const text = await crowd.http(path);
     if (!path.startsWith("/metrics")) expect(JSON.parse(text)).toBeObject();
   }
-  for (const [subject, body] of SYSTEM_REQUESTS) {
+  for (const [subject, body] of [...SYSTEM_REQUESTS, ...SYSTEM_SUMS]) {
     changes = 0;
     const answer: unknown = JSON.parse(await crowd.system(subject, body));
     expect(answer).not.toHaveProperty("error");
@@ -223,12 +233,12 @@ test("a connection that closes between two slices is counted once", () => {
   const instance = new MonitoredInstance();
   const clients = Array.from({ length: 200 }, () => instance.client());
   for (const client of clients) instance.feed(client, "PUB a 1\r\nx\r\n");
-  const view = varz(instance.source, LISTENER);
-  for (let i = 0; i < 4; i++) view.next();
+  const view = accstatz(instance.source, { unused: true });
+  expect(view.next().done).toBe(false);
   for (const client of clients) client.lost("Client Closed", instance.now);
   expect(instance.core.clients.size).toBe(0);
-  expect(runAtOnce(view)).toMatchObject({ in_msgs: 200, in_client_msgs: 200 });
-  expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject({ in_msgs: 200, in_client_msgs: 200 });
+  expect(runAtOnce(view)).toHaveProperty("account_statz.0.received.msgs", 200);
+  expect(varz(instance.source, LISTENER)).toMatchObject({ in_msgs: 200, in_client_msgs: 200 });
 });
 
 test("subscriptions that end between two slices are not listed, and neither are their replacements", () => {

@@ -30,7 +30,7 @@ function subscribed(): MonitoredInstance {
 
 describe("/varz", () => {
   test("has every field that nats-server shows, with the same type", () => {
-    expectShape(runAtOnce(varz(subscribed().source, LISTENER)), VARZ);
+    expectShape(varz(subscribed().source, LISTENER), VARZ);
   });
 
   test("counts messages of clients and gateways together, and those of clients separately", () => {
@@ -42,10 +42,10 @@ describe("/varz", () => {
     instance.feed(sam, "PUB nothing 1\r\nx\r\n");
     const figures = { in_msgs: 3, in_bytes: 9, in_client_msgs: 2, in_client_bytes: 6 };
     const more = { out_msgs: 3, out_bytes: 13, out_client_msgs: 3, out_client_bytes: 13 };
-    expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject({ ...figures, ...more });
+    expect(varz(instance.source, LISTENER)).toMatchObject({ ...figures, ...more });
     sam.lost("Client Closed", instance.now);
     inbound.lost("Read Error", instance.now);
-    expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject({ ...figures, ...more });
+    expect(varz(instance.source, LISTENER)).toMatchObject({ ...figures, ...more });
   });
 
   test("counts connections, client subscriptions, slow consumers and stale connections by kind", () => {
@@ -57,7 +57,7 @@ describe("/varz", () => {
     const stale = instance.accepted("EAST");
     stale.close("Stale Connection");
     stale.lost("Client Closed", instance.now);
-    expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject({
+    expect(varz(instance.source, LISTENER)).toMatchObject({
       connections: 2,
       total_connections: 5,
       subscriptions: 3,
@@ -77,16 +77,16 @@ describe("/varz", () => {
     end(first);
     for (let i = 1; i < CLOSED_MAX; i++)
       end(instance.core.acceptClient({ ip: "127.0.0.1", port: i }, instance.now));
-    expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject({ in_msgs: 1, in_client_msgs: 1 });
+    expect(varz(instance.source, LISTENER)).toMatchObject({ in_msgs: 1, in_client_msgs: 1 });
     end(instance.core.acceptClient({ ip: "127.0.0.1", port: 1 }, instance.now));
     const figures = { in_msgs: 1, in_client_msgs: 1, total_connections: CLOSED_MAX + 1 };
-    expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject(figures);
+    expect(varz(instance.source, LISTENER)).toMatchObject(figures);
   });
 
   test("has the gateway with its configured remotes and their discovered URLs", () => {
     const instance = subscribed();
     instance.accepted("IMPLICIT");
-    const { gateway } = runAtOnce(varz(instance.source, LISTENER));
+    const { gateway } = varz(instance.source, LISTENER);
     expect(gateway).toEqual({
       name: "HOME",
       host: "127.0.0.1",
@@ -98,13 +98,13 @@ describe("/varz", () => {
       ],
       write_deadline: 10_000_000_000,
     });
-    const none = runAtOnce(varz(new MonitoredInstance({ ...OPTIONS, gateway: null }).source, LISTENER));
+    const none = varz(new MonitoredInstance({ ...OPTIONS, gateway: null }).source, LISTENER);
     expect(none).toMatchObject({ gateway: {} });
   });
 
   test("has the listener for leaf nodes", () => {
-    expect(runAtOnce(varz(new MonitoredInstance().source, LISTENER))).toMatchObject({ leafnodes: 0 });
-    expect(runAtOnce(varz(new MonitoredInstance().source, LISTENER))["leaf"]).toEqual({
+    expect(varz(new MonitoredInstance().source, LISTENER)).toMatchObject({ leafnodes: 0 });
+    expect(varz(new MonitoredInstance().source, LISTENER)["leaf"]).toEqual({
       host: "127.0.0.1",
       port: 7_422,
       auth_timeout: 2,
@@ -115,9 +115,9 @@ describe("/varz", () => {
       listening({ tlsRequired: true, tlsVerify: true, authTimeoutMillis: 3_000 }),
     );
     const fields = { tls_required: true, tls_verify: true, auth_timeout: 3 };
-    expect(runAtOnce(varz(secure.source, LISTENER))).toMatchObject({ leaf: fields });
+    expect(varz(secure.source, LISTENER)).toMatchObject({ leaf: fields });
     const none = new MonitoredInstance({ ...OPTIONS, leaf: null });
-    expect(runAtOnce(varz(none.source, LISTENER))["leaf"]).toEqual({});
+    expect(varz(none.source, LISTENER)["leaf"]).toEqual({});
   });
 
   test("has the expiry date of the certificate for leaf nodes", () => {
@@ -125,7 +125,7 @@ describe("/varz", () => {
     const facts = source.facts();
     const listener = { ...facts.leaf!.listener!, tlsCertNotAfter: Date.UTC(2027, 0, 1) };
     const leaf = { ...facts.leaf!, listener };
-    const shown = runAtOnce(varz({ ...source, facts: () => ({ ...facts, leaf }) }, LISTENER));
+    const shown = varz({ ...source, facts: () => ({ ...facts, leaf }) }, LISTENER);
     expect(shown).toMatchObject({ leaf: { tls_cert_not_after: "2027-01-01T00:00:00Z" } });
   });
 
@@ -138,7 +138,7 @@ describe("/varz", () => {
     const instance = new MonitoredInstance({ ...options, leaf: { ...options.leaf!, listen: null } });
     instance.core.start(instance.now);
     instance.hub("east");
-    const { leaf } = runAtOnce(varz(instance.source, LISTENER)) as { leaf: Record<string, unknown> };
+    const { leaf } = varz(instance.source, LISTENER) as { leaf: Record<string, unknown> };
     expect(leaf).toEqual({
       remotes: [
         {
@@ -155,7 +155,7 @@ describe("/varz", () => {
 
   test("counts connected leaf nodes, their messages, slow consumers and stale connections", () => {
     const instance = new MonitoredInstance();
-    const before = runAtOnce(varz(instance.source, LISTENER));
+    const before = varz(instance.source, LISTENER);
     expect(before).toMatchObject({ slow_consumer_stats: { leafs: 0 }, stale_connection_stats: { leafs: 0 } });
     const leaf = instance.spoke("edge");
     instance.feed(leaf, "LS+ up\r\nLMSG down 4\r\nfour\r\n");
@@ -163,13 +163,13 @@ describe("/varz", () => {
     instance.rawLeaf();
     const figures = { in_msgs: 2, in_bytes: 6, out_msgs: 1, out_bytes: 2, in_client_msgs: 1 };
     const now = { leafnodes: 1, connections: 1, total_connections: 3, subscriptions: 2 };
-    expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject({ ...figures, ...now });
+    expect(varz(instance.source, LISTENER)).toMatchObject({ ...figures, ...now });
     leaf.close("Slow Consumer (Pending Bytes)", null, true);
     leaf.lost("Client Closed", instance.now);
     const stale = instance.spoke("stale");
     stale.close("Stale Connection");
     stale.lost("Client Closed", instance.now);
-    expect(runAtOnce(varz(instance.source, LISTENER))).toMatchObject({
+    expect(varz(instance.source, LISTENER)).toMatchObject({
       ...figures,
       leafnodes: 0,
       subscriptions: 1,
@@ -181,7 +181,7 @@ describe("/varz", () => {
   });
 
   test("has nats-server's version, and product and its version in the metadata", () => {
-    const shown = runAtOnce(varz(subscribed().source, LISTENER));
+    const shown = varz(subscribed().source, LISTENER);
     expect(shown).toMatchObject({
       version: "2.15.2",
       metadata: { product: "isthmus", product_version: "0.1.0" },

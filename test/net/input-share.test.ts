@@ -10,7 +10,6 @@ import type { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import { constants, deflateRawSync } from "node:zlib";
 import { SystemClock } from "../../src/lib/clock.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { Driver } from "../../src/net/driver.ts";
 import { TlsContext } from "../../src/net/tls/context.ts";
 import type { TlsSettings } from "../../src/net/tls/settings.ts";
@@ -100,7 +99,7 @@ let driver: Driver;
 let isthmus: TestServer;
 /** The most messages that were read in one piece. */
 let most = 0;
-const read = (): number => runAtOnce(isthmus.core.totals()).all[Count.InMessages]!;
+const read = (): number => isthmus.core.totals().all[Count.InMessages]!;
 
 /** An appliance that counts what it reads between two calls of the driver. */
 function start(tls: TlsSettings = ALL_CLEAR): void {

@@ -4,7 +4,6 @@ import type { Millis } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { NO_ADDRESSES } from "../../src/protocol/route-documents.ts";
 import type { ImportOptions } from "../../src/routing/imports/options.ts";
 import type { AccountsOptions } from "../../src/server/configured-users.ts";
@@ -434,7 +433,7 @@ export class TestServer {
 
   /** Number of messages dropped because too much output was pending. */
   get dropped(): number {
-    return runAtOnce(this.core.totals()).all[Count.Dropped]!;
+    return this.core.totals().all[Count.Dropped]!;
   }
 
   account(name: string): number {

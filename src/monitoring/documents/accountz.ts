@@ -37,7 +37,7 @@ export function* accountz(
   yield* forEachInSlices(core.clients, (client) => {
     if (client.account === id) clients++;
   });
-  const subscriptions = yield* countSubscriptions(core, account);
+  const subscriptions = countSubscriptions(core, account);
   return {
     ...fields,
     account_detail: {

@@ -72,7 +72,7 @@ function* connectedByAccount(core: Core): Sliced<ReadonlyMap<number, Connected>>
     own.clients++;
     own.subscriptions += subscriptions.size;
   });
-  yield* forEachInSlices(yield* linkedLeafs(core), ({ account, rows }) => {
+  yield* forEachInSlices(linkedLeafs(core), ({ account, rows }) => {
     const own = connected.get(account);
     if (own === undefined) return;
     own.leafs++;

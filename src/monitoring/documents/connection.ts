@@ -10,7 +10,6 @@ import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import type { Document } from "./document.ts";
 import { dateText, rttText, timeText, uptimeText } from "./format.ts";
@@ -127,10 +126,8 @@ export function inAccount(core: Core, name: string): (session: { readonly accoun
 }
 
 /** Connections after their handshake that are neither closing nor broken, sorted by id. */
-export function* linkedLeafs(core: Core): Sliced<LeafSession[]> {
-  const linked: LeafSession[] = [];
-  yield* forEachInSlices(core.leafs?.all ?? [], (leaf) => {
-    if (leaf.ready && leaf.closing === null && leaf.awaySince === NEVER) linked.push(leaf);
-  });
-  return linked.sort((a, b) => a.id - b.id);
+export function linkedLeafs(core: Core): LeafSession[] {
+  return [...(core.leafs?.all ?? [])]
+    .filter((leaf) => leaf.ready && leaf.closing === null && leaf.awaySince === NEVER)
+    .sort((a, b) => a.id - b.id);
 }

@@ -193,7 +193,7 @@ function leafLists({ id, rows }: LeafSession, subjects: readonly string[], subs:
 
 function* openEntries(core: Core, isListed: (session: Listed["session"]) => boolean): Sliced<Listed[]> {
   const entries: Listed[] = [];
-  for (const sessions of [core.clients, yield* linkedLeafs(core)]) {
+  for (const sessions of [core.clients, linkedLeafs(core)]) {
     yield* forEachInSlices<ClientSession | LeafSession>(sessions, (session) => {
       if (isListed(session)) entries.push({ session, stop: null, reason: "" });
     });

@@ -118,7 +118,7 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Doc
 function* chosenLinks(core: Core, options: LeafzOptions): Sliced<Named[]> {
   const { account, id = 0, solicited = null } = options;
   const chosen: Named[] = [];
-  yield* forEachInSlices(yield* linkedLeafs(core), (link) => {
+  yield* forEachInSlices(linkedLeafs(core), (link) => {
     const name = nameOf(core, link);
     const isOfAccount = account === "" || name === account;
     const isOfKind = solicited === null || link.solicited === solicited;

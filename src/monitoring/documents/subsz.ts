@@ -7,7 +7,7 @@ import { isPublishable } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { type Query, QueryError } from "../query.ts";
-import { forEachInSlices, Pace, type Sliced } from "../slices.ts";
+import { Pace, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { inAccount, linkedLeafs } from "./connection.ts";
 import { type Document, head, page } from "./document.ts";
@@ -57,7 +57,7 @@ export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Doc
   const { offset, limit } = page(options.offset, options.limit);
   const fields = {
     ...head(source),
-    ...sublistStats(yield* countSubscriptions(core, options.account)),
+    ...sublistStats(countSubscriptions(core, options.account)),
     total: 0,
     offset,
     limit,
@@ -83,15 +83,11 @@ export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Doc
 }
 
 /** Subscriptions of clients and leaf nodes in one account; "": in all accounts. */
-export function* countSubscriptions(core: Core, account: string): Sliced<number> {
+export function countSubscriptions(core: Core, account: string): number {
   const isOfAccount = inAccount(core, account);
   let count = 0;
-  yield* forEachInSlices(core.clients, (client) => {
-    if (isOfAccount(client)) count += client.subscriptions.size;
-  });
-  yield* forEachInSlices(yield* linkedLeafs(core), (leaf) => {
-    if (isOfAccount(leaf)) count += leaf.rows.count;
-  });
+  for (const client of core.clients) if (isOfAccount(client)) count += client.subscriptions.size;
+  for (const leaf of linkedLeafs(core)) if (isOfAccount(leaf)) count += leaf.rows.count;
   return count;
 }
 

@@ -6,7 +6,6 @@ import type { Totals } from "../../server/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { LeafListenOptions } from "../../sessions/leaf/options.ts";
-import type { Sliced } from "../slices.ts";
 import type {
   GatewayFacts,
   LeafFacts,
@@ -24,11 +23,11 @@ import { countSubscriptions } from "./subsz.ts";
 /** nats-server's value without TLS. */
 const TLS_MILLIS: Millis = 2_000;
 
-export function* varz(source: MonitorSource, listener: MonitorListener): Sliced<Document> {
+export function varz(source: MonitorSource, listener: MonitorListener): Document {
   const { core } = source;
-  const totals = yield* core.totals();
-  const leafnodes = (yield* linkedLeafs(core)).length;
-  const subscriptions = yield* countSubscriptions(core, "");
+  const totals = core.totals();
+  const leafnodes = linkedLeafs(core).length;
+  const subscriptions = countSubscriptions(core, "");
   const facts = source.facts();
   return {
     ...identity(core, facts),

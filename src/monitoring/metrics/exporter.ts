@@ -62,7 +62,7 @@ export class ExporterScrape {
 
   *scrape(links: readonly GatewayLink[]): Sliced<void> {
     const { source } = this;
-    this.#flatten("gnatsd_varz", yield* varz(source, this.listener));
+    this.#flatten("gnatsd_varz", varz(source, this.listener));
     const all = { subs: false, offset: 0, limit: 0, account: "", test: "" };
     this.#flatten("gnatsd_subsz", yield* subsz(source, all));
     this.#flatten("gnatsd_routez", yield* routez(source));
@@ -106,7 +106,7 @@ export class ExporterScrape {
   /** Sums over all connections in /connz. */
   *#connz(): Sliced<void> {
     const { core } = this.source;
-    const clients = [...core.clients, ...(yield* linkedLeafs(core))];
+    const clients = [...core.clients, ...linkedLeafs(core)];
     const sum = makeCounters();
     let [subscriptions, pending] = [0, 0];
     yield* forEachInSlices(clients, (session) => {
@@ -163,7 +163,7 @@ export class ExporterScrape {
 
   *#leafs(): Sliced<void> {
     const { core } = this.source;
-    const links = yield* linkedLeafs(core);
+    const links = linkedLeafs(core);
     for (const link of links.slice(0, LEAF_SERIES_MAX)) {
       yield;
       const account = core.accounts.text(link.account);

@@ -46,7 +46,7 @@ export function* metrics(
   const text = new MetricsText();
   if (only === "" || only === "isthmus") {
     const own = new OwnMetricsWriter(text);
-    yield* scrapeProcess(own, source, listener, removedRemotes);
+    scrapeProcess(own, source, listener, removedRemotes);
     yield* scrapeAccounts(own, core, removedRemotes, yield* scrapeGateways(own, core, removedRemotes));
     yield* scrapeLeafs(own, core, removedRemotes);
     scrapeRoutes(own, core, removedRemotes);

@@ -7,7 +7,6 @@ import type { PastTraffic } from "../../server/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { linkedLeafs } from "../documents/connection.ts";
 import { countSubscriptions } from "../documents/subsz.ts";
-import type { Sliced } from "../slices.ts";
 import type { MonitorFacts, MonitorListener, MonitorSource } from "../source.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
@@ -19,12 +18,12 @@ const KINDS = [
   ["route", "routes"],
 ] as const;
 
-export function* scrapeProcess(
+export function scrapeProcess(
   scrape: OwnMetricsWriter,
   source: MonitorSource,
   listener: MonitorListener,
   past: PastTraffic,
-): Sliced<void> {
+): void {
   const { core } = source;
   const { client, gateway } = core.options;
   const facts = source.facts();
@@ -54,7 +53,7 @@ export function* scrapeProcess(
     scrape.add("isthmus_connections_refused_total", labelsOf({ listener }), count);
   }
   scrape.add("isthmus_unexpected_errors_total", NO_LABELS, core.world.log.errors.count);
-  yield* scrapeConnections(scrape, core, past);
+  scrapeConnections(scrape, core, past);
 }
 
 function scrapeCertificates(
@@ -73,13 +72,13 @@ function scrapeCertificates(
   }
 }
 
-function* scrapeConnections(scrape: OwnMetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
+function scrapeConnections(scrape: OwnMetricsWriter, core: Core, past: PastTraffic): void {
   let inbounds = 0;
   for (const { ready } of core.inbounds) if (ready) inbounds++;
   const open = {
     client: core.clients.size,
     gateway: core.outbounds.length + inbounds,
-    leaf: (yield* linkedLeafs(core)).length,
+    leaf: linkedLeafs(core).length,
     route: core.routes.ready.length,
   };
   for (const [kind, plural] of KINDS) {
@@ -93,8 +92,8 @@ function* scrapeConnections(scrape: OwnMetricsWriter, core: Core, past: PastTraf
     const [kind = "", reason = ""] = key.split("\n");
     scrape.add("isthmus_connections_closed_total", labelsOf({ kind, reason }), count);
   }
-  scrape.add("isthmus_subscriptions", NO_LABELS, yield* countSubscriptions(core, ""));
-  const totals = yield* core.totals();
+  scrape.add("isthmus_subscriptions", NO_LABELS, countSubscriptions(core, ""));
+  const totals = core.totals();
   const { all } = totals;
   const [incoming, outgoing] = [labelsOf({ direction: "in" }), labelsOf({ direction: "out" })];
   scrape.add("isthmus_messages_total", incoming, all[Count.InMessages]!);

@@ -148,11 +148,11 @@ export class SystemService {
     // Without a reply subject, the answer is published to all.
     if (message.reply.length === 0) return this.#statsz.publish(true);
     const { system } = this.options.source.core;
-    const [server, statsz] = [this.#server, this.#statsz];
-    this.#defer(message, function* () {
-      if (!isSelected(readValues(message.payload, FILTER), server.self)) return;
-      system.publish(message.reply, yield* statsz.text());
-    });
+    const answer = (): void => {
+      if (isSelected(readValues(message.payload, FILTER), this.#server.self))
+        system.publish(message.reply, this.#statsz.text());
+    };
+    this.#defer(message, () => inOneStep(answer));
   }
 
   #answer(message: InternalMessage, shape: Shape, show: (values: Values) => Sliced<Document | null>): void {

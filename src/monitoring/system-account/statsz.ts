@@ -8,7 +8,7 @@ import type { RouteSession } from "../../sessions/route/session.ts";
 import { linkedLeafs } from "../documents/connection.ts";
 import { type Document, omitEmpty } from "../documents/document.ts";
 import { varz } from "../documents/varz.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import { inOneStep } from "../slices.ts";
 import type { MonitorListener, MonitorSource } from "../source.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
@@ -33,13 +33,9 @@ export class Statsz {
   }
 
   /** The current document. */
-  *text(): Sliced<string> {
+  text(): string {
     const { source } = this.wiring;
-    const figures = yield* statsz(
-      source,
-      this.wiring.listener(),
-      source.servers.countAt(source.core.now()) + 1,
-    );
+    const figures = statsz(source, this.wiring.listener(), source.servers.countAt(source.core.now()) + 1);
     return JSON.stringify({ server: this.server.head(), statsz: figures });
   }
 
@@ -60,19 +56,16 @@ export class Statsz {
       return;
     }
     const subject = `$SYS.SERVER.${this.server.id}.STATSZ`;
-    const isTold = !core.system.isWanted(subject) || this.wiring.defer(() => this.#publishTo(subject));
-    if (isTold) this.#publishedAt = now;
+    const publish = (): void => core.system.publish(subject, this.text());
+    if (!core.system.isWanted(subject) || this.wiring.defer(() => inOneStep(publish)))
+      this.#publishedAt = now;
     else this.#dueAt = Math.min(this.#dueAt, now + gap);
-  }
-
-  *#publishTo(subject: string): Sliced<void> {
-    this.wiring.source.core.system.publish(subject, yield* this.text());
   }
 }
 
 /** `activeServers`: number of known servers, including this one. */
-function* statsz(source: MonitorSource, listener: MonitorListener, activeServers: number): Sliced<Document> {
-  const shown = yield* varz(source, listener);
+function statsz(source: MonitorSource, listener: MonitorListener, activeServers: number): Document {
+  const shown = varz(source, listener);
   const { start, mem, cores, cpu, connections, total_connections, subscriptions, gomaxprocs } = shown;
   return {
     start,
@@ -81,7 +74,7 @@ function* statsz(source: MonitorSource, listener: MonitorListener, activeServers
     cpu,
     connections,
     total_connections,
-    active_accounts: yield* activeAccounts(source.core),
+    active_accounts: activeAccounts(source.core),
     subscriptions,
     sent: { msgs: shown["out_msgs"], bytes: shown["out_bytes"] },
     sent_to_clients: { msgs: shown["out_client_msgs"] ?? 0, bytes: shown["out_client_bytes"] ?? 0 },
@@ -105,12 +98,10 @@ function unlessZero(byKind: Document): Document | null {
 }
 
 /** Number of accounts with connections. */
-function* activeAccounts(core: Core): Sliced<number> {
+function activeAccounts(core: Core): number {
   const active = new Set<number>();
-  yield* forEachInSlices(core.clients, ({ account }) => {
-    if (account !== 0) active.add(account);
-  });
-  for (const { account } of yield* linkedLeafs(core)) active.add(account);
+  for (const { account } of core.clients) if (account !== 0) active.add(account);
+  for (const { account } of linkedLeafs(core)) active.add(account);
   return active.size;
 }
 

@@ -106,7 +106,7 @@ const text = (values: Values, name: string): string => (values.get(name) as stri
 
 /** By the last token of `$SYS.REQ.SERVER.<id>.<name>` and `$SYS.REQ.SERVER.PING.<name>`. */
 export const SERVER_VIEWS: Readonly<Record<string, SystemView>> = {
-  VARZ: { shape: VARZ, show: (source, _values, listener) => varz(source, listener) },
+  VARZ: { shape: VARZ, show: (source, _values, listener) => inOneStep(() => varz(source, listener)) },
   CONNZ: { shape: CONNZ, show: (source, values) => connz(source, connzOptions(queryOf(values))) },
   SUBSZ: {
     shape: SUBSZ,
