@@ -118,12 +118,14 @@ async function startProcesses(
 ): Promise<Processes> {
   const remotes = { [LOAD_GATEWAY]: loadPort };
   const config = { serverName, gateway: "A", remotes, ports: freePorts(), processes: count };
-  const supervisor = await startSystem(system, config, cores);
-  const answer = await fetch(`http://127.0.0.1:${config.ports.monitor}/varz`);
-  const varz = (await answer.json()) as { processes: { pid: number }[] };
-  // They end with the supervisor.
-  const children = varz.processes.map(({ pid }) => ({ ...supervisor, pid, stop: async () => {} }));
-  return { children: [...children, supervisor], ports: config.ports };
+  const starter = await startSystem(system, config, cores);
+  const pids = Bun.spawnSync(["pgrep", "-P", `${starter.pid}`])
+    .stdout.toString()
+    .trim()
+    .split("\n");
+  // They end with the starter.
+  const children = pids.map((pid) => ({ ...starter, pid: Number(pid), stop: async () => {} }));
+  return { children: [...children, starter], ports: config.ports };
 }
 
 function entryOf({ name, cores }: { name: string; cores: number }, samples: readonly Sample[]): Entry {

@@ -123,7 +123,9 @@ export async function startSystem(
       `${system.name} to be ready`,
       () => {
         if (child.ended()) throw new Error(`${system.name} ended at once`);
-        return child.log().includes("Server is ready");
+        return child
+          .log()
+          .includes(config.processes === undefined ? "Server is ready" : "All servers are ready");
       },
       READY_MILLIS,
     );
@@ -159,8 +161,9 @@ function configText(config: SystemConfig): string {
     {
       server_name: config.serverName,
       listen: `127.0.0.1:${ports.client}`,
-      http: `127.0.0.1:${ports.monitor}`,
-      ...(config.processes === undefined ? {} : { processes: config.processes }),
+      ...(config.processes === undefined
+        ? { http: `127.0.0.1:${ports.monitor}` }
+        : { processes: config.processes }),
       ...(Object.keys(accounts).length === 0 ? {} : { accounts }),
       ...(config.systemAccount === undefined ? {} : { system_account: config.systemAccount }),
       ...(config.leafCompression === undefined

@@ -4,7 +4,7 @@ import { chmodSync, existsSync, lstatSync, rmSync } from "node:fs";
 import type { AdminConfiguration } from "../config/blocks/process.ts";
 import type { Log } from "../lib/log.ts";
 import { requestUrl } from "../lib/request-url.ts";
-import { ADMIN_ROUTES, type AdminActions } from "../monitoring/admin-routes.ts";
+import type { AdminActions } from "../monitoring/admin-routes.ts";
 import { AdminServer, json } from "../monitoring/admin-server.ts";
 import { standbyOf } from "../monitoring/documents/pair.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
@@ -19,13 +19,13 @@ import { Taps } from "./tap-stream.ts";
 const FIRST_UMASK = 0o177;
 
 /** Delay before a requested stop, so that the response is sent first. */
-export const ANSWER_MILLIS = 20;
+const ANSWER_MILLIS = 20;
 
 /** Prefix of admin operations; other paths are monitoring endpoints. */
 const ADMIN_PREFIX = "/-/";
 
-export function adminServer(appliance: Appliance, monitor: MonitorServer): AdminServer<AdminActions> {
-  return new AdminServer(adminActions(appliance), ADMIN_ROUTES, (request, share) => {
+export function adminServer(appliance: Appliance, monitor: MonitorServer): AdminServer {
+  return new AdminServer(adminActions(appliance), (request, share) => {
     const { pathname } = requestUrl(request);
     if (pathname.startsWith(ADMIN_PREFIX)) return json(404, { error: `${pathname} not found` });
     return monitor.answer(request, "", share);
@@ -41,7 +41,7 @@ export class AdminSocket {
 
   constructor(
     private readonly configuration: AdminConfiguration,
-    private readonly server: Pick<AdminServer<never>, "start" | "stop">,
+    private readonly server: AdminServer,
   ) {}
 
   /** Throws an Error with the cause. The path must not exist. */

@@ -45,7 +45,6 @@ interface Running {
   /** Also serves the admin socket, with or without a monitoring port. */
   readonly monitor: MonitorServer;
   readonly system: SystemService;
-  readonly admin: ReturnType<typeof adminServer>;
 }
 
 /** How long standbys have to take over, and how often to look whether they have. */
@@ -54,11 +53,7 @@ const YIELD_LOOK_MILLIS = 20;
 
 export class Appliance {
   readonly log: Log;
-  /** Replaced where a supervisor reloads several processes at once. */
-  control: Control;
-  /** The last client has left in lame duck mode. Replaced where a supervisor ends several processes at
-   *  once. */
-  onDrained = (): void => void this.stop();
+  readonly control: Control;
   readonly #clock = new SystemClock();
   readonly #random = new SystemRandom();
   #tls: TlsContexts;
@@ -91,7 +86,7 @@ export class Appliance {
     this.#runFiles = new RunFiles(this.log);
     this.#tls = new TlsContexts(configuration);
     this.#certificates = new CertificateWatch(this.#tls.uses, this.#clock, this.log);
-    const sockets = configuration.seat === null ? SYSTEM_SOCKETS : SHARED_PORT_SOCKETS;
+    const sockets = configuration.processes === 1 ? SYSTEM_SOCKETS : SHARED_PORT_SOCKETS;
     this.#driver = new Driver(this.#clock, this.#tls, sockets);
     this.#driver.connectionRates.set(configuration.connectionRates);
     this.#listeners = new Listeners(this.#driver, this.log);
@@ -146,10 +141,9 @@ export class Appliance {
       () => monitor.listener,
       () => this.#driver.planTurn(),
     );
-    const admin = adminServer(this, monitor);
-    this.#running = { core, identity, monitor, system, admin };
+    this.#running = { core, identity, monitor, system };
     if (configuration.admin !== null) {
-      this.#adminSocket = new AdminSocket(configuration.admin, admin);
+      this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
     }
     const staged = monitor.stage(monitorOptions(configuration, this.#tls));
@@ -161,8 +155,7 @@ export class Appliance {
     this.#runFiles.stage(configuration, ports, staged.ports).use();
     this.#driver.start();
     this.#isReady = true;
-    // The supervisor of several processes says when the server is.
-    log.info(configuration.seat === null ? "Server is ready" : "Process is ready");
+    log.info("Server is ready");
   }
 
   /** Plans a flush after an asynchronous password check, so that its result is sent at once. */
@@ -194,12 +187,6 @@ export class Appliance {
           this.#driver.turn();
         }),
     };
-  }
-
-  /** Answers an HTTP request that another process received, over its admin socket or its monitoring port. */
-  answer(request: Request, isAdmin: boolean): Response | Promise<Response> {
-    const { admin, monitor } = this.#running!;
-    return isAdmin ? admin.answer(request) : monitor.answer(request);
   }
 
   /** The message core; null before the start. */
@@ -268,7 +255,7 @@ export class Appliance {
     const { core, system } = this.#running;
     system.lameDuck();
     const { lameDuck } = this.#loaded.configuration;
-    core.lameDuck(lameDuck, this.#clock.now(), () => this.onDrained());
+    core.lameDuck(lameDuck, this.#clock.now(), () => void this.stop());
     this.#driver.planTurn();
   }
 
@@ -304,37 +291,28 @@ export class Appliance {
   /** Applies another configuration completely or not at all. Returns the changes; throws an Error with the
    *  reason if nothing was changed, such as a key that needs a restart or an unusable file. */
   reload(next: Loaded): Change[] {
-    const { changes, use } = this.stage(next);
-    use();
-    return changes;
-  }
-
-  /** Prepares a reload: does everything that may fail, and throws as `reload` does. */
-  stage(next: Loaded): Staged & { readonly changes: Change[] } {
     const running = this.#running;
     if (running === null) throw new Error("the server is still starting");
     if (this.#isLame || this.#stopped !== null) throw new Error("the server is shutting down");
     const changes = this.planOf(next);
     requireReloadable(changes);
     const { parts, options, tls, accountFiles } = this.#prepare(next, running);
-    const use = (): void => {
-      parts.use();
-      this.#loaded = next;
-      this.#loadedAt = dateOf(this.#clock);
-      this.#tls = tls;
-      tls.renew();
-      this.#driver.setTls(tls);
-      this.#driver.connectionRates.set(next.configuration.connectionRates);
-      this.#certificates.stop();
-      this.#certificates = new CertificateWatch(tls.uses, this.#clock, this.log);
-      this.#certificates.start();
-      running.core.reconfigure(options);
-      for (const key of running.core.operator?.restore(accountFiles) ?? []) {
-        changes.push({ key: `account ${key}`, what: "changed", effect: "now", touches: "its connections" });
-      }
-      this.#driver.turn();
-    };
-    return { changes, use, drop: () => parts.drop() };
+    parts.use();
+    this.#loaded = next;
+    this.#loadedAt = dateOf(this.#clock);
+    this.#tls = tls;
+    tls.renew();
+    this.#driver.setTls(tls);
+    this.#driver.connectionRates.set(next.configuration.connectionRates);
+    this.#certificates.stop();
+    this.#certificates = new CertificateWatch(tls.uses, this.#clock, this.log);
+    this.#certificates.start();
+    running.core.reconfigure(options);
+    for (const key of running.core.operator?.restore(accountFiles) ?? []) {
+      changes.push({ key: `account ${key}`, what: "changed", effect: "now", touches: "its connections" });
+    }
+    this.#driver.turn();
+    return changes;
   }
 
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */

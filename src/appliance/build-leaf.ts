@@ -33,15 +33,13 @@ export function leafOptions(
   identity: Identity,
   ports: LeafPorts,
 ): LeafOptions | null {
-  const { leaf, client, gateway, seat } = configuration;
+  const { leaf, client, gateway } = configuration;
   if (leaf === null || (leaf.listener === null && leaf.remotes.length === 0)) return null;
-  // Processes have the server's name and a number.
-  const server = seat === null ? identity.serverName : identity.serverName.replace(/-\d+$/, "");
   return {
     identity: {
       ...identity,
       cluster: configuration.clusterName ?? identity.serverName,
-      ...(gateway === null ? {} : { loginCluster: loginCluster(gateway.name, server) }),
+      ...(gateway === null ? {} : { loginCluster: loginCluster(gateway.name, identity.serverName) }),
       pair: gateway?.pair ?? "",
       maxPayload: client.maxPayload,
     },
@@ -54,24 +52,8 @@ export function leafOptions(
     },
     stream: leaf.stream,
     listen: leaf.listener && listenOptions(leaf.listener, configuration.webSocket, ports),
-    remotes: ownRemotes(configuration).map(([index, remote]) => remoteOptions(remote, index)),
+    remotes: leaf.remotes.map(remoteOptions),
   };
-}
-
-/** The remotes that this process dials, with their positions in the configuration. Of several processes, each
- *  has all hubs of some accounts: the order of accounts in the configuration decides which ones. The next
- *  process has those of one that does not run. */
-function ownRemotes({ leaf, seat }: Configuration): (readonly [number, LeafRemoteConfiguration])[] {
-  const all = [...(leaf?.remotes ?? []).entries()];
-  if (seat === null) return all;
-  const running = Array.from({ length: seat.count }, (_, at) => !seat.absent.includes(at + 1));
-  const ownerOf = (at: number): number => {
-    const after = running.indexOf(true, at % seat.count);
-    return (after < 0 ? running.indexOf(true) : after) + 1;
-  };
-  const accounts = [...new Set(all.map(([, { account }]) => account))];
-  const own = new Set(accounts.filter((_, at) => ownerOf(at) === seat.number));
-  return all.filter(([, { account }]) => own.has(account));
 }
 
 function listenOptions(

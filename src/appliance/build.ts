@@ -30,9 +30,7 @@ export function coreOptions(configuration: Configuration, identity: Identity, po
   const { identity: who, gateway, leaf } = configuration;
   const { listen, advertise, tls, maxConnections, writeDeadlineMillis, ...client } = configuration.client;
   const cluster = configuration.clusterName ?? identity.serverName;
-  const { seat } = configuration;
   return {
-    ...(seat === null ? {} : { ids: { first: seat.number, step: seat.count } }),
     accounts: {
       names: who.accounts.map(({ name }) => name),
       systemAccount: who.systemAccount,
@@ -118,12 +116,12 @@ function loginsOf({ remotes }: GatewayConfiguration): GatewayOptions["logins"] {
   );
 }
 
-/** The configuration with the ports in use. */
+/** The configuration with these ports where it asks for any free one. */
 export function withPorts(configuration: Configuration, ports: Ports): Configuration {
   const { client, gateway, leaf, webSocket } = configuration;
   const at = <T extends { readonly listen: BoundAddress }>(block: T, port: number): T => ({
     ...block,
-    listen: { ...block.listen, port },
+    listen: { ...block.listen, port: block.listen.port || port },
   });
   return {
     ...configuration,

@@ -19,11 +19,11 @@ type ReloadResult =
   | { readonly findings: readonly Finding[] }
   | { readonly why: string };
 
-/** What can be controlled: a server in this process, or several processes. */
-export interface Controlled {
+/** What these operations need of the server. */
+interface Controlled {
   readonly log: Log;
-  /** Applies a configuration completely or not at all. Fails with the reason. */
-  reload(next: Loaded): readonly Change[] | Promise<readonly Change[]>;
+  /** Applies a configuration completely or not at all. Throws an Error with the reason. */
+  reload(next: Loaded): readonly Change[];
   planOf(next: Loaded): readonly Change[];
   lameDuck(): void;
   /** False if there is no log file. Throws the system's error. */
@@ -35,9 +35,8 @@ export interface Controlled {
 const RETRY_MILLIS: readonly Millis[] = [2_000, 10_000, 60_000, 600_000];
 
 export class Control {
-  /** Whether the last reload failed, so that an older configuration is in use. null: another process
-   *  knows. */
-  reloadFailed: boolean | null = false;
+  /** Whether the last reload failed, so that an older configuration is in use. */
+  reloadFailed = false;
   readonly #secrets = new SecretWatch((files) => {
     this.server.log.info(`A file with a password or token has changed: ${files.join(", ")}`);
     void this.#useSecrets();
@@ -55,19 +54,19 @@ export class Control {
 
   /** Reloads, and again if that fails: a certificate and its key may be between two writes. */
   async #useSecrets(): Promise<void> {
-    await this.reload();
+    this.reload();
     for (const pause of RETRY_MILLIS) {
-      if (this.reloadFailed === true) await Bun.sleep(pause);
+      if (this.reloadFailed) await Bun.sleep(pause);
       // Another reload may have succeeded meanwhile.
-      if (this.reloadFailed === true) await this.reload();
+      if (this.reloadFailed) this.reload();
     }
   }
 
   /** Applies the current configuration file. */
-  async reload(): Promise<ReloadResult> {
+  reload(): ReloadResult {
     const { log } = this.server;
     log.info("Reloading the configuration");
-    const result = await attempt(() => {
+    const result = attempt(() => {
       const next = this.load();
       this.watchSecrets(next);
       return this.server.reload(next);
@@ -85,11 +84,11 @@ export class Control {
 
   /** The same for requests in the system account: returns the error, or null. */
   async reloadError(): Promise<string | null> {
-    return errorLines(await this.reload()).join("\n") || null;
+    return errorLines(this.reload()).join("\n") || null;
   }
 
   /** What would change with this text instead of the file. */
-  plan(text: string): Promise<ReloadResult> {
+  plan(text: string): ReloadResult {
     return attempt(() => this.server.planOf(this.load(text)));
   }
 
@@ -113,9 +112,9 @@ export class Control {
   }
 }
 
-async function attempt(act: () => ReturnType<Controlled["reload"]>): Promise<ReloadResult> {
+function attempt(act: () => readonly Change[]): ReloadResult {
   try {
-    return { changes: await act() };
+    return { changes: act() };
   } catch (error) {
     // Warnings are not the reason.
     if (error instanceof ConfigurationError)

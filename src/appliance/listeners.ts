@@ -7,7 +7,6 @@ import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
 import type { Driver, StagedListener } from "../net/driver.ts";
-import { probePorts } from "../net/sockets.ts";
 import type { Ports } from "./build.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import type { TlsContexts } from "./tls-contexts.ts";
@@ -106,24 +105,6 @@ export class Listeners {
     this.log.info(`Gateway name is ${name}`);
     this.log.info(`Address for gateway "${name}" is ${formatAddress(address)}`);
   }
-}
-
-/** The ports on which several processes will listen; where any port is configured, a free one. `before`: the
- *  ports that they have already; null at the start. Then throws an Error if another program has a port: the
- *  processes could share it with that program, without notice. */
-export function sharedPorts(configuration: Configuration, before: Ports | null): Ports {
-  const ports = { ...NO_PORTS };
-  const unknown: (readonly [Kind, BoundAddress])[] = [];
-  for (const kind of KINDS) {
-    const address = addressOf(kind, configuration);
-    // Each process has its own port for routes.
-    if (address === null || kind === "route") continue;
-    if (before !== null) ports[kind] = address.port || before[kind];
-    if (ports[kind] === 0) unknown.push([kind, address]);
-  }
-  const found = probePorts(unknown.map(([, address]) => address));
-  for (const [at, [kind]] of unknown.entries()) ports[kind] = found[at]!;
-  return ports;
 }
 
 function addressOf(kind: Kind, configuration: Configuration): BoundAddress | null {

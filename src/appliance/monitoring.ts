@@ -41,7 +41,7 @@ const TLS_MILLIS: Millis = 2_000;
 export interface ApplianceState {
   readonly loaded: Loaded;
   readonly loadedAt: Millis;
-  readonly reloadFailed: boolean | null;
+  readonly reloadFailed: boolean;
   readonly tls: TlsContexts;
   readonly ports: Ports;
   /** Why connections are not accepted; null when all listeners accept. */

@@ -17,14 +17,14 @@ const NAMES = {
 /** Exit code of Go's runtime after it has printed its stacks. */
 const QUIT_CODE = 2;
 
-/** A server in this process, or the supervisor of several. */
+/** What the handlers need of the server. */
 interface Signalled {
   readonly log: Log;
   readonly control: Control;
   readonly isLame: boolean;
   stop(): Promise<void>;
   /** Internal state, for diagnosis. */
-  state(): object | Promise<object>;
+  state(): object;
 }
 
 /** Installs the handlers. `exit` ends the process. */
@@ -46,8 +46,8 @@ export function handleSignals(server: Signalled, exit: (code: number) => void): 
       act();
     });
   }
-  process.on("SIGQUIT", async () => {
-    process.stderr.write(`SIGQUIT: quit\n${JSON.stringify(await server.state(), null, 2)}\n`);
+  process.on("SIGQUIT", () => {
+    process.stderr.write(`SIGQUIT: quit\n${JSON.stringify(server.state(), null, 2)}\n`);
     exit(QUIT_CODE);
   });
 }

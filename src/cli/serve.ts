@@ -3,8 +3,9 @@
 import { Appliance } from "../appliance/appliance.ts";
 import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
-import { processCount } from "../appliance/processes/seat.ts";
-import { Supervisor } from "../appliance/processes/supervisor.ts";
+import { ownMember, reportToStarter } from "../appliance/processes/child.ts";
+import { configurationOf } from "../appliance/processes/member.ts";
+import { Starter } from "../appliance/processes/starter.ts";
 import { warmUp } from "../appliance/warm-up.ts";
 import { SETTINGS } from "../config/config.ts";
 import { loadConfiguration, loadText } from "../config/load.ts";
@@ -117,15 +118,21 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
 }
 
 /** Signal handlers are installed before the first listener opens, so that every stop is clean. */
-async function runServer(load: Load, exit: Invocation["exit"]): Promise<void> {
+async function runServer(read: Load, exit: Invocation["exit"]): Promise<void> {
+  const member = ownMember();
+  const load: Load = (text) => {
+    const file = read(text);
+    return member === null ? file : { ...file, configuration: configurationOf(file.configuration, member) };
+  };
   const loaded = load();
-  const isAlone = processCount(loaded.configuration) === 1;
-  const server = isAlone ? new Appliance(loaded, load) : new Supervisor(loaded, load);
+  if (member === null && loaded.configuration.processes > 1) return new Starter(loaded.configuration).run();
+  const server = new Appliance(loaded, load);
   handleSignals(server, exit);
   handleUncaughtErrors(server, exit);
-  if (isAlone) warmUp();
+  warmUp();
   await Promise.race([server.start(), server.ended]);
   server.control.watchSecrets(loaded);
+  if (member !== null) reportToStarter(() => void server.stop());
   await server.ended;
 }
 

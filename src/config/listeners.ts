@@ -2,6 +2,7 @@
 
 import { type HostAndPort, LOOPBACK, listenAddress } from "./blocks/listener.ts";
 import { monitorAddress, secureMonitorAddress } from "./blocks/monitoring.ts";
+import { processCount } from "./blocks/process.ts";
 import type { Settings } from "./config.ts";
 import type { Path, Places } from "./finding.ts";
 import type { AdvertisedAddress, BoundAddress } from "./schema/address.ts";
@@ -73,22 +74,34 @@ export function isLoopback(host: string): boolean {
   return /^(::ffff:)?127(\.\d+){1,3}$/.test(bare) || /^(0*:){2,7}0*1$/.test(bare);
 }
 
+/** With `processes`, each server has a port of its own for these: the configured one and the next ones. */
+const NUMBERED: ReadonlySet<Listener["is"]> = new Set(["routes", "monitoring", "secureMonitoring"]);
+
+const PORT_MAX = 65_535;
+
 /** Records a finding for each listener whose port another one has already. */
 export function checkCollisions(settings: Settings, places: Places): void {
   const listeners = listenersOf(settings);
-  for (const [at, { is, port: path, address }] of listeners.entries()) {
+  const count = processCount(settings);
+  const lastPort = ({ is, address }: Listener): number => address.port + (NUMBERED.has(is) ? count - 1 : 0);
+  const numbered = `${count} processes need ${count} ports in a row for monitoring and for routes`;
+  for (const [at, listener] of listeners.entries()) {
+    const { is, port: path, address } = listener;
+    if (lastPort(listener) > PORT_MAX) places.onValue(path, `is too high; ${numbered}`);
     for (const before of listeners.slice(0, at)) {
-      if (!collide(before.address, address)) continue;
+      const port = Math.max(before.address.port, address.port);
+      if (port > Math.min(lastPort(before), lastPort(listener)) || !mayCollide(before.address, address))
+        continue;
       const there = before.is === "monitoring" ? "monitoring is" : `${NAMES[before.is]} do`;
-      const message = `${NAMES[is]} cannot listen on ${address.host}:${address.port}, where ${there}`;
-      places.onValue(path, message);
+      const message = `${NAMES[is]} cannot listen on ${address.host}:${port}, where ${there}`;
+      places.onValue(path, before.address.port === address.port ? message : `${message}; ${numbered}`);
     }
   }
 }
 
-/** Reports whether two listeners use the same port; port 0 selects a free port and never collides. */
-function collide(a: BoundAddress, b: BoundAddress): boolean {
-  if (a.port !== b.port || a.port === 0) return false;
+/** Reports whether two listeners have a host in common; port 0 selects a free port and never collides. */
+function mayCollide(a: BoundAddress, b: BoundAddress): boolean {
+  if (a.port === 0 || b.port === 0) return false;
   const [left, right] = [canonicalHost(a.host), canonicalHost(b.host)];
   return left === right || isWildcard(left) || isWildcard(right);
 }

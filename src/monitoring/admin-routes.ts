@@ -7,20 +7,16 @@ import { isValidSubject } from "../protocol/subject/subject.ts";
 import { Query } from "./query.ts";
 import type { Sliced } from "./slices.ts";
 
-/** Operations on the program as a whole, however many processes it has. */
-export interface ProgramActions {
-  reload(): Promise<Outcome>;
+/** The operations that the admin API can run on a server. */
+export interface AdminActions {
+  reload(): Outcome;
   /** What would change if this text became the configuration. */
-  plan(text: string): Promise<Outcome>;
+  plan(text: string): Outcome;
   reopen(): { readonly reopened: boolean } | Failure;
   lameDuck(): void;
   stop(): void;
   /** The last lines of the log, oldest first. */
   log(): readonly string[];
-}
-
-/** All operations that the admin API can run on a server. */
-export interface AdminActions extends ProgramActions {
   logLevel(): Level;
   setLogLevel(level: Level): void;
   /** The configuration in use, without secrets. */
@@ -64,23 +60,21 @@ export type AdminResponse =
   | { readonly sliced: Sliced<object> }
   | { readonly stream: ReadableStream<Uint8Array> };
 
-type Route<Actions> = (
-  acts: Actions,
+type Route = (
+  acts: AdminActions,
   query: URLSearchParams,
   body: string,
 ) => AdminResponse | Promise<AdminResponse>;
-
-/** By path, then by method. */
-export type AdminRoutes<Actions> = Readonly<Record<string, Readonly<Record<string, Route<Actions>>>>>;
 
 const LEVELS: readonly Level[] = ["error", "warn", "info", "debug", "trace"];
 
 const done = (document: object, status = 200): AdminResponse => ({ status, document });
 const refused = (status: number, error: string): AdminResponse => ({ status, document: { error } });
 
-export const PROGRAM_ROUTES: AdminRoutes<ProgramActions> = {
-  "/-/reload": { POST: async (acts) => outcome(await acts.reload()) },
-  "/-/plan": { POST: async (acts, _query, body) => planned(await acts.plan(body)) },
+/** By path, then by method. */
+export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> = {
+  "/-/reload": { POST: (acts) => outcome(acts.reload()) },
+  "/-/plan": { POST: (acts, _query, body) => planned(acts.plan(body)) },
   "/-/reopen": { POST: (acts) => reopened(acts.reopen()) },
   "/-/lame-duck": {
     POST: (acts) => {
@@ -95,10 +89,6 @@ export const PROGRAM_ROUTES: AdminRoutes<ProgramActions> = {
     },
   },
   "/-/log": { GET: (acts) => done({ lines: acts.log() }) },
-};
-
-export const ADMIN_ROUTES: AdminRoutes<AdminActions> = {
-  ...PROGRAM_ROUTES,
   "/-/log-level": {
     GET: (acts) => done({ level: acts.logLevel() }),
     PUT: (acts, query, body) => setLevel(acts, query.get("level") ?? body.trim()),

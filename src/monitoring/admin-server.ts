@@ -3,7 +3,7 @@
 
 import { requestUrl } from "../lib/request-url.ts";
 import { listenError } from "../lib/system-error.ts";
-import type { AdminRoutes } from "./admin-routes.ts";
+import { ADMIN_ROUTES, type AdminActions } from "./admin-routes.ts";
 import { jsonInSlices } from "./answer-text.ts";
 import { QueryError } from "./query.ts";
 import { response } from "./response.ts";
@@ -17,13 +17,12 @@ const BODY_BYTES_MAX = 16 * 1024 * 1024;
  *  `server.timeout()` has no effect. */
 const NO_TIMEOUT: object = { idleTimeout: 0 };
 
-export class AdminServer<Actions> {
+export class AdminServer {
   readonly #budget = new TimeBudget(SYSTEM_CLOCK);
   #server: Bun.Server<undefined> | null = null;
 
   constructor(
-    private readonly acts: Actions,
-    private readonly routes: AdminRoutes<Actions>,
+    private readonly acts: AdminActions,
     /** Answers all other paths. */
     private readonly others: (request: Request, share: TimeBudget) => Response | Promise<Response>,
   ) {}
@@ -38,7 +37,7 @@ export class AdminServer<Actions> {
         ...NO_TIMEOUT,
         fetch: (request) => {
           received(request);
-          return this.answer(request);
+          return this.#answer(request);
         },
         error: () => json(500, { error: "internal error" }),
       });
@@ -52,10 +51,10 @@ export class AdminServer<Actions> {
     this.#server = null;
   }
 
-  async answer(request: Request): Promise<Response> {
+  async #answer(request: Request): Promise<Response> {
     const url = requestUrl(request);
-    if (!Object.hasOwn(this.routes, url.pathname)) return this.others(request, this.#budget);
-    const routes = this.routes[url.pathname]!;
+    if (!Object.hasOwn(ADMIN_ROUTES, url.pathname)) return this.others(request, this.#budget);
+    const routes = ADMIN_ROUTES[url.pathname]!;
     const route = routes[request.method];
     const allowed = Object.keys(routes).join(", ");
     if (route === undefined)

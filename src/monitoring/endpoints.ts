@@ -128,7 +128,7 @@ const LINKS = [
 ] as const;
 
 /** The base path is validated with the configuration; it is escaped here as a second defence. */
-export function indexPage(basePath: string): string {
+function indexPage(basePath: string): string {
   const links = LINKS.map(
     ([path, title]) => `<li><a href="${Bun.escapeHTML(basePath + path)}">${title}</a></li>`,
   );

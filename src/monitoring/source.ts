@@ -75,8 +75,8 @@ export interface MonitorFacts {
   /** null: no leaf nodes are configured. */
   readonly leaf: LeafFacts | null;
   readonly configLoadedAt: Millis;
-  /** Whether an older configuration is in use because the last reload failed; null: not known here. */
-  readonly reloadFailed: boolean | null;
+  /** Whether an older configuration is in use because the last reload failed. */
+  readonly reloadFailed: boolean;
   /** `sha256:` and hexadecimal digits. */
   readonly configDigest: string;
   /** `server_metadata`, with the name and version by which tools recognize Isthmus. */

@@ -104,14 +104,13 @@ export class Core implements ClientHost, RoutingHost {
   /** Empty defaults, used when gateways and leaf nodes are not configured. */
   readonly #noInbounds: ReadonlySet<GatewayInbound> = new Set();
   readonly #nobody: readonly never[] = [];
-  #lastId: number;
+  #lastId = 0;
 
   constructor(
     public options: CoreOptions,
     readonly world: Environment,
   ) {
     this.startedAt = world.clock.now();
-    this.#lastId = (options.ids?.first ?? 1) - (options.ids?.step ?? 1);
     this.random = world.random;
     this.#log = world.log;
     this.connections = new AccountConnections(world.log);
@@ -418,8 +417,7 @@ export class Core implements ClientHost, RoutingHost {
 
   /** A number that no connection and no owner of interest had before. */
   nextId(): number {
-    this.#lastId += this.options.ids?.step ?? 1;
-    return this.#lastId;
+    return ++this.#lastId;
   }
 
   /** Counts and keeps a new connection. */

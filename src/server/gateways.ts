@@ -410,8 +410,7 @@ export class Gateways implements GatewayHost {
 
   /** Closes the connections to an appliance that no longer answers, and refuses others for a while. It may
    *  still believe that it is connected to its hub. We are about to join that in its place, and would get the
-   *  hub's interest, with the loop detection subjects, from two sides. All its processes have that
-   *  interest. */
+   *  hub's interest, with the loop detection subjects, from two sides. */
   closeSilent(gateway: string): void {
     const now = this.core.now();
     this.#silent.set(gateway, now + SILENT_MILLIS);

@@ -26,8 +26,6 @@ export interface CoreOptions {
   readonly gateway: GatewayOptions | null;
   /** null: no leaf nodes are configured. */
   readonly leaf: LeafOptions | null;
-  /** The ids of connections, which differ between processes of one cluster; absent: 1, 2, 3 and so on. */
-  readonly ids?: { readonly first: number; readonly step: number };
   /** Absent or null: this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
   readonly maxConnections: number;

@@ -37,7 +37,7 @@ export class ReachedRegions {
     return this.#accepted.some(([, name]) => name === cluster);
   }
 
-  /** Cluster names by server id: the servers of this cluster, then those of clusters that exchange messages
+  /** Cluster names by server id: this server, then the servers of clusters that exchange messages
    *  of the account. Empty if there are none. */
   serversOf(account: number): RegionServers {
     const all = [...this.#dialed, ...this.#accepted].filter(([id]) => id !== "");
@@ -46,8 +46,7 @@ export class ReachedRegions {
     const servers = all.filter(([, name]) => reached.has(name));
     if (servers.length === 0) return new Map();
     const { serverId, gateway } = this.gateways.options.identity;
-    const own = [serverId, ...this.core.routes.servers.map((route) => route.serverId)];
-    return new Map([...own.map((id) => [id, gateway] as const), ...servers]);
+    return new Map([[serverId, gateway], ...servers]);
   }
 
   /** Whether the server with this name has subscribers in the account. */

@@ -282,7 +282,6 @@ export class Routes implements RouteHost, RouteTable {
     else if (info.serverId !== session.serverId) this.#learn(info, now);
     else if (info.regionServers !== null) {
       session.regionServers = info.regionServers;
-      this.core.leafs?.regionsChanged();
     } else if (info.lameDuck) {
       // Its leaf nodes and gateways may still connect. A second such INFO changes nothing.
       const { clients, webSocket } = session.addresses;
@@ -364,7 +363,6 @@ export class Routes implements RouteHost, RouteTable {
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
     if (ready && !this.#isConnected(serverId)) this.#membersChanged(session.addresses, now);
-    if (session.regionServers.size > 0) this.core.leafs?.regionsChanged();
     if (ready && this.isBridge) this.bridge.closed(session, isServed, now);
     this.remotes.lost(session, reason, isServed, now);
     this.remotes.tick(now);

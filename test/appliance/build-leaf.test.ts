@@ -82,12 +82,9 @@ test("leaf nodes receive the gateway's name as the cluster", () => {
 
 test("two servers with one gateway name log in at hubs with different cluster names", () => {
   const text = "gateway: {name: east}\nleafnodes: {remotes: [{url: nats://h}]}";
-  const loginOf = (serverName: string, seat: Configuration["seat"] = null) =>
-    leafOptions({ ...configuration(text), seat }, { ...IDENTITY, serverName }, PORTS)!.identity.loginCluster;
+  const loginOf = (serverName: string) =>
+    leafOptions(configuration(text), { ...IDENTITY, serverName }, PORTS)!.identity.loginCluster;
   expect([loginOf("east"), loginOf("east-2")]).toEqual(["east", "east(east-2)"]);
-  // Several processes are one server.
-  const processes = [1, 2].map((number) => loginOf(`east-2-${number}`, { number, count: 2, absent: [] }));
-  expect(processes).toEqual(["east(east-2)", "east(east-2)"]);
 });
 
 describe("URLs sent to leaf nodes", () => {

@@ -61,7 +61,6 @@ test("an empty file opens only a client listener on loopback", () => {
       filesMax: null,
     },
     processes: 1,
-    seat: null,
     pidFile: null,
     admin: null,
     portsFileDir: null,

@@ -13,7 +13,7 @@ setDefaultTimeout(60_000);
 guardProcesses();
 
 const link = { resume: true };
-const top = { processes: 3 };
+const top = { processes: 3, http: "127.0.0.1:-1" };
 /** In one of nine cases, both times the first connection finds the right process. */
 const CUTS = 2;
 

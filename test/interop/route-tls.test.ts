@@ -1,4 +1,4 @@
-// TLS on routes, between appliances, several processes, and a nats-server.
+// TLS on routes, between Isthmus servers and a nats-server.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";

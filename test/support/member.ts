@@ -95,7 +95,7 @@ export class Member {
       name: this.name,
       command: [...commandFor(this.kind), "-c", file],
       cwd: this.kind === "isthmus" && !HAS_STAND_IN ? REPO_ROOT : this.#dir,
-      ready: /Server is ready/,
+      ready: this.#config.includes('"processes"') ? /All servers are ready/ : /Server is ready/,
     });
   }
 

@@ -41,11 +41,6 @@ export class ServerLog {
     return this.#output.reopen();
   }
 
-  /** Writes lines that another process has formatted. */
-  pass(lines: string): void {
-    this.#output.pass(lines);
-  }
-
   /** The last lines, oldest first, from all outputs. */
   recent(): string[] {
     return this.#output.recent.toArray();
@@ -77,8 +72,6 @@ export interface LogOptions extends Partial<LogFileOptions> {
 export interface LogOutput extends LogSink {
   /** Reopens the file; false if there is none. Throws the system's error. */
   reopen(): boolean;
-  /** Writes complete lines as they are. */
-  pass(lines: string): void;
   /** The last lines as written, without trace lines. */
   readonly recent: LogTail;
   close(): void;
@@ -116,12 +109,8 @@ export function openLogOutput(options: LogOptions, pid: number, recent = new Log
     process.off("exit", flush);
     target.close();
   };
-  const pass = (lines: string): void => {
-    recent.push(lines);
-    target.write(lines);
-  };
   const reopen = (): boolean => target.reopen();
-  return Object.assign(new RepeatedRefusalsSink(limited), { recent, reopen, pass, close });
+  return Object.assign(new RepeatedRefusalsSink(limited), { recent, reopen, close });
 }
 
 /** A timer that does not keep the process alive. */

@@ -1,5 +1,6 @@
 // The process, or processes: their number, admin socket, pid file, ports file, and lame duck mode.
 
+import { availableParallelism } from "node:os";
 import type { Settings } from "../config.ts";
 import type { Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
@@ -60,7 +61,7 @@ const LAME_DUCK_MILLIS_MIN = 30_000;
 export const PROCESS = {
   processes: key(
     processes(),
-    "Number of processes that share the load, as one cluster; auto: one for each processor core.",
+    "Number of servers to start from this file, as one cluster; auto: one for each processor core.",
     { default: 1, restart: true },
   ),
   admin: key(ADMIN, "Unix socket for commands such as reload, stop and tap (default: none).", {
@@ -84,7 +85,13 @@ export const PROCESS = {
 };
 
 export function checkProcess(settings: Settings, places: Places): void {
-  const { admin, lame_duck_duration, lame_duck_grace_period } = settings;
+  const { admin, lame_duck_duration, lame_duck_grace_period, leafnodes, processes } = settings;
+  if (processes !== 1 && (leafnodes?.remotes ?? []).some(({ disabled }) => !disabled)) {
+    const message =
+      "cannot be combined with leafnodes.remotes: messages would reach the hub by each process; " +
+      "write processes: 1, or connect the hub by a gateway";
+    places.onKey(["processes"], message);
+  }
   if (typeof admin === "object" && admin.socket === undefined) {
     places.onKey(["admin"], "needs the path of the socket; write socket: /run/isthmus/admin.sock");
   }
@@ -96,9 +103,7 @@ export function checkProcess(settings: Settings, places: Places): void {
 
 export function buildProcess(settings: Settings) {
   return {
-    processes: settings.processes,
-    /** Which of several processes this configuration is for; null: there is only one. */
-    seat: null as Seat | null,
+    processes: processCount(settings),
     pidFile: settings.pid_file ?? null,
     /** Null: no admin socket. */
     admin: buildAdmin(settings),
@@ -111,13 +116,9 @@ export function buildProcess(settings: Settings) {
   };
 }
 
-/** One of several processes that run as one cluster. */
-export interface Seat {
-  /** From 1 to `count`. */
-  readonly number: number;
-  readonly count: number;
-  /** Numbers of the processes that do not run. Others have their hubs meanwhile. */
-  readonly absent: readonly number[];
+/** `auto` is one process for each processor core. */
+export function processCount({ processes }: Settings): number {
+  return processes === "auto" ? availableParallelism() : processes;
 }
 
 const ADMIN_MODE = 0o600;

@@ -100,7 +100,7 @@ function limits(core: Core): Document {
 }
 
 /** The fields about monitoring itself. */
-export function listenerFields(listener: MonitorListener): Document {
+function listenerFields(listener: MonitorListener): Document {
   return {
     http_host: listener.host,
     http_port: listener.port,

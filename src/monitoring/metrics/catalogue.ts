@@ -35,10 +35,6 @@ const PROCESS = {
   ),
   isthmus_resident_memory_bytes: gauge("", "Resident memory of the process."),
   isthmus_cpu_ratio: gauge("", "CPU usage as a share of one core, over at least the last second."),
-  isthmus_process_restarts_total: counter(
-    "",
-    "How often this process was started again after it had ended. Only with several processes.",
-  ),
   isthmus_cores: gauge("", "Number of CPU cores of the machine."),
   isthmus_certificate_not_after_seconds: gauge(
     "listener",

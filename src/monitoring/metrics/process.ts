@@ -38,8 +38,7 @@ export function scrapeProcess(
   scrape.add("isthmus_ready", NO_LABELS, source.notReady() === null ? 1 : 0);
   scrape.add("isthmus_start_time_seconds", NO_LABELS, dateOf(core.world.clock, core.startedAt) / 1_000);
   scrape.add("isthmus_config_load_time_seconds", NO_LABELS, facts.configLoadedAt / 1_000);
-  if (facts.reloadFailed !== null)
-    scrape.add("isthmus_config_reload_failed", NO_LABELS, facts.reloadFailed ? 1 : 0);
+  scrape.add("isthmus_config_reload_failed", NO_LABELS, facts.reloadFailed ? 1 : 0);
   const { memBytes, cpuPercent, cores } = source.process();
   scrape.add("isthmus_resident_memory_bytes", NO_LABELS, memBytes);
   scrape.add("isthmus_cpu_ratio", NO_LABELS, cpuPercent / 100);

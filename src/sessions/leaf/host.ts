@@ -27,7 +27,7 @@ export interface LeafStreamHost {
   /** Whether a leaf node that connects now may use a stream. */
   readonly isOffered: boolean;
   /** Returns the session that this connection to a hub continues; null: a new one begins. "elsewhere":
-   *  another process of the same server has it, and this connection is closed. `hasStream`: the hub offers
+   *  another process at the same address has it, and this connection is closed. `hasStream`: the hub offers
    *  streams. */
   earlierSession(session: LeafSession, hasStream: boolean, now: Millis): LeafSession | "elsewhere" | null;
   /** The session's stream lost its connection, or an attempt to continue it failed. */
@@ -40,7 +40,7 @@ export interface LeafHost {
   readonly streams: LeafStreamHost;
   /** The `$LDS.` subject that detects our own interest when it comes back. */
   loopSubject(account: number): Uint8Array;
-  /** Cluster names by server id: the servers of our cluster, this one first, then those of regions that
+  /** Cluster names by server id: this server first, then the servers of regions that
    *  exchange messages of the account. Empty if there are none. */
   regionServers(account: number): RegionServers;
   /** How many of the configured regions lack a connection, in one direction or both. */

@@ -181,8 +181,7 @@ export class RegionMarks {
     this.nonce = base62(this.random, NONCE_CHARACTERS);
   }
 
-  /** `servers`: those of our own cluster first, then those of the reached regions; empty if there are
-   *  none. */
+  /** `servers`: this server first, then those of the reached regions; empty if there are none. */
   learn(servers: RegionServers): void {
     this.#servers = new Map(
       [...servers].map(([id, region]) => [serverDigest(id, this.secret), { id, region }]),
@@ -208,8 +207,7 @@ export class RegionMarks {
   /** Updates our marks to the known servers. Returns subjects to add (true) and to remove (false). */
   update(): [Uint8Array, boolean][] {
     const before = this.#own;
-    const servers = [...this.#servers.values()];
-    const reached = servers.filter(({ region }) => region !== servers[0]!.region);
+    const reached = [...this.#servers.values()].slice(1);
     this.#own = new Map(reached.map(({ id, region }) => [this.#markOf(id), region]));
     const added = [...this.#own.keys()].filter((subject) => !before.has(subject));
     const removed = [...before.keys()].filter((subject) => !this.#own.has(subject));

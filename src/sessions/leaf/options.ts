@@ -32,7 +32,7 @@ export interface LeafIdentity {
 
 /** The cluster name with which a server with gateways logs in at a hub. A hub hides leaf nodes of one cluster
  *  from each other. Two servers with the same gateway name by mistake must find each other, so it is not
- *  enough. Several processes of one server are one cluster. */
+ *  enough. */
 export const loginCluster = (gateway: string, server: string): string =>
   gateway === server ? gateway : `${gateway}(${server})`;
 
