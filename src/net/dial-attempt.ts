@@ -7,13 +7,12 @@ import { authority, dialFault } from "../lib/system-error.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link.ts";
 import { socketHandlers } from "./socket-handlers.ts";
-import type { TlsContext } from "./tls/context.ts";
+import type { ServerNames, TlsContext } from "./tls/context.ts";
 
 /** TLS from the first byte. */
 export interface DialTls {
   readonly context: TlsContext;
-  /** The name for verifying the server. */
-  readonly serverName: string;
+  readonly names: ServerNames;
 }
 
 export class DialAttempt {
@@ -46,7 +45,7 @@ export class DialAttempt {
     const connecting = this.driver.sockets.connect({
       hostname,
       port,
-      ...(tls === null ? {} : { tls: tls.context.client(tls.serverName) }),
+      ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
       socket: {
         ...socketHandlers(this.driver, () => this.fail("connection closed during the handshake")),
         open: (socket) => {
@@ -56,7 +55,7 @@ export class DialAttempt {
         },
         handshake: (socket, success, error) => {
           if (tls === null) return;
-          const refusal = tls.context.refusalOfServer(socket, success, error);
+          const refusal = tls.context.refusalOfServer(socket, success, error, tls.names);
           if (refusal === null) ready(socket);
           else this.fail(`TLS handshake error: ${refusal}`);
         },

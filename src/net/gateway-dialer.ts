@@ -10,7 +10,7 @@ import { addressOf, fdOf } from "./socket-handlers.ts";
 export function dialGateway(driver: Driver, request: DialRequest): void {
   const { clock, core } = driver;
   const { context } = driver.gatewayTls(request.remote);
-  const tls = context && { context, serverName: request.tlsName };
+  const tls = context && { context, names: [request.tlsName, request.url.host] as const };
   const attempt = new DialAttempt(driver, (why) => core.dialFailed(request, why, clock.now()));
   attempt.connect(request.url, tls, DIAL_MILLIS, (socket) => {
     attempt.succeed();

@@ -9,7 +9,7 @@ import type { Link } from "./link.ts";
 import { connectRequest, ProxyReply, proxyAddress } from "./proxy.ts";
 import type { LeafDialRequest } from "./server-core.ts";
 import { addressOf, fdOf } from "./socket-handlers.ts";
-import type { TlsContext } from "./tls/context.ts";
+import type { ServerNames, TlsContext } from "./tls/context.ts";
 import { startTls } from "./tls/start-tls.ts";
 
 /** TLS contexts of one remote, either configured or the system default. */
@@ -21,29 +21,31 @@ export interface LeafDialTls {
 /** Reports the result to the core by leafDialed or leafDialFailed, once. */
 export class LeafDialer {
   readonly #attempt: DialAttempt;
+  readonly #names: ServerNames;
 
   constructor(
     private readonly driver: Driver,
     private readonly request: LeafDialRequest,
     private readonly tls: LeafDialTls,
   ) {
+    this.#names = [request.tlsName, request.url.host];
     this.#attempt = new DialAttempt(driver, (why) =>
       driver.core.leafDialFailed(request, why, driver.clock.now()),
     );
   }
 
   dial(): void {
-    const { url, tlsName, remote } = this.request;
+    const { url, remote } = this.request;
     const { proxy, handshakeFirst, dialTimeoutMillis } = remote.options;
     if (proxy === null) {
-      const tls = handshakeFirst ? { context: this.tls.hub, serverName: tlsName } : null;
+      const tls = handshakeFirst ? { context: this.tls.hub, names: this.#names } : null;
       return this.#attempt.connect(url, tls, dialTimeoutMillis, (socket) =>
         this.#dialed(socket, tls !== null),
       );
     }
     const address = proxyAddress(proxy);
     if (typeof address === "string") return this.#attempt.fail(address);
-    const tls = address.isSecure ? { context: this.tls.proxy, serverName: address.host } : null;
+    const tls = address.isSecure ? { context: this.tls.proxy, names: [address.host] as const } : null;
     this.#attempt.connect(address, tls, proxy.timeoutMillis, (socket) => this.#askProxy(socket, proxy));
   }
 
@@ -69,7 +71,7 @@ export class LeafDialer {
     this.#attempt.expireAfter(hub.timeoutMillis);
     startTls(this.driver, socket, {
       context: hub,
-      serverName: this.request.tlsName,
+      names: this.#names,
       done: (secure) => this.#dialed(secure, true),
       failed: (why) => this.#attempt.fail(`TLS handshake error: ${why}`),
     });
@@ -102,7 +104,7 @@ export class LeafDialer {
     const { data: link } = socket;
     startTls(driver, socket, {
       context: hub,
-      serverName: this.request.tlsName,
+      names: this.#names,
       done: (secure) => link.secured(hub.namesOf(secure), hub.detailsOf(secure)),
       failed: (why) => {
         const { session } = link;

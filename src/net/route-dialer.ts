@@ -13,7 +13,7 @@ export function dialRoute(driver: Driver, remote: RouteRemote): void {
   const { url, ownAddresses, outage } = remote;
   const attempt = new DialAttempt(driver, (why) => core.routes.dialFailed(remote, why, clock.now()));
   const { context } = driver.routeTls;
-  const tls = context && { context, serverName: remote.tlsName };
+  const tls = context && { context, names: [remote.tlsName, url.host] as const };
   const connect = (host: string): void =>
     attempt.connect({ host, port: url.port }, tls, DIAL_MILLIS, (socket) => {
       attempt.succeed();

@@ -139,7 +139,7 @@ function tlsOf(configuration: Configuration) {
     remotes: [...remotes.values()].map(dialing),
     leafs: { ...leafs, context: accepting(leafs.context), remotes: [], proxies: [] },
     hubs: [...leafs.remotes.values()].map(dialing),
-    proxies: [...leafs.proxies.values()].map((proxy) => [proxy.client("host"), proxy.timeoutMillis]),
+    proxies: [...leafs.proxies.values()].map((proxy) => [proxy.client(["host"]), proxy.timeoutMillis]),
     // The timeout of its tls block has no effect: handshake_timeout is used.
     webSocket: webSocket && [webSocket.server, pinning(webSocket)],
   };
@@ -147,7 +147,7 @@ function tlsOf(configuration: Configuration) {
 
 /** The error for an unknown certificate: not null if certificates are pinned. */
 function pinning(context: TlsContext): string | null {
-  return context.webSocketClient("host").refusal();
+  return context.webSocketClient(["host"]).refusal();
 }
 
 function accepting(context: TlsContext | null) {
@@ -155,5 +155,5 @@ function accepting(context: TlsContext | null) {
 }
 
 function dialing(context: TlsContext) {
-  return [context.client("host"), context.timeoutMillis, pinning(context)];
+  return [context.client(["host"]), context.timeoutMillis, pinning(context)];
 }

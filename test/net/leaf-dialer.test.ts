@@ -181,7 +181,7 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-tls-"));
     const ours = new Authority(dir, "ours");
-    hub = ours.tls("hub");
+    hub = ours.tls("hub", { names: "DNS:localhost" });
     own = await tlsOf(ours.tls("spoke"));
     stranger = await tlsOf(new Authority(dir, "theirs").tls("spoke"));
     const certificate = new X509Certificate(await Bun.file(String(hub["cert_file"])).bytes());

@@ -16,6 +16,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   "node:timers/promises": ["appliance"],
   "node:path": ["appliance", "config"],
   "node:stream": ["net"],
+  "node:net": ["net"],
   "node:tls": ["net"],
   "node:zlib": ["net"],
   "node:util": ["lib", "cli", "config", "server", "net", "appliance"],

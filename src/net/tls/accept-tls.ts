@@ -52,7 +52,7 @@ export class TlsAcceptor {
     const { context, accepting } = this;
     return {
       context,
-      serverName: null,
+      names: null,
       done: (peer) => this.#secured(peer),
       failed: (why) => accepting.failed(why),
     };

@@ -2,6 +2,7 @@
 // leafnode.md §11.
 
 import { X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
 import type { TLSSocketOptions } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import type { TLSOptions } from "bun";
@@ -21,6 +22,10 @@ export interface TlsDetails {
   /** The authorities that verified it, in PEM; null: those of the system. */
   readonly authorities?: string | null;
 }
+
+/** The certificate of a dialed server must be for one of these: the name that the handshake asks for (SNI),
+ *  and the host of the URL. They differ if the host is an IP address, see `tlsNameOf`. */
+export type ServerNames = readonly [name: string] | readonly [name: string, host: string];
 
 /** The part of a socket that is read after its handshake; Bun's sockets have it. Cipher and version may be
  *  undefined on a closed socket, although Bun's types say otherwise. */
@@ -96,23 +101,25 @@ export class TlsContext {
     return cert === null || new X509Certificate(cert).checkHost(host, { subject: "never" }) !== undefined;
   }
 
-  /** Options for Bun.connect, with the same certificate. `serverName`: the name for verifying the server. */
-  client(serverName: string): TLSOptions {
-    return { ...bunOptions(this.#options), serverName, rejectUnauthorized: !this.#options.insecure };
+  /** Options for Bun.connect, with the same certificate. Bun verifies only one name, so with two different
+   *  ones it leaves the connection open, and refusalOfServer() decides. */
+  client([serverName, other = serverName]: ServerNames): TLSOptions {
+    const rejectUnauthorized = !this.#options.insecure && other === serverName;
+    return { ...bunOptions(this.#options), serverName, rejectUnauthorized };
   }
 
-  /** The same for a WebSocket. Bun does not show the certificate of its peer, and calls checkServerIdentity
-   *  only for certificates that verify. So pinned certificates count as checked only if it was called;
-   *  `refusal` returns the reason to close the open connection, or null. */
-  webSocketClient(serverName: string): { readonly tls: TLSOptions; refusal(): string | null } {
-    const tls = this.client(serverName);
-    if (this.#options.pinned.length === 0) return { tls, refusal: () => null };
-    let refusal: string | null = NOT_PINNED;
+  /** The same for a WebSocket. Bun shows the peer's certificate only to checkServerIdentity, which replaces
+   *  its own check of the name, and calls it only for certificates that verify. So pinned certificates count
+   *  as checked only if it was called; `refusal` returns the reason to close the open connection, or null. */
+  webSocketClient(names: ServerNames): { readonly tls: TLSOptions; refusal(): string | null } {
+    const { pinned, insecure } = this.#options;
+    let refusal = pinned.length === 0 ? null : NOT_PINNED;
     const checkServerIdentity = (_host: string, { raw }: { readonly raw: Buffer }): Error | undefined => {
-      refusal = this.#refusalByPins(new X509Certificate(raw));
+      const certificate = new X509Certificate(raw);
+      refusal = insecure || isFor(certificate, names) ? this.#refusalByPins(certificate) : OTHER_NAME;
       return refusal === null ? undefined : new Error(refusal);
     };
-    return { tls: { ...tls, checkServerIdentity } as TLSOptions, refusal: () => refusal };
+    return { tls: { ...this.client([names[0]]), checkServerIdentity } as TLSOptions, refusal: () => refusal };
   }
 
   /** The names in the peer's certificate; null if there is none or it cannot be read. */
@@ -154,8 +161,17 @@ export class TlsContext {
   }
 
   /** The reason to refuse a server that we connected to; null if it is accepted. */
-  refusalOfServer(socket: SecureSocket, success: boolean, error: Error | null | undefined): string | null {
+  refusalOfServer(
+    socket: SecureSocket,
+    success: boolean,
+    error: Error | null | undefined,
+    [name, other = name]: ServerNames,
+  ): string | null {
     const { insecure } = this.#options;
+    // Bun compares the name last: with this code, the authority and the dates are right.
+    const hasOtherName = (error as { code?: string } | null)?.code === "ERR_TLS_CERT_ALTNAME_INVALID";
+    if (hasOtherName && other !== name && isFor(socket.getPeerX509Certificate?.(), [other]))
+      return this.#unpinned(socket);
     if (!success && !(insecure && isUnverifiedOnly(socket, error))) return reasonOf(error);
     if (!insecure && !socket.authorized) return error?.message ?? "certificate not verified";
     return this.#unpinned(socket);
@@ -178,6 +194,13 @@ export class TlsContext {
 }
 
 const NOT_PINNED = "certificate is not in pinned_certs";
+const OTHER_NAME = "Hostname/IP does not match certificate's altnames";
+
+function isFor(certificate: X509Certificate | undefined, names: ServerNames): boolean {
+  const find = (name: string) =>
+    isIP(name) === 0 ? certificate?.checkHost(name) : certificate?.checkIP(name);
+  return names.some((name) => find(name) !== undefined);
+}
 
 /** nats-server's error for a peer that does not begin with a ClientHello. */
 export const NOT_TLS = "first record does not look like a TLS handshake";

@@ -6,13 +6,13 @@ import { after, type Millis } from "../../lib/clock.ts";
 import type { Driver } from "../driver.ts";
 import { Link } from "../link.ts";
 import { socketHandlers } from "../socket-handlers.ts";
-import type { TlsContext } from "./context.ts";
+import type { ServerNames, TlsContext } from "./context.ts";
 
 /** Parameters of one handshake, and its result: either done or failed is called, once. */
 export interface Handshake {
   readonly context: TlsContext;
-  /** The name for verifying the server that we dialed; null: we are the server. */
-  readonly serverName: string | null;
+  /** The names for verifying the server that we dialed; null: we are the server. */
+  readonly names: ServerNames | null;
   /** Absent: that of the context. */
   readonly timeoutMillis?: Millis;
   /** The handshake is complete, and the peer is accepted. */
@@ -29,8 +29,8 @@ export function startTls(
   socket: Socket<Link>,
   handshake: Handshake,
 ): { raw: Socket<Link>; secure: Socket<Link> } | undefined {
-  const { context, serverName, timeoutMillis = context.timeoutMillis } = handshake;
-  const isServer = serverName === null;
+  const { context, names, timeoutMillis = context.timeoutMillis } = handshake;
+  const isServer = names === null;
   let isOver = false;
   const end = (why: string | null, secure?: Socket<Link>): void => {
     if (isOver) return;
@@ -45,13 +45,13 @@ export function startTls(
   const options: TLSUpgradeOptions<Link> & { isServer: boolean } = {
     isServer,
     data: socket.data,
-    tls: isServer ? context.server : context.client(serverName),
+    tls: isServer ? context.server : context.client(names),
     socket: {
       ...handlers,
       handshake: (secure, success, error) => {
         const refusal = isServer
           ? context.refusalOfClient(secure, success, error)
-          : context.refusalOfServer(secure, success, error);
+          : context.refusalOfServer(secure, success, error, names);
         end(refusal, secure);
       },
       close: (secure) => {

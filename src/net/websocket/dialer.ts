@@ -24,7 +24,7 @@ export function dialWebSocket(driver: Driver, request: LeafDialRequest, tls: Lea
   const hub = authority(url.host, url.port);
   const unreached = (cause: { message: string; code?: string } | string): void =>
     attempt.fail(dialFault(proxy === null ? hub : authority(proxy.host, proxy.port), cause));
-  const secure = url.scheme === "wss" ? tls.hub.webSocketClient(request.tlsName) : null;
+  const secure = url.scheme === "wss" ? tls.hub.webSocketClient([request.tlsName, url.host]) : null;
   const timeoutMillis =
     options.dialTimeoutMillis +
     (secure === null ? 0 : tls.hub.timeoutMillis) +
@@ -71,6 +71,6 @@ function proxyOf(proxy: LeafProxy, tls: LeafDialTls) {
   return {
     url,
     ...(authorization === null ? {} : { headers: { "Proxy-Authorization": authorization } }),
-    ...(url.startsWith("https:") ? { tls: tls.proxy.client(new URL(url).hostname) } : {}),
+    ...(url.startsWith("https:") ? { tls: tls.proxy.client([new URL(url).hostname]) } : {}),
   };
 }

@@ -79,7 +79,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-tls-"));
     ours = new Authority(dir, "ours");
-    hub = ours.tls("hub");
+    hub = ours.tls("hub", { names: "DNS:localhost" });
     own = await tlsOf(ours.tls("own"));
     stranger = await tlsOf(new Authority(dir, "theirs").tls("own"));
   });
@@ -204,6 +204,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
       const refused: [TlsOptions, string][] = [
         [stranger, "localhost"],
         [own, "elsewhere"],
+        [{ ...own, pinned: [digest] }, "elsewhere"],
         [{ ...own, pinned: ["00".repeat(32)] }, "localhost"],
         [{ ...own, pinned: ["00".repeat(32)], insecure: true }, "localhost"],
         [{ ...stranger, pinned: [digest], insecure: true }, "localhost"],
@@ -225,6 +226,18 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
         await (await rig.core.session()).hears("PONG\r\n");
         await rig.stop();
       }
+    });
+
+    test("has its name verified behind a proxy too", async () => {
+      const port = await startHubWithTls();
+      const proxy = new HttpProxy({});
+      ends.push(() => proxy.close());
+      const request = dialOf("wss", port, { proxy: proxyAt(proxy.port) });
+      dialler(own);
+      rig.driver.dialLeaf({ ...request, tlsName: "elsewhere" });
+      expect(await rig.core.failure()).toMatch(/TLS handshake/);
+      rig.driver.dialLeaf(request);
+      await (await rig.core.session()).hears("PONG\r\n");
     });
 
     async function startHubWithTls(): Promise<number> {
