@@ -150,6 +150,7 @@ export class Gateways implements GatewayHost {
       if (gone.includes(gateway) || !same) session.close("Configuration Changed");
     }
     for (const session of this.outbounds) this.#renew(session, before, now);
+    this.core.leafs?.regionsChanged();
   }
 
   /** Logs in again if our login has changed. Else the connection would be closed as soon as the region no

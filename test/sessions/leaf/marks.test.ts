@@ -350,6 +350,21 @@ test("an active appliance warns once of a standby that is configured for other r
   expect(missingOf(standbySignal(2, digestOfRegions(["B"])))).toBe(2);
 });
 
+test("a standby reports how many regions it lacks after a reload adds or removes one", () => {
+  const { isthmus, hub } = world();
+  hub.send(`LS+ ${mark("B", "other")}`, "PONG");
+  hub.received();
+  const missingWith = (...names: string[]): number[] => {
+    const { options } = isthmus.core;
+    const remotes = names.map((name) => ({ name, urls: [url(name)] }));
+    isthmus.core.reconfigure({ ...options, gateway: { ...options.gateway!, remotes } });
+    isthmus.settle();
+    const added = saidIn(hub.received()).filter(({ sign }) => sign === "+");
+    return added.map((each) => missingOf(each.signal));
+  };
+  expect([missingWith("B", "C"), missingWith("B")]).toEqual([[1], [0]]);
+});
+
 test("an active appliance answers PINGs of regions late, so that its standby seems nearer", () => {
   const { isthmus, hub, inbound } = world();
   hub.answersPings = true;
