@@ -10,7 +10,7 @@ import type { CloseReason } from "../sessions/common/close.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Address } from "../sessions/common/session.ts";
 import type { StreamOptions } from "../sessions/common/stream.ts";
-import type { CertificateNames } from "../sessions/common/transport.ts";
+import { type CertificateNames, loginKeyOf } from "../sessions/common/transport.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../sessions/gateway/admission.ts";
 import type { GatewayHost } from "../sessions/gateway/host.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -289,10 +289,12 @@ export class Gateways implements GatewayHost {
   }
 
   /** A server that begins a new session does not continue the one that it lost: it was started again. */
-  #endEarlier({ gateway, serverName }: GatewayInbound): void {
+  #endEarlier(session: GatewayInbound): void {
+    const keyOf = ({ gateway, serverName, login }: GatewayInbound): string =>
+      JSON.stringify([gateway, serverName, login && loginKeyOf(login.asked.user, login.certificate)]);
     for (const earlier of this.inbounds) {
-      const isSame = earlier.gateway === gateway && earlier.serverName === serverName;
-      if (isSame && earlier.awaySince !== NEVER) earlier.close("Not Resumed", null, true);
+      if (earlier.awaySince !== NEVER && keyOf(earlier) === keyOf(session))
+        earlier.close("Not Resumed", null, true);
     }
   }
 

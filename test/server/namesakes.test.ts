@@ -1,0 +1,48 @@
+// A peer chooses its name and its server id. They give it no power over what the server keeps for a peer
+// with another login.
+
+import { expect, test } from "bun:test";
+import { infoOf, TestServer } from "../support/test-server.ts";
+
+const users = ["owner", "other"].map((user) => ({ user, password: user, account: "$G" }));
+const accounts = { users, noAuthUser: "owner" };
+const as = (user: string) => ({ user, pass: user });
+
+test("the stream of a leaf node that is away ends only when the same user takes its name", () => {
+  const server = new TestServer({ accounts });
+  const away = server.spoke("edge", as("owner"));
+  away.session.hasStream = true;
+  away.session.streamPaused("Read Error", server.now);
+  server.spoke("edge", as("other"));
+  expect(away.ended).toBeNull();
+  server.spoke("edge", as("owner"));
+  expect(away.ended).toBe("Not Resumed");
+});
+
+test("the stream of a gateway that is away ends only when the same certificate takes its name", () => {
+  const server = new TestServer();
+  const connect = (holder: string, id: string) => {
+    const peer = server.rawInbound({ hosts: [holder], all: [holder] });
+    peer.send(`CONNECT ${JSON.stringify({ gateway: "B", name: id })}`, infoOf("B", { server_id: id }));
+    return peer;
+  };
+  const away = connect("owner", "N1");
+  away.session.streamPaused("Read Error", server.now);
+  connect("other", "N2");
+  expect(away.ended).toBeNull();
+  connect("owner", "N3");
+  expect(away.ended).toBe("Not Resumed");
+});
+
+test("a message size that a leaf node refused still reaches another user with its server id", () => {
+  const server = new TestServer({ accounts });
+  const publish = () => server.client().send("PUB big 90000", "x".repeat(90_000));
+  const other = server.spoke("edge", as("other"));
+  other.send("LS+ big");
+  publish();
+  other.send("-ERR 'Maximum Payload Violation'");
+  const owner = server.spoke("edge", as("owner"));
+  owner.send("LS+ big");
+  publish();
+  expect(owner.received()[0]).toBe("LMSG big 90000");
+});
