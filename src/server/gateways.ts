@@ -158,7 +158,7 @@ export class Gateways implements GatewayHost {
   #renew({ gateway, url, hasStream, closing }: GatewayOutbound, before: GatewayOptions, now: Millis): void {
     const remote = this.remotes.all.get(gateway);
     if (remote === undefined || !hasStream || closing !== null) return;
-    const known = this.remotes.urlsOf(remote).find((each) => urlKey(each) === urlKey(url)) ?? url;
+    const known = remote.urls.all.find((each) => urlKey(each) === urlKey(url)) ?? url;
     if (!isDeepStrictEqual(loginFor(url, before), loginFor(known, this.options)))
       this.remotes.renew(remote, now);
   }
@@ -278,7 +278,7 @@ export class Gateways implements GatewayHost {
       { ...session.fields, peer: session.gateway },
     );
     this.#endEarlier(session);
-    this.remotes.learn(info.gateway, info.urls, now);
+    this.remotes.learn(info.gateway, info.urls, now, "region");
     this.remotes.prompted(info.gateway, now);
     this.regions.changed();
     this.core.leafs?.gatewayJoined(session.gateway);
@@ -301,7 +301,7 @@ export class Gateways implements GatewayHost {
   gossip(except: string): { serverId: string; name: string; urls: readonly string[] }[] {
     const out: { serverId: string; name: string; urls: readonly string[] }[] = [];
     for (const remote of this.remotes.all.values()) {
-      const urls = this.remotes.urlsOf(remote).map(urlKey);
+      const urls = remote.urls.all.map(urlKey);
       if (remote.name === except || urls.length === 0) continue;
       out.push({ serverId: this.options.identity.serverId, name: remote.name, urls });
     }
@@ -317,9 +317,9 @@ export class Gateways implements GatewayHost {
     }
     this.outbounds.unshift(session); // Nearest until it is measured (gateway.md §5.6).
     this.core.generations.moved();
-    this.remotes.learn(info.gateway, info.urls, now);
+    remote.urls.replace(info.urls, session.url);
     this.core.leafs?.gatewayJoined(session.gateway);
-    const urls = this.remotes.urlsOf(remote).map(urlKey);
+    const urls = remote.urls.all.map(urlKey);
     const { serverId } = this.options.identity;
     // Servers without gateways log an error.
     const routes = this.core.routes.isBridge ? [] : this.core.routes.servers;
@@ -339,7 +339,7 @@ export class Gateways implements GatewayHost {
   }
 
   urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void {
-    if (gateway === session.gateway) this.remotes.replaceLearned(gateway, urls);
+    if (gateway === session.gateway) this.remotes.all.get(gateway)?.urls.replace(urls, session.url);
     else this.remotes.learn(gateway, urls, now);
     this.remotes.tick(now);
   }

@@ -36,8 +36,10 @@ test("added URLs leave the connection open, and are used after it is lost", () =
   expect(b.ended).toBeNull();
   b.disconnect();
   server.wait(1_200);
-  const tried = server.dials.map(({ url: { host } }) => host);
-  expect(tried).toContain("elsewhere");
+  const first = server.dials[0]!.url.host;
+  server.failDial("B");
+  // The region itself still announces its earlier URL.
+  expect([first, server.dials[0]!.url.host].sort()).toEqual(["b", "elsewhere"]);
 });
 
 test("a discovered gateway becomes an explicit one when it is configured", () => {

@@ -128,7 +128,7 @@ class GatewayView {
           : yield* this.#dialed(connected),
       ...(connected === null ? {} : peerFields(connected)),
       ...(connected === null ? {} : this.#lanesOf(connected)),
-      ...remoteFields(this.#core.world.clock, remote, this.#core.remotes!.urlsOf(remote).map(urlKey)),
+      ...remoteFields(this.#core.world.clock, remote, remote.urls.all.map(urlKey)),
       ...(connected === null ? {} : yield* this.#accountsOf(connected)),
       ...usageFields(this.#core, remote.name, "", this.options.history),
       ...(this.options.history ? { history: remoteHistory(this.#core.world.clock, remote) } : {}),

@@ -134,7 +134,7 @@ function gatewayFields(core: Core, facts: GatewayFacts): Document {
   const gateways: Document[] = [];
   for (const remote of core.remotes.all.values()) {
     if (!remote.explicit) continue;
-    const urls = core.remotes.urlsOf(remote).map(urlKey);
+    const urls = remote.urls.all.map(urlKey);
     gateways.push({ name: remote.name, ...omitEmpty({ tls_timeout, urls }) });
   }
   return omitEmpty({

@@ -1,22 +1,16 @@
 // The known remote clusters, configured or discovered, and when to dial each of them. Source: gateway.md §5.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import {
-  HISTORY_MAX,
-  IMPLICIT_REMOTE_MAX,
-  REDIAL_MILLIS,
-  REDIAL_MILLIS_MAX,
-  REMOTE_URL_MAX,
-} from "../../lib/limits.ts";
+import { HISTORY_MAX, IMPLICIT_REMOTE_MAX, REDIAL_MILLIS, REDIAL_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
 import { below, type Random, shuffled } from "../../lib/random.ts";
 import { Ring } from "../../lib/ring.ts";
 import { type CloseReason, type DownReason, reasonOfDial, reasonOfError } from "../common/close.ts";
 import { Outage, pauseFactor } from "../common/outage.ts";
 import { DETOURS_MAX } from "../common/stream.ts";
-import { tlsNameOf } from "../common/tls-name.ts";
 import { type GatewayOptions, type GatewayUrl, parseGatewayUrl, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
+import { RegionUrls, type UrlSource } from "./region-urls.ts";
 
 /** waiting: until nextAt. dialing: a URL of the round is tried. connected: a session exists, ready or not. */
 export type RemoteState = "waiting" | "dialing" | "connected";
@@ -32,12 +26,12 @@ export interface Remote {
   readonly name: string;
   /** True if configured, false if discovered. */
   explicit: boolean;
-  configured: readonly GatewayUrl[];
-  learned: GatewayUrl[];
+  readonly urls: RegionUrls;
   state: RemoteState;
   session: GatewayOutbound | null;
-  /** URLs of this round that were not tried yet. */
+  /** The URLs of this round, and how many are left to try. They are tried from the end. */
   round: GatewayUrl[];
+  left: number;
   /** Its attempts are rounds of all URLs. */
   readonly outage: Outage;
   nextAt: Millis;
@@ -110,7 +104,10 @@ export class Remotes {
     for (const { name, urls } of wanted.values()) {
       const known = this.all.get(name);
       if (known === undefined) this.#add(name, true, urls).nextAt = now;
-      else Object.assign(known, { explicit: true, configured: urls });
+      else {
+        known.explicit = true;
+        known.urls.configured = urls;
+      }
     }
     return gone.map(({ name }) => name);
   }
@@ -127,7 +124,8 @@ export class Remotes {
     if (!this.#started) return;
     for (const remote of this.all.values()) {
       if (remote.state !== "waiting" || remote.nextAt > now) continue;
-      remote.round = shuffled(this.random, this.urlsOf(remote));
+      remote.round = shuffled(this.random, remote.urls.all);
+      remote.left = remote.round.length;
       // Only the same server can continue a stream, so it comes first: the last one of the round.
       const { session } = remote;
       if (session !== null) remote.round.sort((a, b) => rank(a, session) - rank(b, session));
@@ -144,47 +142,22 @@ export class Remotes {
     this.tick(now);
   }
 
-  /** Returns configured URLs first, then discovered ones, without duplicates. */
-  urlsOf(remote: Remote): GatewayUrl[] {
-    const known = new Map<string, GatewayUrl>();
-    for (const url of [...remote.configured, ...remote.learned]) {
-      if (!known.has(urlKey(url))) known.set(urlKey(url), url);
-    }
-    return [...known.values()];
-  }
-
-  /** Adds URLs of a cluster, received from one of its servers or from a third cluster. Unknown clusters
-   *  become implicit remotes. */
-  learn(name: string, urls: readonly string[], now: Millis): void {
+  /** Adds URLs of a cluster. Unknown clusters become implicit remotes. Ignores gossip about a connected
+   *  cluster, which announces its URLs itself. */
+  learn(name: string, texts: readonly string[], now: Millis, source: UrlSource = "gossip"): void {
     const { identity, rejectUnknown } = this.options;
     if (name === "" || name === identity.gateway) return;
-    let remote = this.all.get(name);
-    const known = new Set(remote === undefined ? [] : this.urlsOf(remote).map(urlKey));
-    // Every connection sends URLs, and most are known.
-    if (remote !== undefined && urls.every((url) => known.has(url))) return;
-    const parsed = urls.map(parseGatewayUrl).filter((url): url is GatewayUrl => url !== null);
-    if (remote === undefined) {
-      if (rejectUnknown || parsed.length === 0 || this.#implicitCount() >= IMPLICIT_REMOTE_MAX) return;
-      remote = this.#add(name, false, []);
-      remote.nextAt = now;
-      this.log.info(`Discovered gateway "${name}"`);
+    const known = this.all.get(name);
+    if (known !== undefined) {
+      if (source === "region" || (known.session?.serverId ?? "") === "") known.urls.add(source, texts);
+      return;
     }
-    for (const url of parsed) {
-      if (known.size >= REMOTE_URL_MAX) break;
-      if (known.has(urlKey(url))) continue;
-      known.add(urlKey(url));
-      remote.learned.push(url);
-    }
-  }
-
-  /** Replaces the discovered URLs with the list that the cluster itself sent. */
-  replaceLearned(name: string, urls: readonly string[]): void {
-    const remote = this.all.get(name);
-    if (remote === undefined) return;
-    remote.learned = urls
-      .slice(0, REMOTE_URL_MAX)
-      .map(parseGatewayUrl)
-      .filter((url): url is GatewayUrl => url !== null);
+    const isReadable = texts.some((text) => parseGatewayUrl(text) !== null);
+    if (rejectUnknown || !isReadable || this.#implicitCount() >= IMPLICIT_REMOTE_MAX) return;
+    const remote = this.#add(name, false, []);
+    remote.urls.add(source, texts);
+    remote.nextAt = now;
+    this.log.info(`Discovered gateway "${name}"`);
   }
 
   /** The outbound connection is open, and its handshake begins. */
@@ -230,7 +203,7 @@ export class Remotes {
    *  often. */
   triesAgain(remote: Remote, url: GatewayUrl, now: Millis): boolean {
     if (++remote.detours > DETOURS_MAX) return false;
-    remote.round.push(url);
+    remote.round[remote.left++] = url;
     this.#next(remote, now);
     return true;
   }
@@ -289,11 +262,11 @@ export class Remotes {
   }
 
   #next(remote: Remote, now: Millis): void {
-    const url = remote.round.pop();
+    const url = remote.round[--remote.left];
     if (url === undefined) return this.#roundFailed(remote, now);
     remote.state = "dialing";
     remote.outage.begin(now);
-    this.dial({ remote: remote.name, url, tlsName: tlsNameOf(url.host, this.urlsOf(remote)) });
+    this.dial({ remote: remote.name, url, tlsName: remote.urls.tlsNameOf(url) });
   }
 
   #roundFailed(remote: Remote, now: Millis): void {
@@ -307,6 +280,7 @@ export class Remotes {
       this.all.delete(remote.name);
       return;
     }
+    if (outage.attempts > connectRetries && remote.session === null) remote.urls.forgetGossip(remote.round);
     // A server that refuses the connection usually does so until a configuration is changed.
     const isRefused = reason !== "Dial Failed";
     const factor = connectBackoff
@@ -338,11 +312,11 @@ export class Remotes {
     const remote: Remote = {
       name,
       explicit,
-      configured,
-      learned: [],
+      urls: new RegionUrls(configured),
       state: "waiting",
       session: null,
       round: [],
+      left: 0,
       outage: new Outage(),
       nextAt: 0,
       promptedAt: Number.NEGATIVE_INFINITY,

@@ -362,7 +362,7 @@ export class LeafRemotes<S extends SolicitedLink = SolicitedLink> {
    *  they are. */
   discovered(remote: LeafRemote<S>, urls: readonly string[], _now: Millis): void {
     const { options } = remote;
-    if (options.ignoreDiscovered || options.urls.length === 0 || urls.length === 0) return;
+    if (options.ignoreDiscovered || options.urls.length === 0) return;
     const known = new Map(remote.discovered.map((url) => [leafUrlKey(url), url]));
     const configured = new Set(options.urls.map(leafUrlKey));
     const found = new Map<string, LeafUrl>();

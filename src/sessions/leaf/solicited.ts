@@ -278,7 +278,8 @@ export class LeafSolicited extends HubSession {
 
   #discover(info: LeafInfo, now: Millis): void {
     const urls = this.transport.webSocket ? info.webSocketUrls : (info.urls ?? []);
-    if (urls.length > 0 && !this.options.ignoreDiscovered) this.host.hubUrls(this, urls, now);
+    // Only the first INFO of a connection says by an empty list that there are no other URLs.
+    if (urls.length > 0 || !this.isKnown) this.host.hubUrls(this, urls, now);
   }
 }
 

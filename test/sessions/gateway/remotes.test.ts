@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
 import { parseGatewayUrl, urlKey } from "../../../src/sessions/gateway/options.ts";
-import { infoOf, TestServer, url } from "../../support/test-server.ts";
+import { infoOf, readable, TestServer, url } from "../../support/test-server.ts";
 
 /** An appliance with one configured remote with these hosts, which it has started to dial. */
 function explicit(hosts: string[], more: Partial<GatewayOptions> = {}): TestServer {
@@ -305,26 +305,32 @@ describe("URLs", () => {
     const server = explicit(["b"]);
     const remote = server.outbound("B", { gateway_urls: ["b1:7222", "b2:7222"] });
     const hosts = () =>
-      server.core
-        .remotes!.urlsOf(remoteB(server)!)
-        .map(({ host }) => host)
+      remoteB(server)!
+        .urls.all.map(({ host }) => host)
         .sort();
     expect(hosts()).toEqual(["b", "b1", "b2"]);
     remote.send(infoOf("B", { gateway_urls: ["b2:7222", "b3:7222"] }));
     expect(hosts()).toEqual(["b", "b2", "b3"]);
   });
 
+  test("the first INFO of a connection replaces the URLs that the cluster announced before", () => {
+    const server = explicit(["b"]);
+    server.inbound("B", { gateway_urls: ["old:7222"] });
+    server.outbound("B", { gateway_urls: ["new:7222"] });
+    expect(remoteB(server)!.urls.all.map(({ host }) => host)).toEqual(["b", "new"]);
+  });
+
   test("the URLs of an inbound connection are added, and none is removed", () => {
     const server = explicit(["b"]);
     server.inbound("B", { gateway_urls: ["b1:7222"] });
     server.inbound("B", { gateway_urls: ["b2:7222"] });
-    expect(server.core.remotes!.urlsOf(remoteB(server)!).map(({ host }) => host)).toEqual(["b", "b1", "b2"]);
+    expect(remoteB(server)!.urls.all.map(({ host }) => host)).toEqual(["b", "b1", "b2"]);
   });
 
   test("URLs with the same host and port are one, whatever their format", () => {
     const server = explicit(["b"]);
     server.inbound("B", { gateway_urls: ["b:7222", "nats://u:p@b:7222", "tls://b"] });
-    expect(server.core.remotes!.urlsOf(remoteB(server)!)).toHaveLength(1);
+    expect(remoteB(server)!.urls.all).toHaveLength(1);
   });
 
   test("invalid URLs are ignored", () => {
@@ -333,15 +339,15 @@ describe("URLs", () => {
     const nonsense = ["", ":", "b b:1", "nats://%zz:%zz@bad:1", "b:0", "b:99999", "[::1", "\u0000", "good:1"];
     const inbound = server.inbound("B", { gateway_urls: [...nonsense, 7, null, {}] });
     expect(inbound.session.ready).toBe(true);
-    expect(server.core.remotes!.urlsOf(remoteB(server)!).map(urlKey)).toContain("good:1");
-    expect(server.core.remotes!.urlsOf(remoteB(server)!).every(({ host }) => host !== "")).toBe(true);
+    expect(remoteB(server)!.urls.all.map(urlKey)).toContain("good:1");
+    expect(remoteB(server)!.urls.all.every(({ host }) => host !== "")).toBe(true);
   });
 
   test("the number of URLs per cluster and the number of clusters are limited", () => {
     const server = new TestServer();
     const urls = Array.from({ length: 3_000 }, (_, at) => `h${at}:1`);
     server.core.remotes!.learn("B", urls, server.now);
-    expect(server.core.remotes!.urlsOf(remoteB(server)!)).toHaveLength(1_000);
+    expect(remoteB(server)!.urls.all).toHaveLength(1_000);
     for (let i = 0; i < 2_000; i++) server.core.remotes!.learn(`C${i}`, ["c:1"], server.now);
     expect(server.core.remotes!.all.size).toBe(1_000);
   });
@@ -365,6 +371,40 @@ describe("URLs", () => {
   });
 });
 
+describe("a URL that only a third cluster has named", () => {
+  const hosts = (server: TestServer) => remoteB(server)!.urls.all.map(({ host }) => host);
+  const GOSSIP = 'INFO {"gateway":"B","gateway_cmd":1,"gateway_urls":["old:7222"]}';
+
+  test("is forgotten when its cluster announces other URLs, and is not learned or passed on again", () => {
+    const server = explicit(["b"]);
+    const third = server.outbound("C");
+    third.send(GOSSIP);
+    expect(hosts(server)).toEqual(["b", "old"]);
+    server.outbound("B");
+    expect(hosts(server)).toEqual(["b"]);
+    third.send(GOSSIP);
+    expect(readable(server.inbound("D").received())).toContain("gossip B b:7222");
+  });
+
+  test("is dialed once and then forgotten while its cluster is down", () => {
+    const server = explicit(["b"]);
+    server.outbound("C").send(GOSSIP);
+    const tried: string[] = [];
+    for (let i = 0; i < 10; i++) {
+      if (server.dials.length === 0) server.wait(1_101);
+      tried.push(...dialled(server));
+      server.failDial("B");
+    }
+    expect([tried.filter((host) => host === "old"), hosts(server)]).toEqual([["old"], ["b"]]);
+  });
+
+  test("stays if it leads to the cluster, which may not know its public address", () => {
+    const server = implicit(["public"]);
+    server.outbound("B");
+    expect(hosts(server).sort()).toEqual(["b", "public"]);
+  });
+});
+
 describe("the host name that a certificate is checked against", () => {
   const tlsNames = (hosts: string[], learned: string[] = []): string[] => {
     const server = explicit(hosts);
@@ -385,6 +425,15 @@ describe("the host name that a certificate is checked against", () => {
       "one.example=one.example",
       "two.example=two.example",
     ]);
+  });
+
+  test("stays when the URL with that name is forgotten", () => {
+    const server = explicit(["10.0.0.1"]);
+    server.core.remotes!.learn("B", ["late.example:1"], server.now);
+    refuseFor(server, 5_000);
+    server.wait(1_101);
+    expect(remoteB(server)!.urls.all.map(urlKey)).toEqual(["10.0.0.1:7222"]);
+    expect(server.dials[0]!.tlsName).toBe("late.example");
   });
 
   test("may come from gossip, and is the IP address if no host name is known", () => {

@@ -337,6 +337,14 @@ describe("URLs in a hub's INFO", () => {
     expect([known(server), hub.ended]).toEqual([["e4:4"], null]);
   });
 
+  test("are forgotten if the hub announces none on the next connection", () => {
+    const server = serverOf();
+    server.hub("east", { leafnode_urls: ["e1:1"] }).disconnect();
+    server.wait(1_100);
+    server.hub("east", { leafnode_urls: undefined });
+    expect(known(server)).toEqual([]);
+  });
+
   test("are dialed when the connection is lost", () => {
     const server = serverOf();
     server.hub("east", { leafnode_urls: ["e1:1"] }).disconnect();

@@ -412,8 +412,6 @@ describe("URLs learned from the hub", () => {
     const { order } = bench.remote;
     told(bench, "z:1", "y:1", "x:1", "y:1");
     expect(bench.remote.order).toBe(order);
-    told(bench);
-    expect(bench.remote.order).toBe(order);
   });
 
   test("are not added if they are configured already", () => {

@@ -1,0 +1,60 @@
+// The URLs of one region, by who named them. Source: gateway.md §5.2.
+//
+// Regions pass on to each other all URLs that they know. A URL from a third party must therefore expire, or
+// it would outlive the configuration that listed it.
+
+import { REMOTE_URL_MAX } from "../../lib/limits.ts";
+import { isAddress } from "../common/tls-name.ts";
+import { type GatewayUrl, parseGatewayUrl, urlKey } from "./options.ts";
+
+/** region: one of the region's own servers. gossip: any other server. */
+export type UrlSource = "region" | "gossip";
+
+export class RegionUrls {
+  readonly #learned: Record<UrlSource, GatewayUrl[]> = { region: [], gossip: [] };
+  /** The first host name among the URLs. It outlasts its URL: regions often announce only IP addresses, and
+   *  have certificates for the name. */
+  #hostName: string | null = null;
+
+  constructor(public configured: readonly GatewayUrl[]) {}
+
+  /** Configured URLs first, without duplicates. */
+  get all(): GatewayUrl[] {
+    return distinct([...this.configured, ...this.#learned.region, ...this.#learned.gossip]);
+  }
+
+  /** Adds URLs as a peer sent them, up to REMOTE_URL_MAX from each source. Ignores unreadable ones. */
+  add(source: UrlSource, texts: readonly string[]): void {
+    const before = this.#learned[source];
+    const known = new Set(before.map(urlKey));
+    const fresh = texts.slice(0, REMOTE_URL_MAX).filter((text) => !known.has(text));
+    const parsed = fresh.map(parseGatewayUrl).filter((url) => url !== null);
+    this.#learned[source] = distinct([...before, ...parsed]).slice(0, REMOTE_URL_MAX);
+  }
+
+  /** The server at `dialed` sent the region's whole list, which replaces all learned URLs. `dialed` stays,
+   *  because a region may not know its public address. */
+  replace(texts: readonly string[], dialed: GatewayUrl): void {
+    if (texts.length === 0) return;
+    this.#learned.region = [];
+    this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) === urlKey(dialed));
+    this.add("region", texts);
+  }
+
+  /** Forgets those of these URLs that only gossip has named. */
+  forgetGossip(failed: readonly GatewayUrl[]): void {
+    const keys = new Set(failed.map(urlKey));
+    this.#learned.gossip = this.#learned.gossip.filter((url) => !keys.has(urlKey(url)));
+  }
+
+  /** Returns the name for the TLS handshake with this URL, like `tlsNameOf`. */
+  tlsNameOf({ host }: GatewayUrl): string {
+    this.#hostName = this.all.find((url) => !isAddress(url.host))?.host ?? this.#hostName;
+    return isAddress(host) ? (this.#hostName ?? host) : host;
+  }
+}
+
+/** Keeps the first URL with each host and port. */
+function distinct(urls: readonly GatewayUrl[]): GatewayUrl[] {
+  return [...Map.groupBy(urls, urlKey).values()].map(([first]) => first!);
+}
