@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { loginFor } from "../accounts/passwords.ts";
-import { dateOf, type Millis, NEVER } from "../lib/clock.ts";
+import { dateOf, type Millis } from "../lib/clock.ts";
 import type { GatewayInfo } from "../protocol/documents.ts";
 import { CommandWriter, gossipLine } from "../protocol/gateway-writer.ts";
 import type { LineReader } from "../protocol/line-reader.ts";
@@ -10,7 +10,7 @@ import type { CloseReason } from "../sessions/common/close.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Address } from "../sessions/common/session.ts";
 import type { StreamOptions } from "../sessions/common/stream.ts";
-import { type CertificateNames, loginKeyOf } from "../sessions/common/transport.ts";
+import type { CertificateNames } from "../sessions/common/transport.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../sessions/gateway/admission.ts";
 import type { GatewayHost } from "../sessions/gateway/host.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -23,6 +23,7 @@ import type { Core } from "./core.ts";
 import type { Waiter } from "./password-checks.ts";
 import { PausedGateways } from "./paused-gateways.ts";
 import { ReachedRegions } from "./reached-regions.ts";
+import { closeOlderInbounds } from "./returning-peers.ts";
 import { WireUsage } from "./wire-usage.ts";
 
 /** How long connections with a silent server are refused: until it has noticed itself that it has lost its
@@ -277,7 +278,7 @@ export class Gateways implements GatewayHost {
       `${session.name} - Inbound gateway connection from "${session.gateway}" (${info.serverId}) registered`,
       { ...session.fields, peer: session.gateway },
     );
-    this.#endEarlier(session);
+    closeOlderInbounds(session, this.inbounds);
     this.remotes.learn(info.gateway, info.urls, now, "region");
     this.remotes.prompted(info.gateway, now);
     this.regions.changed();
@@ -286,16 +287,6 @@ export class Gateways implements GatewayHost {
 
   inboundResumed({ gateway }: GatewayInbound, now: Millis): void {
     this.remotes.prompted(gateway, now);
-  }
-
-  /** A server that begins a new session does not continue the one that it lost: it was started again. */
-  #endEarlier(session: GatewayInbound): void {
-    const keyOf = ({ gateway, serverName, login }: GatewayInbound): string =>
-      JSON.stringify([gateway, serverName, login && loginKeyOf(login.asked.user, login.certificate)]);
-    for (const earlier of this.inbounds) {
-      if (earlier.awaySince !== NEVER && keyOf(earlier) === keyOf(session))
-        earlier.close("Not Resumed", null, true);
-    }
   }
 
   gossip(except: string): { serverId: string; name: string; urls: readonly string[] }[] {

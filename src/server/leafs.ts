@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Credentials, LoginAnswer } from "../accounts/login.ts";
 import { bytesOf } from "../lib/bytes.ts";
-import { type Millis, NEVER } from "../lib/clock.ts";
+import type { Millis } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
 import type { LeafConnect } from "../protocol/leaf-documents.ts";
 import type { LineReader } from "../protocol/line-reader.ts";
@@ -12,7 +12,7 @@ import type { CloseReason } from "../sessions/common/close.ts";
 import type { Address } from "../sessions/common/session.ts";
 import { goesBefore } from "../sessions/common/standbys.ts";
 import type { StreamOptions } from "../sessions/common/stream.ts";
-import { loginKeyOf, type SessionTransport } from "../sessions/common/transport.ts";
+import type { SessionTransport } from "../sessions/common/transport.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
 import type { LeafHost, StandbyOf } from "../sessions/leaf/host.ts";
 import { type Mark, type RegionServers, regionsIn } from "../sessions/leaf/marks.ts";
@@ -31,6 +31,7 @@ import type { Core } from "./core.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 import { LeafStreams } from "./leaf-streams.ts";
 import type { AskPassword } from "./password-checks.ts";
+import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
 import { admitted } from "./review-users.ts";
 
 /** How long after its start a server leaves accounts to others: they start up to 30 seconds later, and need
@@ -40,13 +41,6 @@ const STARTING_MILLIS = 60_000;
 /** Characters after `$LDS.`, and in a nonce. */
 const LOOP_CHARACTERS = 22;
 const NONCE_CHARACTERS = 15;
-
-/** The same for the next link of the same server in this account. */
-const peerOf = (link: LeafSession): string => `${link.account} ${loginOf(link)} ${link.remoteServerId}`;
-
-/** "" for a hub, which does not log in. */
-const loginOf = (link: LeafSession): string =>
-  link instanceof LeafAccepted ? loginKeyOf(link.user, link.certificate) : "";
 
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
@@ -251,26 +245,8 @@ export class Leafs implements LeafHost {
     return this.core.users.leafLogin(authorization, said, from, verifyAndMap, matches);
   }
 
-  /** Closes older connections from the same leaf node. As in nats-server, the name is enough for a plain
-   *  connection. A stream keeps messages, so only the same login ends it. Source: leafnode.md §7. */
   replaceDuplicate(session: LeafAccepted): void {
-    const { remoteName, cluster, account, remoteAccount } = session;
-    if (remoteAccount === "") return;
-    for (const other of this.leafsOf(account)) {
-      const same = other.remoteName === remoteName && other.cluster === cluster;
-      if (!same || other.remoteAccount !== remoteAccount || other.solicited) continue;
-      if (other.hasStream && loginOf(other) !== loginOf(session)) continue;
-      if (other.awaySince !== NEVER) {
-        // The leaf node has restarted, and does not continue the stream that it lost.
-        other.close("Not Resumed", null, true);
-        continue;
-      }
-      this.core.world.log.error(
-        `${other.name} - Duplicate Remote LeafNode Connection: "${remoteName}" connected again, closing the older connection`,
-        { ...other.fields, peer: remoteName, reason: "Duplicate Remote LeafNode Connection" },
-      );
-      other.close("Duplicate Remote LeafNode Connection", "Duplicate Remote LeafNode Connection");
-    }
+    closeOlderLeafs(session, this.leafsOf(session.account), this.core.world.log);
   }
 
   leafReady(session: LeafSession, now: Millis): void {

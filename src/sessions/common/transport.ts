@@ -10,12 +10,6 @@ export interface CertificateNames {
   readonly subject?: string;
 }
 
-/** Returns the same text for all connections with the same user and certificate. Unlike its name and its
- *  server id, a peer cannot choose this. */
-export function loginKeyOf(user: string, certificate: CertificateNames | null): string {
-  return JSON.stringify([user, certificate?.all ?? []]);
-}
-
 /** The transport of a leaf node or client when its session begins. */
 export interface SessionTransport {
   /** TLS is already established: by handshake_first, wss or a TLS proxy. */
