@@ -1,5 +1,6 @@
 // `isthmus healthcheck`: queries a health endpoint and exits with 0 or 1, for container health checks.
 
+import type { Healthz } from "../documents/shapes/servers.ts";
 import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
@@ -13,7 +14,7 @@ export async function healthcheck(server: ServerClient, { flags }: Invocation, o
   const seconds = Number(flags["timeout"] ?? TIMEOUT_SECONDS);
   try {
     const { status, body } = await server.request(path, { timeoutMillis: seconds * 1_000 });
-    const { status: word = "unavailable", error } = body as { status?: string; error?: string };
+    const { status: word = "unavailable", error } = body as Partial<Healthz>;
     if (flags["json"] === "true")
       out.line(JSON.stringify({ path, http_status: status, ...(body as object) }));
     else out.line(error === undefined ? word : `${word}: ${error}`);

@@ -2,9 +2,10 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { bytes, count, modeMeaning, NONE, sentText, span, timeOf } from "../documents/format.ts";
+import type { GatewayAccountInfo, Gatewayz } from "../documents/shapes/gatewayz.ts";
 import { urlOf } from "./api.ts";
-import type { Account, Gatewayz } from "./documents.ts";
-import { bytes, clock, count, modeMeaning, NONE, sentText, span, timeOf } from "./format.ts";
+import { clock } from "./clock.ts";
 import { useAsked, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
@@ -64,8 +65,12 @@ export function AccountsPanel({ gateway, now }: { gateway: string; now: number }
   );
 }
 
-function columnsOf(side: "out" | "in", now: number): Column<Account>[] {
-  const figure = (title: string, value: (account: Account) => number, sort?: string): Column<Account> => ({
+function columnsOf(side: "out" | "in", now: number): Column<GatewayAccountInfo>[] {
+  const figure = (
+    title: string,
+    value: (account: GatewayAccountInfo) => number,
+    sort?: string,
+  ): Column<GatewayAccountInfo> => ({
     title,
     isFigure: true,
     cell: (account) => count(value(account)),
@@ -84,7 +89,7 @@ function columnsOf(side: "out" | "in", now: number): Column<Account>[] {
             title: "On the wire this month",
             isFigure: true,
             // Without history there is only the current month.
-            cell: ({ usage }: Account) => sentText(Object.values(usage?.months ?? {})[0]),
+            cell: ({ usage }: GatewayAccountInfo) => sentText(Object.values(usage?.months ?? {})[0]),
           },
         ]
       : [figure("Unwanted", ({ unwanted }) => unwanted ?? 0, "suppressed")]),
@@ -92,7 +97,7 @@ function columnsOf(side: "out" | "in", now: number): Column<Account>[] {
   ];
 }
 
-function refusedText({ refused = 0, refused_by: by }: Account): JSX.Element | string {
+function refusedText({ refused = 0, refused_by: by }: GatewayAccountInfo): JSX.Element | string {
   if (refused === 0) return "0";
   return (
     <>
@@ -101,7 +106,7 @@ function refusedText({ refused = 0, refused_by: by }: Account): JSX.Element | st
   );
 }
 
-function Mode({ account, now }: { account: Account; now: number }): JSX.Element {
+function Mode({ account, now }: { account: GatewayAccountInfo; now: number }): JSX.Element {
   const { mode, mode_history: history = [], last_transition_ms: took } = account;
   return (
     <details class="mode">

@@ -2,13 +2,14 @@
 
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
+import { count, duration, millisOf } from "../documents/format.ts";
+import { countsOf, type LinkState } from "../documents/links.ts";
 import { ClientsPage } from "./clients.tsx";
-import { clock, count, duration, millisOf } from "./format.ts";
+import { clock } from "./clock.ts";
 import { hrefOf, useLive, useRoute } from "./hooks.ts";
 import { InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
 import { LinksPage } from "./link-page.tsx";
-import { countsOf, type LinkState } from "./links.ts";
 import type { Live } from "./live.ts";
 import { MapPage } from "./map.tsx";
 import { Name, StateIcon } from "./state.tsx";

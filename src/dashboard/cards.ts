@@ -1,7 +1,7 @@
 // Makes the cards of the map: one for each gateway, one for all leaf node links to the same cluster, and
 // one for all routes.
 
-import { isAccepted, type Link, type LinkState } from "./links.ts";
+import { isAccepted, type Link, type LinkState } from "../documents/links.ts";
 
 /** Number of cards for accepted leaf nodes; a table lists the others. */
 const ACCEPTED_MAX = 5;

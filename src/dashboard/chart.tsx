@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { clock } from "./format.ts";
+import { clock } from "./clock.ts";
 
 export interface Line {
   readonly title: string;

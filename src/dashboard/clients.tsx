@@ -2,9 +2,10 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { bytes, count, duration, millisOf, timeOf } from "../documents/format.ts";
+import type { Client, Connz } from "../documents/shapes/clients.ts";
 import { urlOf } from "./api.ts";
-import type { Client, Connz } from "./documents.ts";
-import { bytes, clock, count, duration, millisOf, timeOf } from "./format.ts";
+import { clock } from "./clock.ts";
 import { useAsked, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";

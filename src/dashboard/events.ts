@@ -1,7 +1,9 @@
 // Merges the events of all links and accounts into one timeline.
 
-import type { EndedLately, Gatewayz, Leafz, ModeEvent, RemoteEvent } from "./documents.ts";
-import { span, timeOf } from "./format.ts";
+import { span, timeOf } from "../documents/format.ts";
+import type { Gatewayz, ModeEvent } from "../documents/shapes/gatewayz.ts";
+import type { Leafz } from "../documents/shapes/leafz.ts";
+import type { EndedLately, RemoteEvent } from "../documents/shapes/parts.ts";
 
 export type EventKind = "up" | "down" | "failed" | "mode";
 

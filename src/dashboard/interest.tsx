@@ -2,25 +2,27 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { modeMeaning } from "../documents/format.ts";
+import { busiestAccount, busiestOf, LINK_KINDS, type Link } from "../documents/links.ts";
+import type { GatewayAccountInfo, Gatewayz } from "../documents/shapes/gatewayz.ts";
+import type { Leafz } from "../documents/shapes/leafz.ts";
+import type { SubscriptionDetail } from "../documents/shapes/parts.ts";
 import { urlOf } from "./api.ts";
-import type { Account, Gatewayz, Leafz, Subject } from "./documents.ts";
 import { ExplainPanel } from "./explain.tsx";
-import { modeMeaning } from "./format.ts";
 import { useAsked, useFirst, useLive, useResting } from "./hooks.ts";
-import { busiestAccount, busiestOf, LINK_KINDS, type Link } from "./links.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
 
 const LIMIT = 100;
 
-const COLUMNS: readonly Column<Subject>[] = [
+const COLUMNS: readonly Column<Pick<SubscriptionDetail, "subject" | "qgroup">>[] = [
   { title: "Subject", cell: ({ subject }) => <Name text={subject} of="subject" /> },
   { title: "Queue group", cell: ({ qgroup }) => (qgroup === undefined ? "" : <Name text={qgroup} />) },
 ];
 
 /** A page of subjects, from /gatewayz or /leafz. */
 interface Wanted {
-  readonly subjects: readonly Subject[];
+  readonly subjects: readonly Pick<SubscriptionDetail, "subject" | "qgroup">[];
   readonly total: number;
   readonly isCut: boolean;
   /** The account's interest mode on a gateway; "" for leaf nodes, which always send all their interest. */
@@ -172,12 +174,12 @@ function wantedOf(answer: Gatewayz | Leafz, gateway: string): Wanted {
     const subjects = (leaf?.subscriptions_list ?? []).map((subject) => ({ subject }));
     return pageOf(subjects, leaf, "");
   }
-  const account: Account | undefined = answer.outbound_gateways?.[gateway]?.accounts?.[0];
+  const account: GatewayAccountInfo | undefined = answer.outbound_gateways?.[gateway]?.accounts?.[0];
   return pageOf(account?.subscriptions_list_detail ?? [], account, account?.mode ?? "");
 }
 
 function pageOf(
-  subjects: readonly Subject[],
+  subjects: readonly Pick<SubscriptionDetail, "subject" | "qgroup">[],
   of: { readonly subscriptions_total?: number; readonly subscriptions_truncated?: boolean } | undefined,
   mode: string,
 ): Wanted {

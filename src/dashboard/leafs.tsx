@@ -2,11 +2,12 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { bytes, count, duration, millisOf } from "../documents/format.ts";
+import { compressionText, type Link, remoteLink } from "../documents/links.ts";
+import type { Leaf, Leafz } from "../documents/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
-import type { Leaf, Leafz } from "./documents.ts";
-import { bytes, clock, count, duration, millisOf } from "./format.ts";
+import { clock } from "./clock.ts";
 import { hrefOf, useAsked, useResting } from "./hooks.ts";
-import { compressionText, type Link, remoteLink } from "./links.ts";
 import { Name, StateBadge } from "./state.tsx";
 import { type Column, Field, Pager, Table } from "./table.tsx";
 

@@ -2,12 +2,13 @@
 
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { bytes, bytesPerSecond, duration, many, perSecond } from "../documents/format.ts";
+import { LINK_KINDS, LINK_STATES, type Link } from "../documents/links.ts";
 import { AccountsPanel } from "./accounts.tsx";
 import { Chart } from "./chart.tsx";
-import { bytes, bytesPerSecond, clock, duration, many, perSecond } from "./format.ts";
+import { clock } from "./clock.ts";
 import { hrefOf, useLive } from "./hooks.ts";
 import { LanesPanel } from "./lanes.tsx";
-import { LINK_KINDS, LINK_STATES, type Link } from "./links.ts";
 import { ServersPanel } from "./servers.tsx";
 import { Name, StateBadge } from "./state.tsx";
 import { Choice } from "./table.tsx";

@@ -1,6 +1,6 @@
 // The rows of the table of links: rates, and what was sent today and this month.
 
-import type { Link } from "./links.ts";
+import type { Link } from "../documents/links.ts";
 import type { Rates } from "./series.ts";
 
 export interface LinkRow extends Rates {

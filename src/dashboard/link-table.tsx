@@ -2,10 +2,10 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { bytes, bytesPerSecond, perSecond } from "./format.ts";
+import { bytes, bytesPerSecond, perSecond } from "../documents/format.ts";
+import type { Link } from "../documents/links.ts";
 import { hrefOf, useLive } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
-import type { Link } from "./links.ts";
 import { Name, StateIcon } from "./state.tsx";
 import { type Column, Pager, Table } from "./table.tsx";
 

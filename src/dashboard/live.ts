@@ -1,10 +1,13 @@
 // Polls the monitoring endpoints while the page is visible, and keeps the recent history of each link.
 
+import { timeOf } from "../documents/format.ts";
+import { type Link, linksOf } from "../documents/links.ts";
+import { routeLinks } from "../documents/routes.ts";
+import type { Gatewayz, Pair } from "../documents/shapes/gatewayz.ts";
+import type { Leafz } from "../documents/shapes/leafz.ts";
+import type { Routez } from "../documents/shapes/routez.ts";
+import type { Varz } from "../documents/shapes/servers.ts";
 import { ask, type Params, urlOf } from "./api.ts";
-import type { Gatewayz, Leafz, Pair, Routez, Varz } from "./documents.ts";
-import { timeOf } from "./format.ts";
-import { type Link, linksOf } from "./links.ts";
-import { routeLinks } from "./routes.ts";
 import { Series } from "./series.ts";
 
 export const POLL_MILLIS = 2_000;

@@ -1,13 +1,13 @@
 // The map: the server in the centre, gateways and hubs above, leaf nodes below, with message rates.
 
 import type { JSX } from "preact";
+import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../documents/format.ts";
+import { countsOf, isAccepted, LINK_KINDS } from "../documents/links.ts";
+import type { KnownServer } from "../documents/shapes/servers.ts";
 import { type Card, cardsOf } from "./cards.ts";
 import { clusterOf } from "./clusters.ts";
-import type { OtherServer } from "./documents.ts";
-import { bytes, bytesPerSecond, count, duration, many, perSecond } from "./format.ts";
 import { hrefOf, useLive } from "./hooks.ts";
 import { LinkTable } from "./link-table.tsx";
-import { countsOf, isAccepted, LINK_KINDS } from "./links.ts";
 import type { Live, Picture } from "./live.ts";
 import { type MapPlaces, type Place, placesOf } from "./map-places.ts";
 import { PairPanel, roleText } from "./pair.tsx";
@@ -28,7 +28,7 @@ export function MapPage(): JSX.Element {
   const all = cardsOf(links);
   const home = picture.varz.gateway?.name ?? picture.varz.cluster?.name;
   const linked = new Set([home, ...links.map(({ cluster }) => cluster)]);
-  const serversOf = ({ kind, links: [link] }: Card): readonly OtherServer[] =>
+  const serversOf = ({ kind, links: [link] }: Card): readonly KnownServer[] =>
     clusters.get((kind === "route" ? home : link!.cluster) ?? "") ?? [];
   const shownLeafs = all.flatMap((card) => card.links).filter(isAccepted).length;
   const hiddenLeafs = picture.leafz.leafnodes - shownLeafs;
@@ -186,7 +186,7 @@ function seriesOf(live: Live, { links }: Card): Series[] {
   return links.map(({ key }) => live.series(key));
 }
 
-function CardView(props: { place: Place; servers: readonly OtherServer[] }): JSX.Element {
+function CardView(props: { place: Place; servers: readonly KnownServer[] }): JSX.Element {
   const { card, x, y } = props.place;
   const live = useLive();
   const columns = sumOf(seriesOf(live, card), SPARK_SAMPLES);

@@ -2,8 +2,10 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { Active, Pair } from "./documents.ts";
-import { clock, duration, many, timeOf } from "./format.ts";
+import { duration, many, timeOf } from "../documents/format.ts";
+import type { Pair } from "../documents/shapes/gatewayz.ts";
+import type { Active } from "../documents/shapes/parts.ts";
+import { clock } from "./clock.ts";
 import { Name } from "./state.tsx";
 import { type Column, Pager, Table } from "./table.tsx";
 

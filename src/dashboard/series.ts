@@ -1,14 +1,14 @@
 // Recent history of a link's statistics: rates and gauges of each poll.
 
-import type { Flow } from "./links.ts";
+import type { LinkCounts } from "../documents/links.ts";
 
 /** Ten minutes at one poll every two seconds. */
 const LENGTH_MAX = 300;
 
 /** One sample of counters and gauges. */
 export interface Reading {
-  readonly out: Flow;
-  readonly in: Flow;
+  readonly out: LinkCounts;
+  readonly in: LinkCounts;
   readonly rttMillis: number | null;
   readonly pendingBytes: number;
 }
@@ -62,7 +62,7 @@ export class Series {
     const seconds = (now - this.#lastAt) / 1_000;
     if (seconds <= 0) return;
     const last = this.#last;
-    const rate = (side: "out" | "in", what: keyof Flow): number | null =>
+    const rate = (side: "out" | "in", what: keyof LinkCounts): number | null =>
       last === null ? null : rateOf(last[side][what], reading[side][what], seconds);
     const columns = this.#columns;
     columns.at.push(now / 1_000);

@@ -1,12 +1,13 @@
 // The servers of other clusters: on the map, and at the other end of a link.
 
 import type { JSX } from "preact";
+import { count, duration, many, timeOf } from "../documents/format.ts";
+import type { Link } from "../documents/links.ts";
+import type { KnownServer, Serversz } from "../documents/shapes/servers.ts";
 import { urlOf } from "./api.ts";
+import { clock } from "./clock.ts";
 import { clusterOf, softwareOf, softwareText, troubleText } from "./clusters.ts";
-import type { OtherServer, Serversz } from "./documents.ts";
-import { clock, count, duration, many, timeOf } from "./format.ts";
 import { useAsked } from "./hooks.ts";
-import type { Link } from "./links.ts";
 import { Name } from "./state.tsx";
 import { type Column, Table } from "./table.tsx";
 
@@ -15,12 +16,12 @@ const SERVERS_MAX = 500;
 /** Maximum number of other clusters on the map. */
 const CLUSTERS_MAX = 24;
 
-export function useServers(): readonly OtherServer[] {
+export function useServers(): readonly KnownServer[] {
   return useAsked<Serversz>(urlOf("serversz", { limit: SERVERS_MAX })).answer?.servers ?? [];
 }
 
 /** Software and state of a cluster's servers in one line. */
-export function ServersLine({ servers }: { servers: readonly OtherServer[] }): JSX.Element {
+export function ServersLine({ servers }: { servers: readonly KnownServer[] }): JSX.Element {
   const trouble = troubleText(servers);
   return (
     <span class="servers">
@@ -32,7 +33,7 @@ export function ServersLine({ servers }: { servers: readonly OtherServer[] }): J
 
 /** Clusters without a link to this server, by name. */
 export function OtherClusters(props: {
-  clusters: readonly (readonly [string, readonly OtherServer[]])[];
+  clusters: readonly (readonly [string, readonly KnownServer[]])[];
 }): JSX.Element | null {
   const { clusters } = props;
   if (clusters.length === 0) return null;
@@ -71,7 +72,7 @@ export function ServersPanel({ link, now }: { link: Link; now: number }): JSX.El
   );
 }
 
-function columnsAt(now: number): Column<OtherServer>[] {
+function columnsAt(now: number): Column<KnownServer>[] {
   const since = (text: string | undefined): string => {
     const at = timeOf(text);
     return duration(at === null ? null : Math.max(0, now - at));

@@ -1,7 +1,7 @@
 // Icons and badges for the state of a link; each state has its own shape and text besides its colour.
 
 import type { JSX } from "preact";
-import { LINK_STATES, type LinkState } from "./links.ts";
+import { LINK_STATES, type LinkState } from "../documents/links.ts";
 
 const SHAPES: Readonly<Record<LinkState, JSX.Element>> = {
   up: (

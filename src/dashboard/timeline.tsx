@@ -2,10 +2,11 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import type { Gatewayz } from "../documents/shapes/gatewayz.ts";
+import type { Leafz } from "../documents/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
-import type { Gatewayz, Leafz } from "./documents.ts";
+import { clock } from "./clock.ts";
 import { type EventKind, eventsOf, isShown, type Shown, type TimelineEvent } from "./events.ts";
-import { clock } from "./format.ts";
 import { useAsked, useLive } from "./hooks.ts";
 import { Name, StateIcon } from "./state.tsx";
 import { Choice, Field, Pager } from "./table.tsx";

@@ -3,7 +3,6 @@
 import { accountz, accountzOptions } from "./documents/accountz.ts";
 import { accstatz, accstatzOptions } from "./documents/accstatz.ts";
 import { connz, connzOptions } from "./documents/connz.ts";
-import type { Document } from "./documents/document.ts";
 import { explainz, explainzOptions } from "./documents/explainz.ts";
 import { gatewayz, gatewayzOptions } from "./documents/gatewayz.ts";
 import { type Health, healthz, healthzOptions, livez, readyz } from "./documents/healthz.ts";
@@ -22,7 +21,7 @@ import { DASHBOARD_PATH } from "./ui.ts";
 
 /** The answer of an endpoint: a document, or text of another type. */
 export type Answer =
-  | { readonly status: number; readonly document: Document; readonly indent: 0 | 2 }
+  | { readonly status: number; readonly document: object; readonly indent: 0 | 2 }
   | { readonly status?: number; readonly body: string | Uint8Array<ArrayBuffer>; readonly type: string };
 
 export interface Endpoint {
@@ -39,7 +38,7 @@ type EndpointArguments = [source: MonitorSource, query: Query, listener: Monitor
 
 const endpoint = (
   counted: string,
-  view: (...asked: EndpointArguments) => Sliced<Document>,
+  view: (...asked: EndpointArguments) => Sliced<object>,
 ): [string, Endpoint] => [
   counted,
   {
@@ -73,7 +72,7 @@ const METRICS: Endpoint = {
 
 const SUBSZ = endpoint("/subsz", (source, query) => subsz(source, subszOptions(query)));
 
-const json = (document: Document): Answer => ({ status: 200, document, indent: 2 });
+const json = (document: object): Answer => ({ status: 200, document, indent: 2 });
 
 /** By path without the base path. */
 export const ENDPOINTS: ReadonlyMap<string, Endpoint> = new Map<string, Endpoint>([

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
-import { bytes, count } from "../../src/dashboard/format.ts";
+import { bytes, count } from "../../src/documents/format.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { describeInBrowser, launchBrowser, openPage, type Watched } from "../support/browser.ts";
 import { gatewayz, outbound } from "../support/gatewayz.ts";

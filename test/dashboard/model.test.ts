@@ -2,24 +2,26 @@
 
 import { describe, expect, test } from "bun:test";
 import { type Card, cardsOf } from "../../src/dashboard/cards.ts";
-import type { Gatewayz, Leaf, Leafz, Routez } from "../../src/dashboard/documents.ts";
+import { languageOf } from "../../src/dashboard/clock.ts";
 import { eventsOf, isShown, type Shown } from "../../src/dashboard/events.ts";
+import { rowsOf } from "../../src/dashboard/link-rows.ts";
+import { placesOf } from "../../src/dashboard/map-places.ts";
+import { latest, Series, sumOf } from "../../src/dashboard/series.ts";
 import {
   bytes,
   count,
   duration,
-  languageOf,
   millisOf,
   NONE,
   perSecond,
   sentText,
   timeOf,
-} from "../../src/dashboard/format.ts";
-import { rowsOf } from "../../src/dashboard/link-rows.ts";
-import { busiestAccount, busiestOf, type Link, linksOf } from "../../src/dashboard/links.ts";
-import { placesOf } from "../../src/dashboard/map-places.ts";
-import { routeLinks } from "../../src/dashboard/routes.ts";
-import { latest, Series, sumOf } from "../../src/dashboard/series.ts";
+} from "../../src/documents/format.ts";
+import { busiestAccount, busiestOf, type Link, linksOf } from "../../src/documents/links.ts";
+import { routeLinks } from "../../src/documents/routes.ts";
+import type { Gatewayz } from "../../src/documents/shapes/gatewayz.ts";
+import type { Leaf, Leafz } from "../../src/documents/shapes/leafz.ts";
+import type { Routez } from "../../src/documents/shapes/routez.ts";
 
 describe("figures", () => {
   test("have three digits and a unit", () => {

@@ -3,7 +3,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
-import type { Gatewayz } from "../../src/dashboard/documents.ts";
+import type { Gatewayz } from "../../src/documents/shapes/gatewayz.ts";
 import { MonitorServer } from "../../src/monitoring/server.ts";
 import { MonitoredInstance } from "../monitoring/support.ts";
 import { describeInBrowser, launchBrowser, openPage, type Watched } from "../support/browser.ts";

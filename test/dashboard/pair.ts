@@ -1,7 +1,7 @@
 // Two Isthmus servers beside a cluster, other regions, and a cluster behind one of them; for screenshots.
 
 import { join } from "node:path";
-import type { Pair } from "../../src/dashboard/documents.ts";
+import type { Pair } from "../../src/documents/shapes/gatewayz.ts";
 import { gatewayz } from "../support/gatewayz.ts";
 import { type LeafClusterSpec, LeafWorld } from "../support/leaf-world.ts";
 import { SteadyTraffic } from "../support/steady-traffic.ts";

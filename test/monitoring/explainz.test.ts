@@ -2,6 +2,7 @@
 // effects.
 
 import { beforeEach, describe, expect, test } from "bun:test";
+import type { Explainz } from "../../src/documents/shapes/explainz.ts";
 import { explainz, explainzOptions } from "../../src/monitoring/documents/explainz.ts";
 import { Query } from "../../src/monitoring/query.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
@@ -16,16 +17,12 @@ beforeEach(() => {
 });
 
 /** The response to these parameters. */
-function ask(query: string): Record<string, unknown> {
+function ask(query: string): Explainz {
   return runAtOnce(explainz(instance.source, explainzOptions(new Query(new URLSearchParams(query)))));
 }
 
 const gatewaysOf = (query: string) =>
-  Object.fromEntries(
-    (ask(query)["gateways"] as { name: string; reason: string; sends: boolean }[]).map(
-      ({ name, reason, sends }) => [name, `${reason} ${sends}`],
-    ),
-  );
+  Object.fromEntries(ask(query).gateways!.map(({ name, reason, sends }) => [name, `${reason} ${sends}`]));
 
 /** Removes and returns the pending output of a session. */
 function taken(session: Session): string {
@@ -61,10 +58,10 @@ describe("here", () => {
       receivers: 3,
     });
     instance.feed(publisher, "PUB orders.eu r.1 5\r\nhello\r\n");
-    const [client] = found["clients"] as { bytes: number }[];
-    const [edge] = found["leafs"] as { bytes: number }[];
-    expect(taken(plain)).toHaveLength(client!.bytes);
-    expect(taken(leaf)).toHaveLength(edge!.bytes);
+    const [client] = found.clients!;
+    const [edge] = found.leafs!;
+    expect(taken(plain)).toHaveLength(client!.bytes!);
+    expect(taken(leaf)).toHaveLength(edge!.bytes!);
     expect(taken(one).length + taken(two).length).toBeGreaterThan(0);
   });
 
@@ -86,9 +83,9 @@ describe("here", () => {
     for (let sid = 1_000; sid < 1_400; sid++) instance.feed(many, `SUB a ${sid}\r\n`);
     const found = ask("subject=a");
     expect(found).toMatchObject({ clients_total: 400, receivers: 400 });
-    const clients = found["clients"] as { bytes: number }[];
+    const clients = found.clients!;
     expect(clients).toHaveLength(256);
-    expect(found["bytes"]).toBe(400 * clients[0]!.bytes);
+    expect(found["bytes"]).toBe(400 * clients[0]!.bytes!);
   });
 });
 
@@ -110,14 +107,10 @@ describe("over gateways", () => {
       WEST: "down false",
     });
     taken(east);
-    const found = ask("subject=orders.eu&size=5")["gateways"] as {
-      bytes: number;
-      by: string[];
-      mode: string;
-    }[];
+    const found = ask("subject=orders.eu&size=5").gateways!;
     expect(found[0]).toMatchObject({ by: ["orders.*"], mode: "Interest-Only" });
     instance.feed(publisher, "PUB orders.eu 5\r\nhello\r\n");
-    expect(taken(east)).toHaveLength(found[0]!.bytes);
+    expect(taken(east)).toHaveLength(found[0]!.bytes!);
     // A local member is nearer than the remote ones.
     instance.feed(instance.client(), "SUB jobs.a workers 1\r\n");
     expect(gatewaysOf("subject=jobs.a")).toEqual({ EAST: "served-nearer false", WEST: "down false" });
@@ -140,7 +133,7 @@ describe("over gateways", () => {
     const state = east.state(instance.core.accounts.idOf("$G"));
     const before = { ...state, refusals: state.ruleHits.byRule() };
     const counters = [...east.counters];
-    const found = ask("subject=secret.a")["gateways"] as { reason: string; rule: string }[];
+    const found = ask("subject=secret.a").gateways!;
     expect(found[0]).toMatchObject({
       reason: "refused",
       sends: false,
@@ -179,7 +172,7 @@ describe("over gateways", () => {
     instance.feed(east, "RS+ $G svc\r\n");
     instance.command(east, 3, "$G");
     const asker = instance.client();
-    const bytes = () => (ask("subject=svc&reply=inbox.1")["gateways"] as { bytes: number }[])[0]!.bytes;
+    const bytes = () => ask("subject=svc&reply=inbox.1").gateways![0]!.bytes!;
     const plain = bytes();
     instance.feed(asker, "SUB inbox.> 1\r\n");
     expect(ask("subject=svc&reply=inbox.1")).toMatchObject({ reply: { mapped: true } });
@@ -230,10 +223,7 @@ describe("between accounts", () => {
     instance.feed(ann, "SUB new.x 1\r\n");
     const sam = instance.client("sam");
     instance.feed(sam, "SUB price.get 2\r\nSUB g.news.* 3\r\n");
-    const mapped = ask("subject=old.x")["mapping"] as {
-      by: string;
-      to: { subject: string; percent: number }[];
-    };
+    const mapped = ask("subject=old.x").mapping!;
     expect(mapped.by).toBe("old.*");
     expect(mapped.to.toSorted((a, b) => a.percent - b.percent)).toMatchObject([
       { subject: "other.x", percent: 40 },

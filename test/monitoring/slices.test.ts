@@ -252,9 +252,7 @@ test("subscriptions that end between two slices are not listed, and neither are 
   old!.close("Client Closed");
   for (let i = 0; i < 100; i++) instance.core.cleanup.step();
   instance.feed(instance.client(), Array.from({ length: 50 }, (_, i) => `SUB new.${i} ${i}\r\n`).join(""));
-  const { subscriptions_list } = runAtOnce(view) as {
-    subscriptions_list: { subject: string; cid: number }[];
-  };
+  const subscriptions_list = runAtOnce(view).subscriptions_list!;
   expect(
     subscriptions_list.every(
       ({ subject, cid }) => subject !== "" && (cid === old!.id) === subject.startsWith("s."),

@@ -1,6 +1,7 @@
 // Bytes sent to a remote cluster in /gatewayz: by day and month, and the part of each account.
 
 import { expect, test } from "bun:test";
+import type { OutboundGateway } from "../../src/documents/shapes/gatewayz.ts";
 import { gatewayz, gatewayzOptions } from "../../src/monitoring/documents/gatewayz.ts";
 import { Query } from "../../src/monitoring/query.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
@@ -13,11 +14,6 @@ interface Bytes {
   readonly wire_bytes: number;
   readonly saved_bytes: number;
   readonly cost?: number;
-}
-
-interface Usage {
-  readonly days: Readonly<Record<string, Bytes>>;
-  readonly months: Readonly<Record<string, Bytes>>;
 }
 
 const DAY = 86_400_000;
@@ -37,20 +33,15 @@ function linked(options = OPTIONS) {
   return { instance, session, ann, sam };
 }
 
-interface Shown {
-  readonly usage: Usage;
-  readonly accounts?: readonly { readonly name: string; readonly usage: Usage }[];
-}
-
-function shown(instance: MonitoredInstance, query: string): Shown {
+function shown(instance: MonitoredInstance, query: string): OutboundGateway {
   const options = gatewayzOptions(new Query(new URLSearchParams(query)));
-  const document = runAtOnce(gatewayz(instance.source, options)) as { outbound_gateways: { EAST: Shown } };
-  return document.outbound_gateways.EAST;
+  const document = runAtOnce(gatewayz(instance.source, options));
+  return document.outbound_gateways!["EAST"]!;
 }
 
 /** What each account sent on a day, if it did. */
 function accountsOn(day: string, instance: MonitoredInstance): Record<string, Bytes> {
-  const all = shown(instance, "accs=1").accounts!.map(({ name, usage }) => [name, usage.days[day]] as const);
+  const all = shown(instance, "accs=1").accounts!.map(({ name, usage }) => [name, usage!.days[day]] as const);
   return Object.fromEntries(all.filter((one): one is [string, Bytes] => one[1] !== undefined));
 }
 

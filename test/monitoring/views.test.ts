@@ -138,7 +138,7 @@ describe("/varz", () => {
     const instance = new MonitoredInstance({ ...options, leaf: { ...options.leaf!, listen: null } });
     instance.core.start(instance.now);
     instance.hub("east");
-    const { leaf } = varz(instance.source, LISTENER) as { leaf: Record<string, unknown> };
+    const leaf = varz(instance.source, LISTENER)["leaf"] as Record<string, unknown>;
     expect(leaf).toEqual({
       remotes: [
         {
@@ -222,7 +222,7 @@ describe("/subsz", () => {
   test("can be filtered by account and subject, and paged", () => {
     const instance = subscribed();
     const subjects = (text: string): string[] => {
-      const list = (ask(instance, text)["subscriptions_list"] ?? []) as { subject: string }[];
+      const list = ask(instance, text).subscriptions_list ?? [];
       return list.map(({ subject }) => subject);
     };
     expect(subjects("subs=1&acc=SHOP")).toEqual(["orders.>"]);

@@ -30,7 +30,7 @@ const PACKAGES: Record<string, readonly string[]> = {
 const WORLDLY =
   /^src\/(net|monitoring|cli|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
 const WORLD =
-  /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
+  /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
 
 const sources = sourcesOf("src");
 
@@ -53,9 +53,12 @@ test("a file imports from its own folder and from lower lines only", () => {
 });
 
 test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {
+  const isInBrowser = (path: string): boolean => ["dashboard", "documents"].includes(roomOf(path));
   const crossing = sources.flatMap(({ path, imports }) =>
     imports
-      .filter(({ file }) => file !== "" && (roomOf(path) === "dashboard") !== (roomOf(file) === "dashboard"))
+      .filter(
+        ({ file }) => file !== "" && roomOf(file) !== "documents" && isInBrowser(path) !== isInBrowser(file),
+      )
       .map(({ from }) => `${path} imports ${from}`),
   );
   expect(crossing).toEqual([]);

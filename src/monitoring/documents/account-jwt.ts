@@ -1,9 +1,10 @@
 // Fields of JWT accounts and users in the monitoring documents. Source: monitoring.md, nats-server 2.15.
 
+import type { AccountDetail, IdentityFields } from "../../documents/shapes/clients.ts";
 import { dateOf } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import type { ShownIdentity } from "../../server/ended.ts";
-import { type Document, omitEmpty } from "./document.ts";
+import { omitEmpty } from "./document.ts";
 import { dateText } from "./format.ts";
 
 const MILLIS = 1_000;
@@ -14,7 +15,7 @@ export function nameTag(core: Core, account: string): string {
 }
 
 /** Fields of /accountz for one account; none for a configured account. */
-export function accountFields(core: Core, account: string): Document {
+export function accountFields(core: Core, account: string): Partial<AccountDetail> {
   const known = core.operator?.account(account) ?? null;
   if (known === null) return {};
   const { claims, jwt, receivedAt } = known;
@@ -33,7 +34,7 @@ export function accountFields(core: Core, account: string): Document {
 
 /** Fields of /connz for one connection. Unlike nats-server, omits the JWT of a bearer user: it is enough to
  *  log in. */
-export function identityFields(identity: ShownIdentity | null): Document {
+export function identityFields(identity: ShownIdentity | null): IdentityFields {
   if (identity === null) return {};
   const { user, jwt } = identity;
   return omitEmpty({ jwt: user.bearer ? "" : jwt, issuer_key: user.issuer, tags: user.tags });

@@ -1,10 +1,11 @@
 // /accountz: the list of accounts, and details of one account. Source: monitoring.md.
 
+import type { Accountz } from "../../documents/shapes/clients.ts";
 import { type Query, QueryError } from "../query.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
-import { type Document, head } from "./document.ts";
+import { head } from "./document.ts";
 import { isPaged, type Listing, listingOptions, pageOf, WHOLE } from "./listing.ts";
 import { countSubscriptions, sublistStats } from "./subsz.ts";
 
@@ -22,7 +23,7 @@ export function accountzOptions(query: Query): AccountzOptions {
 export function* accountz(
   source: MonitorSource,
   { account, listing = WHOLE }: AccountzOptions,
-): Sliced<Document> {
+): Sliced<Accountz> {
   const { core } = source;
   const system = core.accounts.text(core.users.system);
   const fields = { ...head(source), system_account: system };

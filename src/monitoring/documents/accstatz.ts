@@ -1,5 +1,6 @@
 // /accstatz: connections, subscriptions and traffic of each account. Source: monitoring.md.
 
+import type { AccountStat, Accstatz, DataStatsByKind } from "../../documents/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
 import { type AccountFlows, type Direction, Flows, noFlows } from "../../server/flows.ts";
 import { Kind } from "../../sessions/common/kind.ts";
@@ -8,7 +9,7 @@ import type { Query } from "../query.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { linkedLeafs } from "./connection.ts";
-import { type Document, head } from "./document.ts";
+import { head } from "./document.ts";
 import { isPaged, type Listing, listingOptions, pageOf, WHOLE } from "./listing.ts";
 
 export interface AccstatzOptions {
@@ -25,7 +26,7 @@ export function accstatzOptions(query: Query): AccstatzOptions {
 export function* accstatz(
   source: MonitorSource,
   { unused, listing = WHOLE }: AccstatzOptions,
-): Sliced<Document> {
+): Sliced<Accstatz> {
   const { core } = source;
   const connected = yield* connectedByAccount(core);
   const traffic = yield* trafficByAccount(core);
@@ -33,7 +34,7 @@ export function* accstatz(
     .filter(([, { clients, leafs }]) => unused || clients + leafs > 0)
     .map(([id, counts]): Named => [core.accounts.text(id), id, counts]);
   const { items, total } = yield* pageOf(used, listing, ORDERS, ([name]) => [name]);
-  const account_statz: Document[] = [];
+  const account_statz: AccountStat[] = [];
   yield* forEachInSlices(items, ([name, id, { clients, leafs, subscriptions }]) => {
     account_statz.push({
       acc: name,
@@ -98,10 +99,14 @@ function* trafficByAccount(core: Core): Sliced<ReadonlyMap<number, AccountFlows>
   return flows.accounts;
 }
 
-function trafficFields({ sent, received, slowConsumers }: AccountFlows): Document {
+function trafficFields({
+  sent,
+  received,
+  slowConsumers,
+}: AccountFlows): Pick<AccountStat, "sent" | "received" | "slow_consumers"> {
   return { sent: flows(sent), received: flows(received), slow_consumers: slowConsumers };
 }
 
-function flows({ all, gateways, routes, leafs }: Direction): Document {
+function flows({ all, gateways, routes, leafs }: Direction): DataStatsByKind {
   return { ...all, gateways, routes, leafs };
 }

@@ -1,6 +1,13 @@
 // Connections in /connz, /gatewayz and /leafz: which are listed, and their fields. Source: monitoring.md,
 // gateway.md §9.1.
 
+import type {
+  ConnectionInfo,
+  PendingFields,
+  TlsFields,
+  TrafficFields,
+  WireFields,
+} from "../../documents/shapes/parts.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import type { EndedSession } from "../../server/ended.ts";
@@ -11,7 +18,6 @@ import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { MonitorSource } from "../source.ts";
-import type { Document } from "./document.ts";
 import { dateText, rttText, timeText, uptimeText } from "./format.ts";
 
 /** For a closed connection, `now` is the time at which it closed. */
@@ -20,7 +26,7 @@ export function connectionFields(
   session: Session | EndedSession,
   subscriptions: number,
   now: Millis,
-): Document {
+): ConnectionInfo {
   const { counters, remote } = session;
   return {
     cid: session.id,
@@ -33,15 +39,21 @@ export function connectionFields(
     uptime: uptimeText(now - session.startedAt),
     idle: uptimeText(now - session.lastActivity),
     pending_bytes: session.egress.pendingBytes,
-    in_msgs: counters[Count.InMessages],
-    out_msgs: counters[Count.OutMessages],
-    in_bytes: counters[Count.InBytes],
-    out_bytes: counters[Count.OutBytes],
+    ...trafficFields(counters),
     subscriptions,
   };
 }
 
-function kindFields(session: Session | EndedSession): Document {
+export function trafficFields(counters: ArrayLike<number>): TrafficFields {
+  return {
+    in_msgs: counters[Count.InMessages]!,
+    out_msgs: counters[Count.OutMessages]!,
+    in_bytes: counters[Count.InBytes]!,
+    out_bytes: counters[Count.OutBytes]!,
+  };
+}
+
+function kindFields(session: Session | EndedSession): Pick<ConnectionInfo, "kind" | "type"> {
   if (session.kind === Kind.Client) {
     const { webSocket } = session as ClientSession | EndedSession;
     return { kind: "Client", type: webSocket ? "websocket" : "nats" };
@@ -50,7 +62,7 @@ function kindFields(session: Session | EndedSession): Document {
 }
 
 /** Empty without TLS, or if the transport does not expose it. `auth` adds the peer's certificate. */
-export function tlsFields(source: MonitorSource, session: Session, auth = false): Document {
+export function tlsFields(source: MonitorSource, session: Session, auth = false): TlsFields {
   const tls = source.tls(session);
   if (tls === null) return {};
   const { peer } = tls;
@@ -68,7 +80,7 @@ export function tlsFields(source: MonitorSource, session: Session, auth = false)
 }
 
 /** For a disconnected remote: tools read the fields of `connection` without checking that it exists. */
-export function noConnection(): Document {
+export function noConnection(): ConnectionInfo {
   return {
     cid: 0,
     kind: "Gateway",
@@ -88,8 +100,7 @@ export function noConnection(): Document {
   };
 }
 
-/** Bytes in the output buffer, and the age of the oldest. */
-export function pendingFields({ egress, pendingAge }: Session, now: Millis): Document {
+export function pendingFields({ egress, pendingAge }: Session, now: Millis): PendingFields {
   const { pendingBytes } = egress;
   return { pending_bytes: pendingBytes, pending_age_ms: Math.round(pendingAge.millis(egress, now)) };
 }
@@ -97,7 +108,7 @@ export function pendingFields({ egress, pendingAge }: Session, now: Millis): Doc
 /** Bytes written to the transport, without the overhead of TLS and WebSocket. With compression also the bytes
  *  received, and for each direction the ratio of protocol bytes to wire bytes and the bytes saved, which are
  *  negative if framing costs more than compression saves. */
-export function wireFields({ egress, encoder, decoder }: CompressibleSession): Document {
+export function wireFields({ egress, encoder, decoder }: CompressibleSession): WireFields {
   const sent = { out_wire_bytes: egress.wireBytes };
   if (encoder === null || decoder === null) return sent;
   const savedOut = encoder.inBytes - encoder.outBytes;
@@ -114,7 +125,7 @@ export function wireFields({ egress, encoder, decoder }: CompressibleSession): D
 }
 
 /** Rounded to three decimals; omitted before the first byte. */
-function ratio(name: string, plainBytes: number, wireBytes: number): Document {
+function ratio(name: keyof WireFields, plainBytes: number, wireBytes: number): Partial<WireFields> {
   return wireBytes === 0 ? {} : { [name]: Math.round((plainBytes / wireBytes) * 1_000) / 1_000 };
 }
 

@@ -1,6 +1,8 @@
 // /connz: open and closed connections of clients and leaf nodes. Gateways are in /gatewayz. Source:
 // monitoring.md, nats-server 2.15.
 
+import type { Client, Connz } from "../../documents/shapes/clients.ts";
+import type { SubjectFields } from "../../documents/shapes/parts.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { collides } from "../../protocol/subject/match.ts";
@@ -18,7 +20,7 @@ import { forEachInSlices, Pace, type Sliced, sortedInSlices } from "../slices.ts
 import type { MonitorSource } from "../source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
 import { connectionFields, inAccount, linkedLeafs, tlsFields } from "./connection.ts";
-import { Budget, type Document, head, omitEmpty, page } from "./document.ts";
+import { Budget, head, omitEmpty, page } from "./document.ts";
 import { timeText } from "./format.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT, listFields, subscriptionLists, subscriptionsIn } from "./subject-list.ts";
@@ -76,7 +78,7 @@ function kindOf(name: string): ConnzOptions["kind"] {
   throw new QueryError(`invalid kind: ${name}, must be Client or Leafnode`);
 }
 
-export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Document> {
+export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Connz> {
   const { core } = source;
   const now = core.now();
   const { offset, limit } = page(options.offset, options.cid > 0 ? 1 : options.limit);
@@ -90,13 +92,13 @@ export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Doc
   const budget = new Budget();
   const leafs = shown.map(({ session }) => session).filter((session) => session instanceof LeafSession);
   const lists = options.subs === "none" ? null : yield* peerSubjects(core, leafs, EVERY_SUBJECT, budget);
-  const subjectsOf = function* ({ session }: Listed): Sliced<Document> {
+  const subjectsOf = function* ({ session }: Listed): Sliced<SubjectFields> {
     if (session instanceof EndedSession) return {};
     if (session instanceof LeafSession)
       return leafLists(session, lists?.get(session.id)?.subjects ?? [], options.subs);
     return yield* subscriptionLists(core, subscriptionsIn(session), options.subs, budget);
   };
-  const connections: Document[] = [];
+  const connections: Client[] = [];
   for (const entry of shown) {
     yield;
     connections.push({ ...entryFields(source, entry, options, now), ...(yield* subjectsOf(entry)) });
@@ -148,7 +150,7 @@ function* interestedIn(core: Core, entries: readonly Listed[], filter: string): 
   return found;
 }
 
-function entryFields(source: MonitorSource, entry: Listed, options: ConnzOptions, now: Millis): Document {
+function entryFields(source: MonitorSource, entry: Listed, options: ConnzOptions, now: Millis): Client {
   const { core } = source;
   const { session, stop, reason } = entry;
   const account = core.accounts.text(session.account);
@@ -169,7 +171,7 @@ function entryFields(source: MonitorSource, entry: Listed, options: ConnzOptions
 }
 
 /** nats-server does not report a language for leaf nodes. */
-function softwareOf(session: Listed["session"]): Document {
+function softwareOf(session: Listed["session"]): Partial<Client> {
   if (session instanceof LeafSession) return { name: session.remoteName, version: session.remoteVersion };
   return { name: session.clientName, lang: session.lang, version: session.version };
 }
@@ -184,7 +186,7 @@ function identityOf(session: Listed["session"]): ShownIdentity | null {
 }
 
 /** The subjects of a leaf node, either as plain text or in the shape of a client's subscriptions. */
-function leafLists({ id, rows }: LeafSession, subjects: readonly string[], subs: Subs): Document {
+function leafLists({ id, rows }: LeafSession, subjects: readonly string[], subs: Subs): SubjectFields {
   if (subs === "none" || rows.count === 0) return {};
   const lines =
     subs === "list" ? subjects : subjects.map((subject) => ({ subject, sid: subject, msgs: 0, cid: id }));

@@ -1,10 +1,11 @@
 // Parts shared by all monitoring documents: the head, Go's `omitempty`, paging and limits.
 
+import type { DocumentHead } from "../../documents/shapes/parts.ts";
 import { dateOf } from "../../lib/clock.ts";
 import type { MonitorSource } from "../source.ts";
 import { dateText } from "./format.ts";
 
-/** A JSON object with nats-server's field names. */
+/** A JSON object that no part of Isthmus reads. The others have a type in src/documents/shapes. */
 export type Document = Record<string, unknown>;
 
 /** Maximum number of subscriptions or connections in one answer; clients fetch more with `offset`. */
@@ -13,11 +14,14 @@ export const LIST_MAX = 100_000;
 /** Default number of connections or subscriptions in one answer. Source: nats-server. */
 const LIST_LENGTH = 1_024;
 
-/** The fields without those that Go's `omitempty` omits. */
-export function omitEmpty(fields: Document): Document {
+/** The fields without those that Go's `omitempty` omits. `Shape` comes from the place of the call, so the
+ *  compiler refuses a field that the surrounding document does not have. */
+export function omitEmpty<Shape = Document>(
+  fields: NoInfer<{ [Name in keyof Shape]?: Shape[Name] | null | undefined }>,
+): Partial<Shape> {
   const kept: Document = {};
   for (const [name, value] of Object.entries(fields)) if (!isEmpty(value)) kept[name] = value;
-  return kept;
+  return kept as Partial<Shape>;
 }
 
 function isEmpty(value: unknown): boolean {
@@ -25,7 +29,7 @@ function isEmpty(value: unknown): boolean {
   return Array.isArray(value) && value.length === 0;
 }
 
-export function head(source: MonitorSource): { server_id: string; now: string } {
+export function head(source: MonitorSource): DocumentHead {
   const { core } = source;
   return { server_id: core.options.client.serverId, now: dateText(dateOf(core.world.clock)) };
 }

@@ -1,6 +1,7 @@
 // The parts of /explainz on gateways and leaf nodes: which of their patterns match the subject, and for each
 // remote cluster whether it would get the message, and why.
 
+import type { DeniedRegion, ExplainedRegion } from "../../documents/shapes/explainz.ts";
 import { MatchList } from "../../interest/store.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
@@ -12,7 +13,7 @@ import { type OutboundMode, shownMode } from "../../sessions/gateway/outbound-ac
 import type { Remote } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
-import { type Document, omitEmpty } from "./document.ts";
+import { omitEmpty } from "./document.ts";
 import type { Cost, ExplainedMessage } from "./explainz.ts";
 import { remoteState } from "./remote.ts";
 import { costFields } from "./usage.ts";
@@ -43,7 +44,7 @@ export function explainGateways(
   patterns: Patterns,
   asked: ExplainedMessage,
   cost: Cost,
-): Document[] {
+): ExplainedRegion[] {
   // Other servers of this cluster send their messages to the regions themselves.
   if (source === Source.Route && !core.routes.isBridge) return [];
   const remotes = [...(core.remotes?.all.values() ?? [])];
@@ -80,7 +81,7 @@ export function deniedRegions(
   { gateways, accounts }: Core,
   account: number,
   subject: Uint8Array,
-): Document[] {
+): DeniedRegion[] {
   if (gateways === null) return [];
   return [...gateways.remotes.all.keys()].flatMap((name) => {
     const rules = rulesOf(gateways.options.rules, name, accounts).in(account);
@@ -101,7 +102,7 @@ function reasonNotSent(source: Source, refusedBy: string, mode: OutboundMode, ha
   return mode === "Optimistic" ? "muted" : "no-interest";
 }
 
-function shown(name: string, reason: Reason, fields: Document): Document {
+function shown(name: string, reason: Reason, fields: Partial<ExplainedRegion>): ExplainedRegion {
   return { name, sends: false, reason, says: REASONS[reason], ...omitEmpty(fields) };
 }
 

@@ -1,6 +1,15 @@
 // /explainz: who would receive a message, by which rule and connection, and how many bytes it would take.
 // Uses the same resolver as real messages, but changes no counters.
 
+import type {
+  ExplainedQueue,
+  ExplainedReceiver,
+  ExplainedReply,
+  Explainz,
+  MappedReceivers,
+  Receivers,
+  ServiceReceivers,
+} from "../../documents/shapes/explainz.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { MAPPED_BYTES, mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
@@ -20,7 +29,7 @@ import { Kind, Source } from "../../sessions/common/kind.ts";
 import { type Query, QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
-import { type Document, head, omitEmpty } from "./document.ts";
+import { head, omitEmpty } from "./document.ts";
 import { deniedRegions, explainGateways, type Patterns, patternsOf } from "./explainz-remotes.ts";
 import { standbyOf } from "./pair.ts";
 
@@ -65,7 +74,7 @@ function isSource(text: string): text is keyof typeof FROM {
   return Object.hasOwn(FROM, text);
 }
 
-export function* explainz(source: MonitorSource, options: ExplainzOptions): Sliced<Document> {
+export function* explainz(source: MonitorSource, options: ExplainzOptions): Sliced<Explainz> {
   const { core } = source;
   const { account: name, subject, reply, from, size } = options;
   const account = core.accounts.idOf(name);
@@ -106,14 +115,14 @@ class Explainer {
     source: Source,
     depth: number,
     isMapped = false,
-  ): Sliced<Document> {
+  ): Sliced<Receivers> {
     yield;
     const { core } = this;
     if (depth > IMPORT_DEPTH_MAX || --this.#left < 0) return { ends: "too many service imports in a row" };
     const maps = source === Source.Local && !isMapped;
     const mapping = maps ? core.traffic.mappingOf(account, subject, 0, subject.length) : undefined;
     if (mapping !== undefined) {
-      const mapped: Document[] = [];
+      const mapped: MappedReceivers[] = [];
       for (const { to, percent } of mapping.choices(subject, 0, subject.length, core.random)) {
         const found = yield* this.explain(account, to, source, depth, true);
         mapped.push({ subject: textOf(to), percent, ...found });
@@ -123,7 +132,7 @@ class Explainer {
     const set = this.#resolver.resolve(account, source, subject, 0, subject.length);
     const patterns = yield* patternsOf(core, account, subject); // Reads them before it yields.
     const shown = textOf(subject);
-    const queues: Document[] = [];
+    const queues: ExplainedQueue[] = [];
     for (const queue of set.queues) {
       queues.push(this.#queue(queue, set, shown));
       yield;
@@ -145,7 +154,7 @@ class Explainer {
     });
   }
 
-  #client(subscription: Subscription, subject: string): Document {
+  #client(subscription: Subscription, subject: string): ExplainedReceiver {
     const { session, name: sid } = subscription;
     return {
       cid: session.id,
@@ -158,33 +167,35 @@ class Explainer {
   }
 
   /** Clients are preferred to leaf nodes; one of them is chosen at random. */
-  #queue(queue: QueueTarget, set: TargetSet, subject: string): Document {
+  #queue(queue: QueueTarget, set: TargetSet, subject: string): ExplainedQueue {
     const { name, members, routes, leafs } = queue;
     const imported = set.imports?.groups.get(queue) ?? [];
     const all = [...members, ...imported.map(({ subscription }) => subscription)].filter(isSubscribed);
     const [one] = all;
-    return omitEmpty({
+    return {
       queue: textOf(name),
       bytes:
         one === undefined
           ? this.cost.leaf(subject, this.asked)
           : this.cost.client(subject, one.name, this.asked),
-      members: all.slice(0, LIST_MAX).map((subscription) => this.#member(subscription)),
-      members_total: all.length,
-      routes: routes.slice(0, LIST_MAX).map(({ target, weight }) => ({ ...serverNames(target), weight })),
-      leafs: leafs.slice(0, LIST_MAX).map(({ target, weight }) => ({ ...serverNames(target), weight })),
+      ...omitEmpty({
+        members: all.slice(0, LIST_MAX).map((subscription) => this.#member(subscription)),
+        members_total: all.length,
+        routes: routes.slice(0, LIST_MAX).map(({ target, weight }) => ({ ...serverNames(target), weight })),
+        leafs: leafs.slice(0, LIST_MAX).map(({ target, weight }) => ({ ...serverNames(target), weight })),
+      }),
       chosen: chosenOf(all.length, routes.length),
-    });
+    };
   }
 
-  #member(subscription: Subscription): Document {
+  #member(subscription: Subscription): ExplainedReceiver {
     const { session, name: sid } = subscription;
     const by = textOf(this.core.subscriptions.subject(subscription));
     return { cid: session.id, ...omitEmpty({ name: session.clientName }), sid, by };
   }
 
   /** Leaf nodes with plain interest; those chosen as queue members are listed with the queue groups. */
-  #leafs(set: TargetSet, patterns: Patterns, subject: string): Document[] {
+  #leafs(set: TargetSet, patterns: Patterns, subject: string): ExplainedReceiver[] {
     const reached = new Set(set.leafs.map(({ session }) => session.id));
     const plain = this.#firstOf(
       set.leafs.filter((target) => target.plain),
@@ -207,9 +218,9 @@ class Explainer {
     ];
   }
 
-  *#imports({ clients, leafs, services, answers }: ImportTargets, depth: number): Sliced<Document> {
+  *#imports({ clients, leafs, services, answers }: ImportTargets, depth: number): Sliced<Receivers> {
     const { core } = this;
-    const asked: Document[] = [];
+    const asked: ServiceReceivers[] = [];
     for (const { service, subject } of services) {
       asked.push({
         account: core.accounts.text(service.exporter),
@@ -234,7 +245,7 @@ class Explainer {
     });
   }
 
-  #importedLeaf({ target, subject }: ImportedLeaf): Document {
+  #importedLeaf({ target, subject }: ImportedLeaf): ExplainedReceiver {
     return {
       ...serverNames(target),
       account: this.core.accounts.text(target.session.account),
@@ -244,7 +255,7 @@ class Explainer {
   }
 
   /** Shows the first entries in full; the cost of the others is estimated from their average. */
-  #firstOf<T>(all: readonly T[], show: (one: T) => Document): Document[] {
+  #firstOf<T>(all: readonly T[], show: (one: T) => ExplainedReceiver): ExplainedReceiver[] {
     const shown = all.slice(0, LIST_MAX).map(show);
     const bytes = shown.reduce((sum, { bytes: each }) => sum + Number(each), 0);
     this.cost.more(all.length - shown.length, shown.length === 0 ? 0 : bytes / shown.length);
@@ -261,7 +272,7 @@ function isPlain({ origins }: RouteTarget): boolean {
   return origins.length > 0;
 }
 
-function serverNames({ session }: LeafTarget | RouteTarget): Document {
+function serverNames({ session }: LeafTarget | RouteTarget): ExplainedReceiver {
   if (session.kind === Kind.Route) return { rid: session.id, name: session.serverName };
   return { lid: session.id, name: session.remoteName, is_spoke: !session.isHub };
 }
@@ -279,7 +290,7 @@ function isMapped(core: Core, account: number, reply: string): boolean {
   return core.replyWindow(account)?.covers(bytes, 0, bytes.length, core.now()) ?? false;
 }
 
-function replyFields(reply: string, mapped: boolean): Document {
+function replyFields(reply: string, mapped: boolean): ExplainedReply {
   const why = mapped
     ? "it matches a recent subscription that remote clusters may not know yet"
     : "remote clusters know the subscription";

@@ -1,5 +1,12 @@
 // Accounts of one gateway connection in /gatewayz: interest mode, traffic and subjects.
 
+import type {
+  GatewayAccountInfo,
+  GatewayAccounts,
+  ModeFields,
+  TransitionFields,
+} from "../../documents/shapes/gatewayz.ts";
+import type { SubjectFields, SubscriptionDetail } from "../../documents/shapes/parts.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
@@ -11,10 +18,10 @@ import { type OutboundAccount, shownMode } from "../../sessions/gateway/outbound
 import type { OutboundAccounts } from "../../sessions/gateway/outbound-accounts.ts";
 import type { Subs } from "../query.ts";
 import { forEachInSlices, Pace, type Sliced, sortedInSlices } from "../slices.ts";
-import { type Budget, type Document, omitEmpty } from "./document.ts";
+import { type Budget, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 import { isPaged, type Listing, type Orders, pageOf, WHOLE } from "./listing.ts";
-import { EVERY_SUBJECT, type SubjectOptions, SubjectPage } from "./subject-list.ts";
+import { EVERY_SUBJECT, type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
 
 /** The sort orders for accounts. */
@@ -48,7 +55,7 @@ export function* accountFields(
   session: GatewayOutbound | GatewayInbound,
   options: AccountOptions,
   budget: Budget,
-): Sliced<Document> {
+): Sliced<GatewayAccounts> {
   const { listing = WHOLE } = options;
   const { items, total } = yield* pageOf(
     yield* chosen(core, session.accounts, options.account),
@@ -56,7 +63,7 @@ export function* accountFields(
     ORDERS,
     ([name]) => [name],
   );
-  const accounts: Document[] = [];
+  const accounts: GatewayAccountInfo[] = [];
   for (const [name, state] of items) {
     yield;
     accounts.push(
@@ -76,7 +83,7 @@ function* outboundAccount(
   state: OutboundAccount,
   options: AccountOptions,
   budget: Budget,
-): Sliced<Document> {
+): Sliced<GatewayAccountInfo> {
   return {
     ...modeFields(core, name, state),
     ...omitEmpty({ num_subs: state.plainRows + state.queueRows, num_queue_subs: state.queueRows }),
@@ -89,7 +96,7 @@ function* outboundAccount(
   };
 }
 
-function inboundAccount(core: Core, name: string, state: InboundAccount): Document {
+function inboundAccount(core: Core, name: string, state: InboundAccount): GatewayAccountInfo {
   return {
     ...modeFields(core, name, state),
     unwanted: state.undelivered,
@@ -99,7 +106,7 @@ function inboundAccount(core: Core, name: string, state: InboundAccount): Docume
 }
 
 /** Messages that configured rules blocked: the count per rule, and the last rule. */
-function refusedFields({ ruleHits }: State): Document {
+function refusedFields({ ruleHits }: State): Partial<GatewayAccountInfo> {
   const { total, last } = ruleHits;
   const rules = total === 0 ? {} : { refused_by_rule: Object.fromEntries(ruleHits.byRule()) };
   return { ...omitEmpty({ refused: total, refused_by: last }), ...rules };
@@ -121,8 +128,7 @@ function* chosen(core: Core, accounts: Accounts, only: string): Sliced<Named[]> 
   );
 }
 
-/** nats-server's fields, and `mode`, which splits nats-server's Optimistic into finer modes. */
-function modeFields(core: Core, name: string, state: State): Document {
+function modeFields(core: Core, name: string, state: State): ModeFields {
   return {
     name,
     interest_mode: shownMode(state.mode),
@@ -137,12 +143,12 @@ function modeFields(core: Core, name: string, state: State): Document {
   };
 }
 
-function traffic(core: Core, state: State): Document {
+function traffic(core: Core, state: State) {
   const { messages, bytes, wireBytes } = state;
   return { messages, bytes, wire_bytes: wireBytes, ...transitionFields(core, state) };
 }
 
-function transitionFields(core: Core, { transitions, mode }: State): Document {
+function transitionFields(core: Core, { transitions, mode }: State): TransitionFields {
   const { count, startedAt, lastMillis, totalMillis, byCause } = transitions;
   if (count === 0) return { transitions: 0 };
   const began = {
@@ -166,11 +172,11 @@ function* subjectLists(
   state: OutboundAccount,
   { subs, subjects = EVERY_SUBJECT }: AccountOptions,
   budget: Budget,
-): Sliced<Document> {
+): Sliced<SubjectFields> {
   const wanted = state.plainRows + state.queueRows;
   if (wanted === 0) return {};
   const page = new SubjectPage(subjects);
-  const lines: unknown[] = [];
+  const lines: SubjectLine[] = [];
   const { store } = core;
   const cursor = store.cursor(state.account);
   const pace = new Pace();
@@ -212,7 +218,7 @@ function queuesOf(core: Core, node: number, owner: number): number[] {
   return queues;
 }
 
-function detail(core: Core, session: GatewayOutbound, subject: string, queue: number): Document {
+function detail(core: Core, session: GatewayOutbound, subject: string, queue: number): SubscriptionDetail {
   const group = queue === 0 ? {} : { qgroup: core.queues.text(queue) };
   return { subject, ...group, sid: "", msgs: 0, cid: session.id };
 }

@@ -1,6 +1,15 @@
 // /gatewayz: nats-server's fields of gateway connections, plus the history of each remote. Source: gateway.md
 // §9.1.
 
+import type {
+  GatewayAccounts,
+  GatewayConnection,
+  GatewayInfo,
+  Gatewayz,
+  ModeEvent,
+  OutboundGateway,
+} from "../../documents/shapes/gatewayz.ts";
+import type { LaneFields } from "../../documents/shapes/parts.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import { gatewayKey, lossesOf } from "../../server/totals.ts";
@@ -15,7 +24,7 @@ import type { Query, Subs } from "../query.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { connectionFields, noConnection, pendingFields, tlsFields } from "./connection.ts";
-import { Budget, type Document, head, omitEmpty } from "./document.ts";
+import { Budget, head, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 import { ACCOUNT_ORDERS, type AccountOrder, accountFields } from "./gatewayz-accounts.ts";
 import { laneFields } from "./lanes.ts";
@@ -51,7 +60,7 @@ export function gatewayzOptions(query: Query): GatewayzOptions {
   return { name, accounts, account, subs, history, listing, subjects: subjectOptions(query) };
 }
 
-export function* gatewayz(source: MonitorSource, options: GatewayzOptions): Sliced<Document> {
+export function* gatewayz(source: MonitorSource, options: GatewayzOptions): Sliced<Gatewayz> {
   const { core } = source;
   const { gateway } = source.facts();
   if (gateway === null || core.remotes === null || core.options.gateway === null) {
@@ -87,18 +96,18 @@ class GatewayView {
   }
 
   /** As in nats-server, null if the requested gateway is unknown. */
-  *outbounds(remotes: readonly Remote[]): Sliced<Document | null> {
+  *outbounds(remotes: readonly Remote[]): Sliced<Gatewayz["outbound_gateways"]> {
     const { name } = this.options;
     const shown = remotes.filter((remote) => name === "" || remote.name === name);
     if (name !== "" && shown.length === 0) return null;
     shown.sort((a, b) => (a.name < b.name ? -1 : 1));
-    const byName: [string, Document][] = [];
+    const byName: [string, OutboundGateway][] = [];
     for (const remote of shown) byName.push([remote.name, yield* this.#outbound(remote)]);
     return Object.fromEntries(byName);
   }
 
-  *inbounds(): Sliced<Document> {
-    const byName = new Map<string, Document[]>();
+  *inbounds(): Sliced<Gatewayz["inbound_gateways"]> {
+    const byName = new Map<string, GatewayInfo[]>();
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
       if (
@@ -115,7 +124,7 @@ class GatewayView {
     return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  *#outbound(remote: Remote): Sliced<Document> {
+  *#outbound(remote: Remote): Sliced<OutboundGateway> {
     yield;
     const { session } = remote;
     const connected = session?.confirmed ? session : null;
@@ -136,21 +145,21 @@ class GatewayView {
     };
   }
 
-  #lanesOf(session: GatewayOutbound): Document {
+  #lanesOf(session: GatewayOutbound): LaneFields {
     const before = this.#core.removedRemotes.gateways.get(gatewayKey(session.gateway, "outbound"));
     return laneFields(session, lossesOf(before, [session]));
   }
 
-  *#accountsOf(session: GatewayOutbound | GatewayInbound): Sliced<Document> {
+  *#accountsOf(session: GatewayOutbound | GatewayInbound): Sliced<GatewayAccounts> {
     if (!this.options.accounts) return {};
     return yield* accountFields(this.#core, session, this.options, this.#budget);
   }
 
-  #modesOf({ modes }: GatewayOutbound | GatewayInbound): Document {
+  #modesOf({ modes }: GatewayOutbound | GatewayInbound): Pick<GatewayInfo, "modes"> {
     return this.options.history && modes.recent.length > 0 ? { modes: modeEvents(this.#core, modes) } : {};
   }
 
-  *#inbound(session: GatewayInbound): Sliced<Document> {
+  *#inbound(session: GatewayInbound): Sliced<GatewayInfo> {
     yield;
     let unwanted = 0;
     yield* forEachInSlices(session.accounts.values(), (state) => {
@@ -165,7 +174,7 @@ class GatewayView {
     };
   }
 
-  *#dialed(session: GatewayOutbound): Sliced<Document> {
+  *#dialed(session: GatewayOutbound): Sliced<GatewayConnection> {
     let suppressed = 0;
     yield* forEachInSlices(session.accounts.kept.values(), (state) => {
       suppressed += state.suppressed;
@@ -175,23 +184,23 @@ class GatewayView {
     return session.awaySince === NEVER ? connection : { ...connection, cid: 0 };
   }
 
-  #connection(session: Session, serverId: string, rows: number): Document {
+  #connection(session: Session, serverId: string, rows: number): GatewayConnection {
     return {
       ...connectionFields(this.#core.world.clock, session, rows, this.#now),
       name: serverId,
       ...tlsFields(this.source, session),
       ...pendingFields(session, this.#now),
-      dropped: session.counters[Count.Dropped],
+      dropped: session.counters[Count.Dropped]!,
     };
   }
 }
 
-function peerFields(session: GatewayInbound | GatewayOutbound): Document {
+function peerFields(session: GatewayInbound | GatewayOutbound): Partial<GatewayInfo> {
   return omitEmpty({ server_name: session.serverName, version: session.version });
 }
 
 /** Oldest first, limited to those kept. */
-function modeEvents(core: Core, { recent }: ModeHistory): Document[] {
+function modeEvents(core: Core, { recent }: ModeHistory): ModeEvent[] {
   const last = new Map<number, number>();
   return recent.toArray().map(({ account, at, from, mode }) => {
     const before = last.get(account);

@@ -1,6 +1,7 @@
 // /healthz, /livez and /readyz: whether the server accepts connections. Remotes that are down are listed in
 // the details but do not make the server unhealthy: a restart would not help.
 
+import type { Healthz } from "../../documents/shapes/servers.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { Query } from "../query.ts";
 import type { MonitorSource } from "../source.ts";
@@ -15,7 +16,7 @@ export interface HealthzOptions {
 
 export interface Health {
   readonly status: number;
-  readonly document: Document;
+  readonly document: Healthz & Document;
 }
 
 /** Parsed only to reject invalid values; without JetStream they have no effect. */

@@ -1,15 +1,15 @@
 // The lanes of a link in /gatewayz and /leafz: what waits in each, how old it is, and what was dropped and
 // why.
 
+import type { LaneFields } from "../../documents/shapes/parts.ts";
 import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { Document } from "./document.ts";
 
 /** Maximum number of counts of dropped messages for one link; the largest are shown. */
 const DROPPED_MAX = 100;
 
 /** Empty if nothing waits, nothing was dropped, and the configuration has no lanes. */
-export function laneFields({ egress }: Session, losses: Losses): Document {
+export function laneFields({ egress }: Session, losses: Losses): LaneFields {
   const queue = egress.lanes;
   if (queue === null || (queue.lanes.length === 1 && losses.messages === 0 && queue.bytes === 0)) return {};
   const dropped = [...losses.counts()].sort((a, b) => b.messages - a.messages).slice(0, DROPPED_MAX);

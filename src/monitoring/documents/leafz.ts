@@ -1,6 +1,7 @@
 // /leafz: nats-server's fields of leaf node connections, plus traffic, errors and configured remotes. Source:
 // monitoring.md.
 
+import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../documents/shapes/leafz.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import { leafKey, lossesOf } from "../../server/totals.ts";
@@ -15,8 +16,8 @@ import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
 import type { Query } from "../query.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
-import { linkedLeafs, pendingFields, tlsFields, wireFields } from "./connection.ts";
-import { Budget, type Document, head, omitEmpty } from "./document.ts";
+import { linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";
+import { Budget, head, omitEmpty } from "./document.ts";
 import { rttText, timeText, uptimeText } from "./format.ts";
 import { laneFields } from "./lanes.ts";
 import { isPaged, type Listing, listingOptions, type Orders, pageOf, WHOLE } from "./listing.ts";
@@ -77,7 +78,7 @@ export function leafzOptions(query: Query): LeafzOptions {
   };
 }
 
-export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Document> {
+export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Leafz> {
   const { core } = source;
   const { account, listing = WHOLE, subjects = EVERY_SUBJECT } = options;
   const links = yield* chosenLinks(core, options);
@@ -95,12 +96,10 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Doc
     all.map(({ session, options }) => [session, options.index]),
   );
   const paged = isPaged(listing);
-  const leafs: Document[] = [];
+  const leafs: Leaf[] = [];
   for (const link of shown) {
-    leafs.push({
-      ...standardFields(core, link, lists?.get(link.id) ?? null),
-      ...linkFields(source, link, indexes.get(link), loops.get(peerKey(link.account, link.remoteName)) ?? 0),
-    });
+    const looped = loops.get(peerKey(link.account, link.remoteName)) ?? 0;
+    leafs.push(leafRow(source, link, lists?.get(link.id) ?? null, indexes.get(link), looped));
     yield;
   }
   return {
@@ -137,9 +136,17 @@ function nameOf(core: Core, { account }: LeafSession): string {
   return core.accounts.text(account);
 }
 
-/** Fields with nats-server's names and order, which tools read. */
-function standardFields(core: Core, link: LeafSession, subjects: PeerSubjects | null): Document {
+/** Begins with nats-server's fields in its order. `index`: that of its entry in `remotes`, if it has one. */
+function leafRow(
+  source: MonitorSource,
+  link: LeafSession,
+  subjects: PeerSubjects | null,
+  index: number | undefined,
+  loops: number,
+): Leaf {
+  const { core } = source;
   const { counters, remote, rows } = link;
+  const now = core.now();
   return {
     id: link.id,
     name: link.remoteName,
@@ -149,44 +156,28 @@ function standardFields(core: Core, link: LeafSession, subjects: PeerSubjects | 
     ip: remote.ip,
     port: remote.port,
     rtt: rttText(link.heartbeat.rttMillis),
-    in_msgs: counters[Count.InMessages],
-    out_msgs: counters[Count.OutMessages],
-    in_bytes: counters[Count.InBytes],
-    out_bytes: counters[Count.OutBytes],
+    ...trafficFields(counters),
     subscriptions: rows.count,
     ...(subjects === null || rows.count === 0 ? {} : subjects.fields(rows.count)),
     ...omitEmpty({ compression: link.compression, websocket: link.transport.webSocket }),
-  };
-}
-
-/** `remote`: the index of its entry in `remotes`; undefined for accepted links. */
-function linkFields(
-  source: MonitorSource,
-  link: LeafSession,
-  remote: number | undefined,
-  loops: number,
-): Document {
-  const now = source.core.now();
-  return {
-    ...peerFields(link, remote),
+    ...peerFields(link, index),
     ...tlsFields(source, link),
-    start: timeText(source.core.world.clock, link.startedAt),
-    last_activity: timeText(source.core.world.clock, link.lastActivity),
+    start: timeText(core.world.clock, link.startedAt),
+    last_activity: timeText(core.world.clock, link.lastActivity),
     uptime: uptimeText(now - link.startedAt),
     idle: uptimeText(now - link.lastActivity),
     ...pendingFields(link, now),
-    dropped: link.counters[Count.Dropped],
-    dropped_too_large: link.counters[Count.TooLarge],
-    refused: link.counters[Count.Refused],
+    dropped: link.counters[Count.Dropped]!,
+    dropped_too_large: link.counters[Count.TooLarge]!,
+    refused: link.counters[Count.Refused]!,
     loops,
-    ...laneFields(link, lossesOf(source.core.removedRemotes.leafs.get(leafKey(link)), [link])),
+    ...laneFields(link, lossesOf(core.removedRemotes.leafs.get(leafKey(link)), [link])),
     ...wireFields(link),
     ...omitEmpty({ last_error: link.lastError }),
   };
 }
 
-/** The identity of the peer, and how the connection was made. */
-function peerFields(link: LeafSession, remote: number | undefined): Document {
+function peerFields(link: LeafSession, remote: number | undefined): LeafPeer {
   return {
     solicited: link.solicited,
     ...(remote === undefined ? {} : { remote }),
@@ -216,7 +207,7 @@ function peerKey(account: number, remoteName: string): string {
   return `${account} ${remoteName}`;
 }
 
-function leafRemoteDocument(clock: Clock, remote: LeafRemote, history: boolean): Document {
+function leafRemoteDocument(clock: Clock, remote: LeafRemote, history: boolean): LeafRemoteInfo {
   const { options, url } = remote;
   return {
     remote: options.index,

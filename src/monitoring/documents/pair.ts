@@ -1,11 +1,13 @@
 // Which of several servers beside one cluster is active in each account, since when and why. For /gatewayz,
 // /leafz and metrics.
 
+import type { Pair } from "../../documents/shapes/gatewayz.ts";
+import type { Active } from "../../documents/shapes/parts.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import type { ActiveServer } from "../../sessions/common/standbys.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
-import { type Document, omitEmpty } from "./document.ts";
+import { omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 
 /** The server that is active for this entry of `remotes`; null if no other one has been seen there. */
@@ -15,12 +17,12 @@ export function activeOf({ active, session }: LeafRemote): ActiveServer | null {
   return isAlone ? null : active.server;
 }
 
-export function pairFields(clock: Clock, remote: LeafRemote): Document {
+export function pairFields(clock: Clock, remote: LeafRemote): Active | Record<never, never> {
   const active = activeOf(remote);
   return active === null ? {} : fieldsOf(clock, active, remote.session?.standbys ?? []);
 }
 
-function fieldsOf(clock: Clock, { name, since, why }: ActiveServer, standbys: readonly string[]): Document {
+function fieldsOf(clock: Clock, { name, since, why }: ActiveServer, standbys: readonly string[]): Active {
   return {
     active: name,
     active_since: timeText(clock, since),
@@ -39,14 +41,14 @@ export function standbyOf({ leafs, routes }: Core, account: string | null): stri
 }
 
 /** By account; a bridge is active in all of them. Empty if this server is alone and its pair has no name. */
-export function pairDocument({ leafs, routes, options, world }: Core): { pair?: Document } {
+export function pairDocument({ leafs, routes, options, world }: Core): { pair?: Pair } {
   const name = options.route?.pair ?? options.leaf?.identity.pair ?? "";
   if (routes.isBridge) {
     const { active, standbys } = routes.bridge.pair;
     const all = active.server === null ? {} : { "*": fieldsOf(world.clock, active.server, standbys) };
     return { pair: { ...omitEmpty({ name }), accounts: all } };
   }
-  const accounts: Record<string, Document> = {};
+  const accounts: Record<string, Active> = {};
   for (const remote of leafs?.remotes.all ?? []) {
     const fields = pairFields(world.clock, remote);
     if ("active" in fields) accounts[remote.options.account] = fields;

@@ -1,12 +1,13 @@
 // Subjects that the peers of leaf node connections and routes want. Each account's interest is scanned once,
 // whatever its number of connections.
 
+import type { SubjectFields } from "../../documents/shapes/parts.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind, Kind } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { Pace, type Sliced } from "../slices.ts";
-import type { Budget, Document } from "./document.ts";
+import type { Budget } from "./document.ts";
 import { type SubjectOptions, SubjectPage } from "./subject-list.ts";
 
 /** The subjects of one connection. */
@@ -34,7 +35,7 @@ export class PeerSubjects {
   }
 
   /** `wanted`: number of subjects that the peer wants. */
-  fields(wanted: number): Document {
+  fields(wanted: number): SubjectFields {
     return this.#page.fields(this.#lines, "list", this.#count < wanted);
   }
 }

@@ -2,6 +2,7 @@
 // remote that could be shown as down. /healthz lists all of them, /gatewayz and /leafz with history the
 // closed ones of their kind.
 
+import type { EndedLately } from "../../documents/shapes/parts.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LogFields } from "../../lib/log.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -20,7 +21,7 @@ const NORMAL_REASONS: ReadonlySet<CloseReason> = new Set([
 ]);
 
 interface Group {
-  readonly kind: LogFields["kind"];
+  readonly kind: string;
   readonly reason: CloseReason;
   count: number;
   /** Time and peer of the most recent connection. */
@@ -29,13 +30,13 @@ interface Group {
 }
 
 /** One document per kind of connection and close reason, most recent first. Without `only`: all kinds. */
-export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]): Document[] {
+export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]): EndedLately[] {
   const from = core.now() - LISTED_MILLIS;
   const groups = new Map<string, Group>();
   for (const { session, reason, at } of core.closed.toArray().reverse()) {
     if (at < from) break;
     if (NORMAL_REASONS.has(reason)) continue;
-    const { kind, peer } = session.fields;
+    const { kind = "client", peer } = session.fields;
     if (only !== undefined && kind !== only) continue;
     const key = `${kind}\n${reason}`;
     const group = groups.get(key);
@@ -43,7 +44,7 @@ export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]
       groups.set(key, { kind, reason, count: 1, last: timeText(core.world.clock, at), peer });
     else group.count++;
   }
-  return [...groups.values()].map((group) => ({ ...group }));
+  return [...groups.values()];
 }
 
 /** One document per remote whose connection broke and was continued by the next one. `reason`: why it broke

@@ -1,12 +1,13 @@
 // State, last error and history of configured remotes, gateways and hubs, which nats-server does not report.
 // /gatewayz, /leafz and /healthz include them.
 
+import type { RemoteEvent, RemoteFields } from "../../documents/shapes/parts.ts";
 import { type Clock, NEVER } from "../../lib/clock.ts";
 import type { DownReason } from "../../sessions/common/close.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { Remote } from "../../sessions/gateway/remotes.ts";
 import type { LeafRemote, LeafRemoteState } from "../../sessions/leaf/remotes.ts";
-import { type Document, omitEmpty } from "./document.ts";
+import { omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 
 /** A connection counts as connected only after the peer accepted it. */
@@ -34,7 +35,11 @@ export function downSince(clock: Clock, remote: Remote | LeafRemote): { down_sin
 }
 
 /** `urls` are shown as they are: without credentials, please. */
-export function remoteFields(clock: Clock, remote: Remote | LeafRemote, urls: readonly string[]): Document {
+export function remoteFields(
+  clock: Clock,
+  remote: Remote | LeafRemote,
+  urls: readonly string[],
+): RemoteFields {
   const { state, nextAt, lastClose } = remote;
   const waits = state === "waiting" && nextAt > 0 && nextAt < NEVER;
   return {
@@ -52,7 +57,7 @@ export function remoteFields(clock: Clock, remote: Remote | LeafRemote, urls: re
 }
 
 /** Oldest first. */
-export function remoteHistory(clock: Clock, remote: Remote | LeafRemote): Document[] {
+export function remoteHistory(clock: Clock, remote: Remote | LeafRemote): RemoteEvent[] {
   return remote.history
     .toArray()
     .map(({ at, what, why }) => ({ at: timeText(clock, at), event: what, ...omitEmpty({ reason: why }) }));

@@ -1,6 +1,8 @@
 // /routez: nats-server's fields of the routes to the other servers of this cluster, plus the servers that
 // this one dials. Source: monitoring.md, nats-server 2.15.
 
+import type { SubjectFields } from "../../documents/shapes/parts.ts";
+import type { RouteConnection, RouteRemoteInfo, Routez } from "../../documents/shapes/routez.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import { Count } from "../../sessions/common/counters.ts";
@@ -9,13 +11,13 @@ import type { RouteSession } from "../../sessions/route/session.ts";
 import type { Subs } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
-import { tlsFields, wireFields } from "./connection.ts";
-import { Budget, type Document, head, omitEmpty } from "./document.ts";
+import { tlsFields, trafficFields, wireFields } from "./connection.ts";
+import { Budget, head, omitEmpty } from "./document.ts";
 import { rttText, timeText, uptimeText } from "./format.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT, listFields } from "./subject-list.ts";
 
-export function* routez(source: MonitorSource, subs: Subs = "none"): Sliced<Document> {
+export function* routez(source: MonitorSource, subs: Subs = "none"): Sliced<Routez> {
   const { core } = source;
   const { ready, remotes } = core.routes;
   const lists = subs === "none" ? null : yield* peerSubjects(core, ready, EVERY_SUBJECT, new Budget());
@@ -33,7 +35,7 @@ export function* routez(source: MonitorSource, subs: Subs = "none"): Sliced<Docu
   };
 }
 
-function routeFields(source: MonitorSource, session: RouteSession, now: Millis): Document {
+function routeFields(source: MonitorSource, session: RouteSession, now: Millis): RouteConnection {
   const { clock } = source.core.world;
   const { counters, egress, heartbeat, remote, solicited, share } = session;
   return {
@@ -50,10 +52,7 @@ function routeFields(source: MonitorSource, session: RouteSession, now: Millis):
     uptime: uptimeText(now - session.startedAt),
     idle: uptimeText(now - session.lastActivity),
     pending_size: egress.pendingBytes,
-    in_msgs: counters[Count.InMessages],
-    out_msgs: counters[Count.OutMessages],
-    in_bytes: counters[Count.InBytes],
-    out_bytes: counters[Count.OutBytes],
+    ...trafficFields(counters),
     subscriptions: session.interest.count,
     compression: session.compression,
     ...wireFields(session),
@@ -67,7 +66,7 @@ function routeFields(source: MonitorSource, session: RouteSession, now: Millis):
 }
 
 /** The subjects as plain text or in the shape of a client's subscriptions. */
-function subjectLists(session: RouteSession, subjects: readonly string[], subs: Subs): Document {
+function subjectLists(session: RouteSession, subjects: readonly string[], subs: Subs): SubjectFields {
   const { count } = session.interest;
   if (count === 0) return {};
   const details = () => subjects.map((subject) => ({ subject, sid: subject, msgs: 0, cid: session.id }));
@@ -75,7 +74,7 @@ function subjectLists(session: RouteSession, subjects: readonly string[], subs: 
 }
 
 /** A server that this one dials, configured or learned. */
-function remoteFields({ world }: Core, remote: RouteRemote): Document {
+function remoteFields({ world }: Core, remote: RouteRemote): RouteRemoteInfo {
   const { name, isExplicit, state, outage, nextAt, lastError, reason } = remote;
   const { since } = outage;
   const waits = state === "waiting" && nextAt > 0 && nextAt < NEVER;

@@ -1,11 +1,12 @@
 // /serversz: the other servers of the super-cluster, as they describe themselves in the system account.
 // nats-server has no such endpoint.
 
+import type { KnownServer, Serversz } from "../../documents/shapes/servers.ts";
 import type { Query } from "../query.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import type { OtherServer } from "../system-account/other-servers.ts";
-import { type Document, head, omitEmpty } from "./document.ts";
+import { head, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 import { type Listing, listingOptions, type Orders, pageOf } from "./listing.ts";
 
@@ -23,7 +24,7 @@ export function serverszOptions(query: Query): Listing<ServerOrder> {
   return listing.sort === "" ? { ...listing, sort: "cluster" } : listing;
 }
 
-export function* serversz(source: MonitorSource, listing: Listing<ServerOrder>): Sliced<Document> {
+export function* serversz(source: MonitorSource, listing: Listing<ServerOrder>): Sliced<Serversz> {
   const { core, servers: known } = source;
   const now = core.now();
   known.look(now);
@@ -38,7 +39,7 @@ export function* serversz(source: MonitorSource, listing: Listing<ServerOrder>):
     if (!isSilent(server) || !present.has(ORDERS.cluster(server))) listed.push(server);
   });
   const { items, total } = yield* pageOf(listed, listing, ORDERS, ({ name, cluster }) => [name, cluster]);
-  const servers: Document[] = [];
+  const servers: KnownServer[] = [];
   yield* forEachInSlices(items, (server) => {
     const state = isSilent(server) ? "silent" : server.isLame ? "lame duck" : "running";
     servers.push(fieldsOf(server, state, timeText(core.world.clock, server.heardAt)));
@@ -46,7 +47,7 @@ export function* serversz(source: MonitorSource, listing: Listing<ServerOrder>):
   return { ...head(source), total, servers };
 }
 
-function fieldsOf(server: OtherServer, state: string, last_heard: string): Document {
+function fieldsOf(server: OtherServer, state: KnownServer["state"], last_heard: string): KnownServer {
   const { id, name, cluster, version, product, productVersion, start, connections } = server;
   return {
     name,

@@ -1,6 +1,7 @@
 // Lists of subjects in the monitoring documents: subscriptions of clients, and the subjects that a peer
 // wants, with paging and a filter. Source: monitoring.md.
 
+import type { SubjectFields, SubscriptionDetail } from "../../documents/shapes/parts.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { collides } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
@@ -9,7 +10,7 @@ import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Query, Subs } from "../query.ts";
 import { Pace, type Sliced } from "../slices.ts";
-import type { Budget, Document } from "./document.ts";
+import type { Budget } from "./document.ts";
 
 export interface SubjectOptions {
   /** "": all. */
@@ -18,6 +19,9 @@ export interface SubjectOptions {
   /** Infinity: all. */
   readonly limit: number;
 }
+
+/** Text in a plain list, an object in a detailed one. */
+export type SubjectLine = string | SubscriptionDetail;
 
 export const EVERY_SUBJECT: SubjectOptions = { filter: "", offset: 0, limit: Number.POSITIVE_INFINITY };
 
@@ -74,13 +78,13 @@ export class SubjectPage {
   }
 
   /** The list, and with paging the number of matching subjects found. */
-  fields(lines: readonly unknown[], subs: Subs, cut: boolean): Document {
+  fields(lines: readonly SubjectLine[], subs: Subs, cut: boolean): SubjectFields {
     const total = this.#isWhole ? {} : { subscriptions_total: this.#total };
     return { ...listFields(lines, subs, cut), ...total };
   }
 }
 
-export function subscriptionDetail(core: Core, subscription: Subscription): Document {
+export function subscriptionDetail(core: Core, subscription: Subscription): SubscriptionDetail {
   const { queue, max } = subscription;
   return {
     subject: textOf(core.subscriptions.subject(subscription)),
@@ -106,9 +110,9 @@ export function* subscriptionLists(
   subscriptions: Iterable<Subscription>,
   subs: Subs,
   budget: Budget,
-): Sliced<Document> {
+): Sliced<SubjectFields> {
   if (subs === "none") return {};
-  const lines: unknown[] = [];
+  const lines: SubjectLine[] = [];
   const pace = new Pace();
   let cut = false;
   for (const subscription of subscriptions) {
@@ -125,7 +129,7 @@ export function* subscriptionLists(
   return listFields(lines, subs, cut);
 }
 
-export function listFields(lines: readonly unknown[], subs: Subs, cut: boolean): Document {
-  const name = subs === "list" ? "subscriptions_list" : "subscriptions_list_detail";
+export function listFields(lines: readonly SubjectLine[], subs: Subs, cut: boolean): SubjectFields {
+  const name: keyof SubjectFields = subs === "list" ? "subscriptions_list" : "subscriptions_list_detail";
   return { [name]: lines, ...(cut ? { subscriptions_truncated: true } : {}) };
 }

@@ -1,6 +1,7 @@
 // /subsz: the subscriptions of clients. As in nats-server, those of leaf nodes are only counted, and interest
 // of remote clusters is not included (gateway.md §9.2).
 
+import type { AccountSubscription, SublistStats, Subsz } from "../../documents/shapes/clients.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
@@ -10,7 +11,7 @@ import { type Query, QueryError } from "../query.ts";
 import { Pace, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { inAccount, linkedLeafs } from "./connection.ts";
-import { type Document, head, page } from "./document.ts";
+import { head, page } from "./document.ts";
 import { subscriptionDetail, subscriptionsIn } from "./subject-list.ts";
 
 export interface SubszOptions {
@@ -24,7 +25,7 @@ export interface SubszOptions {
 }
 
 /** Includes nats-server's other index statistics as 0, because exporters read them. */
-export function sublistStats(subscriptions: number): Document {
+export function sublistStats(subscriptions: number): SublistStats {
   return {
     num_subscriptions: subscriptions,
     num_cache: 0,
@@ -52,7 +53,7 @@ export function subszOptions(query: Query): SubszOptions {
   return options;
 }
 
-export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Document> {
+export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Subsz> {
   const { core } = source;
   const { offset, limit } = page(options.offset, options.limit);
   const fields = {
@@ -63,7 +64,7 @@ export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Doc
     limit,
   };
   if (!options.subs) return fields;
-  const list: Document[] = [];
+  const list: AccountSubscription[] = [];
   const test = options.test === "" ? null : bytesOf(options.test);
   let total = 0;
   const isOfAccount = inAccount(core, options.account);
@@ -96,7 +97,7 @@ function delivers(core: Core, subscription: Subscription, test: Uint8Array): boo
   return matches(subject, 0, subject.length, test, 0, test.length);
 }
 
-function accountDetail(core: Core, subscription: Subscription): Document {
+function accountDetail(core: Core, subscription: Subscription): AccountSubscription {
   const account = core.accounts.text(subscription.session.account);
   return { account, account_tag: account, ...subscriptionDetail(core, subscription) };
 }

@@ -1,19 +1,20 @@
 // What was sent to a remote cluster by day and month, in the bytes that a provider bills.
 
+import type { ExplainedRegion } from "../../documents/shapes/explainz.ts";
+import type { Sent, Usage } from "../../documents/shapes/gatewayz.ts";
 import type { Core } from "../../server/core.ts";
 import type { Period } from "../../server/wire-usage.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";
-import type { Document } from "./document.ts";
 
 /** The unit of prices: providers bill in powers of ten. */
 const GB = 1e9;
 
 /** Days and months by their date in UTC; only those in which something was sent. `account`: "" for the sum of
  *  the cluster. `all`: also those before the current ones. */
-export function usageFields(core: Core, cluster: string, account: string, all: boolean): Document {
+export function usageFields(core: Core, cluster: string, account: string, all: boolean): { usage: Usage } {
   const { usage } = core.gateways!;
   const { pricePerGb } = optionsOf(core.options.gateway!.links, cluster);
-  const sent = (periods: readonly Period[]): Document => {
+  const sent = (periods: readonly Period[]): Record<string, Sent> => {
     const shown = all ? periods : periods.slice(-1);
     return Object.fromEntries(
       shown.flatMap(({ name, clusters }) => {
@@ -32,7 +33,12 @@ export function usageFields(core: Core, cluster: string, account: string, all: b
 
 /** What a million messages cost that have this many bytes before compression, which is assumed to save as
  *  much as it did so far. Nothing without a price. */
-export function costFields(core: Core, cluster: string, account: string, plainBytes: number): Document {
+export function costFields(
+  core: Core,
+  cluster: string,
+  account: string,
+  plainBytes: number,
+): Partial<ExplainedRegion> {
   const { pricePerGb } = optionsOf(core.options.gateway!.links, cluster);
   if (pricePerGb === 0) return {};
   const sent = core.gateways!.usage.total.clusters.get(cluster)?.accounts.get(account);

@@ -1,5 +1,6 @@
 // /varz: identity, limits, configuration and totals of the server. Source: monitoring.md.
 
+import type { CountsByKind, Varz } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import type { Totals } from "../../server/totals.ts";
@@ -23,7 +24,7 @@ import { countSubscriptions } from "./subsz.ts";
 /** nats-server's value without TLS. */
 const TLS_MILLIS: Millis = 2_000;
 
-export function varz(source: MonitorSource, listener: MonitorListener): Document {
+export function varz(source: MonitorSource, listener: MonitorListener): Varz & Document {
   const { core } = source;
   const totals = core.totals();
   const leafnodes = linkedLeafs(core).length;
@@ -58,7 +59,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Document
   };
 }
 
-function identity(core: Core, facts: MonitorFacts): Document {
+function identity(core: Core, facts: MonitorFacts): Pick<Varz, "server_id" | "server_name"> & Document {
   const { client } = core.options;
   return {
     server_id: client.serverId,
@@ -209,7 +210,7 @@ function timeOrNothing(at: Millis | null): string {
   return at === null ? "" : dateText(at);
 }
 
-function running(source: MonitorSource, leafnodes: number): Document {
+function running(source: MonitorSource, leafnodes: number) {
   const { core } = source;
   const now = core.now();
   const { memBytes, cpuPercent, cores } = source.process();
@@ -229,29 +230,27 @@ function running(source: MonitorSource, leafnodes: number): Document {
   };
 }
 
-function traffic(core: Core, { all, clients }: Totals): Document {
+function traffic(core: Core, { all, clients }: Totals) {
   const { slowConsumers, staleConnections } = core;
   return {
-    in_msgs: all[Count.InMessages],
-    in_bytes: all[Count.InBytes],
-    out_msgs: all[Count.OutMessages],
-    out_bytes: all[Count.OutBytes],
-    in_client_msgs: clients[Count.InMessages],
-    in_client_bytes: clients[Count.InBytes],
-    out_client_msgs: clients[Count.OutMessages],
-    out_client_bytes: clients[Count.OutBytes],
+    in_msgs: all[Count.InMessages]!,
+    in_bytes: all[Count.InBytes]!,
+    out_msgs: all[Count.OutMessages]!,
+    out_bytes: all[Count.OutBytes]!,
+    in_client_msgs: clients[Count.InMessages]!,
+    in_client_bytes: clients[Count.InBytes]!,
+    out_client_msgs: clients[Count.OutMessages]!,
+    out_client_bytes: clients[Count.OutBytes]!,
     slow_consumers: totalOf(slowConsumers),
     stale_connections: totalOf(staleConnections),
     stalled_clients: 0,
   };
 }
 
-type ByKind = Core["slowConsumers"];
-
-function totalOf({ clients, routes, gateways, leafs }: ByKind): number {
+function totalOf({ clients, routes, gateways, leafs }: CountsByKind): number {
   return clients + routes + gateways + leafs;
 }
 
-function byKind({ clients, routes, gateways, leafs }: ByKind): Document {
+function byKind({ clients, routes, gateways, leafs }: CountsByKind): CountsByKind {
   return { clients, routes, gateways, leafs };
 }

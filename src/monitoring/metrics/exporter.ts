@@ -8,7 +8,6 @@ import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { accstatz } from "../documents/accstatz.ts";
 import { linkedLeafs } from "../documents/connection.ts";
 import { subscriptionCount } from "../documents/connz.ts";
-import type { Document } from "../documents/document.ts";
 import { healthz } from "../documents/healthz.ts";
 import { WHOLE } from "../documents/listing.ts";
 import { routez } from "../documents/routez.ts";
@@ -83,7 +82,7 @@ export class ExporterScrape {
   }
 
   /** The numbers of a document; names of nested objects are joined, lists are skipped. */
-  #flatten(prefix: string, fields: Document, path: readonly string[] = []): void {
+  #flatten(prefix: string, fields: object, path: readonly string[] = []): void {
     for (const [key, value] of Object.entries(fields)) {
       const name = joined([...path, key]);
       if (SKIPPED.has(name)) continue;
@@ -91,7 +90,7 @@ export class ExporterScrape {
       if (typeof value === "number") this.#add(full, name, this.#server, value);
       else if (typeof value === "string") this.#text(full, name, key, value);
       else if (typeof value === "object" && value !== null && !Array.isArray(value)) {
-        this.#flatten(prefix, value as Document, [...path, key]);
+        this.#flatten(prefix, value, [...path, key]);
       }
     }
   }
@@ -189,7 +188,7 @@ export class ExporterScrape {
   *#accounts(): Sliced<void> {
     const listing = { ...WHOLE, limit: ACCOUNT_SERIES_MAX };
     const { account_statz } = yield* accstatz(this.source, { unused: true, listing });
-    for (const stat of account_statz as AccountStat[]) {
+    for (const stat of account_statz) {
       yield;
       const names = { account: stat.acc, account_id: stat.acc, account_name: stat.name };
       const labels = withLabels(this.#server, names);
@@ -243,17 +242,4 @@ function joined(path: readonly string[]): string {
     .replaceAll(/[^a-zA-Z0-9_]/g, "_")
     .replaceAll(/_+/g, "_")
     .replaceAll(/^_|_$/g, "");
-}
-
-/** One account in /accstatz. */
-interface AccountStat {
-  readonly acc: string;
-  readonly name: string;
-  readonly conns: number;
-  readonly leafnodes: number;
-  readonly total_conns: number;
-  readonly num_subscriptions: number;
-  readonly sent: { readonly msgs: number; readonly bytes: number };
-  readonly received: { readonly msgs: number; readonly bytes: number };
-  readonly slow_consumers: number;
 }

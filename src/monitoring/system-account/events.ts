@@ -1,6 +1,7 @@
 // Events about connections in the system account: connects, disconnects, failed logins and counts per
 // account. Published only if there is interest. Source: nats-server 2.15, events.go.
 
+import type { AccountStat } from "../../documents/shapes/clients.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { GLOBAL_ACCOUNT } from "../../server/configured-users.ts";
 import type { Core } from "../../server/core.ts";
@@ -101,7 +102,7 @@ export class ConnectionEvents {
       yield;
       const count = counts.get(account);
       if (count === undefined) continue;
-      if (count["total_conns"] === 0 && this.#nextCountAt.get(account) !== DUE)
+      if (count.total_conns === 0 && this.#nextCountAt.get(account) !== DUE)
         this.#nextCountAt.delete(account);
       const event = { ...this.server.event("account_connections"), ...count };
       for (const subject of subjects) this.#publish(subject, event);
@@ -111,7 +112,7 @@ export class ConnectionEvents {
   /** Answers with the connection count of the account; no answer if it has none. */
   *answerCount(account: string, reply: Uint8Array): Sliced<void> {
     const count = (yield* this.#counts()).get(account);
-    if (reply.length === 0 || count === undefined || count["total_conns"] === 0) return;
+    if (reply.length === 0 || count === undefined || count.total_conns === 0) return;
     this.#core.system.publish(
       reply,
       JSON.stringify({ ...this.server.event("account_connections"), ...count }),
@@ -138,10 +139,9 @@ export class ConnectionEvents {
     return subjects.filter((subject) => this.#core.system.isWanted(subject));
   }
 
-  *#counts(): Sliced<ReadonlyMap<string, Document>> {
+  *#counts(): Sliced<ReadonlyMap<string, AccountStat>> {
     const { account_statz } = yield* accstatz(this.wiring.source, { unused: true });
-    const shown = account_statz as (Document & { acc: string })[];
-    return new Map(shown.map((each) => [each.acc, each]));
+    return new Map(account_statz.map((each) => [each.acc, each]));
   }
 
   #publishDisconnect(subject: string, session: ClientOrLeaf, end: Disconnect): void {

@@ -155,7 +155,7 @@ export class SystemService {
     this.#defer(message, () => inOneStep(answer));
   }
 
-  #answer(message: InternalMessage, shape: Shape, show: (values: Values) => Sliced<Document | null>): void {
+  #answer(message: InternalMessage, shape: Shape, show: (values: Values) => Sliced<object | null>): void {
     if (message.reply.length === 0) return;
     this.#defer(message, () => this.#documentAnswer(message, shape, show));
   }
@@ -163,7 +163,7 @@ export class SystemService {
   *#documentAnswer(
     message: InternalMessage,
     shape: Shape,
-    show: (values: Values) => Sliced<Document | null>,
+    show: (values: Values) => Sliced<object | null>,
   ): Sliced<void> {
     const values = readValues(message.payload, shape);
     if (!isSelected(values, this.#server.self)) return;

@@ -1,6 +1,7 @@
 // STATSZ: statistics that each server publishes periodically to other servers and tools. Source: nats-server
 // 2.15, events.go.
 
+import type { CountsByKind } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import { Count } from "../../sessions/common/counters.ts";
@@ -76,15 +77,15 @@ function statsz(source: MonitorSource, listener: MonitorListener, activeServers:
     total_connections,
     active_accounts: activeAccounts(source.core),
     subscriptions,
-    sent: { msgs: shown["out_msgs"], bytes: shown["out_bytes"] },
-    sent_to_clients: { msgs: shown["out_client_msgs"] ?? 0, bytes: shown["out_client_bytes"] ?? 0 },
-    received: { msgs: shown["in_msgs"], bytes: shown["in_bytes"] },
-    received_from_clients: { msgs: shown["in_client_msgs"] ?? 0, bytes: shown["in_client_bytes"] ?? 0 },
-    slow_consumers: shown["slow_consumers"],
+    sent: { msgs: shown.out_msgs, bytes: shown.out_bytes },
+    sent_to_clients: { msgs: shown.out_client_msgs, bytes: shown.out_client_bytes },
+    received: { msgs: shown.in_msgs, bytes: shown.in_bytes },
+    received_from_clients: { msgs: shown.in_client_msgs, bytes: shown.in_client_bytes },
+    slow_consumers: shown.slow_consumers,
     ...omitEmpty({
-      slow_consumer_stats: unlessZero(shown["slow_consumer_stats"] as Document),
-      stale_connections: shown["stale_connections"],
-      stale_connection_stats: unlessZero(shown["stale_connection_stats"] as Document),
+      slow_consumer_stats: unlessZero(shown.slow_consumer_stats),
+      stale_connections: shown.stale_connections,
+      stale_connection_stats: unlessZero(shown.stale_connection_stats),
       routes: source.core.routes.ready.map(routeStats),
       gateways: gatewayStats(source.core),
     }),
@@ -93,7 +94,7 @@ function statsz(source: MonitorSource, listener: MonitorListener, activeServers:
   };
 }
 
-function unlessZero(byKind: Document): Document | null {
+function unlessZero(byKind: CountsByKind): CountsByKind | null {
   return Object.values(byKind).some((count) => count !== 0) ? byKind : null;
 }
 

@@ -19,13 +19,13 @@ import { queryOf, RequestError, type Shape, type Values } from "./request-body.t
 export interface SystemView {
   readonly shape: Shape;
   /** null: no answer. Throws QueryError or RequestError. */
-  show(source: MonitorSource, values: Values, listener: MonitorListener): Sliced<Document | null>;
+  show(source: MonitorSource, values: Values, listener: MonitorListener): Sliced<object | null>;
 }
 
 /** The same for one account, which is part of the request subject. */
 export interface AccountView {
   readonly shape: Shape;
-  show(source: MonitorSource, values: Values, account: string): Sliced<Document | null>;
+  show(source: MonitorSource, values: Values, account: string): Sliced<object | null>;
 }
 
 const SUBS = { subscriptions: "bool", subscriptions_detail: "bool" } as const;
@@ -161,7 +161,7 @@ export const ACCOUNT_VIEWS: Readonly<Record<string, AccountView>> = {
   INFO: {
     shape: NONE,
     *show(source, _values, account) {
-      return (yield* accountz(source, { account }))["account_detail"] as Document;
+      return (yield* accountz(source, { account })).account_detail!;
     },
   },
   STATZ: {
@@ -177,10 +177,10 @@ export const ACCOUNT_VIEWS: Readonly<Record<string, AccountView>> = {
 export const PING_STATZ: SystemView = { shape: ACCSTATZ, show: accountStatz };
 
 /** No answer if no account matches, unless `include_unused` is set. */
-function* accountStatz(source: MonitorSource, values: Values): Sliced<Document | null> {
+function* accountStatz(source: MonitorSource, values: Values): Sliced<object | null> {
   const shown = yield* accstatz(source, accstatzOptions(queryOf(values)));
   const wanted = (values.get("accounts") as readonly string[] | undefined) ?? [];
-  const all = shown["account_statz"] as { readonly acc: string }[];
+  const all = shown.account_statz;
   const chosen = wanted.length === 0 ? all : all.filter(({ acc }) => wanted.includes(acc));
   if (chosen.length === 0 && values.get("include_unused") !== true) return null;
   return { ...shown, account_statz: chosen };

@@ -1,10 +1,10 @@
 // Routes to the other servers of the cluster as links, also to those that are down.
 
-import type { Routez } from "./documents.ts";
 import { many, millisOf, timeOf } from "./format.ts";
 import type { Link } from "./links.ts";
+import type { Routez } from "./shapes/routez.ts";
 
-const NO_FLOW = { messages: 0, bytes: 0 };
+const NO_COUNTS = { messages: 0, bytes: 0 };
 
 const COMMON = {
   kind: "route",
@@ -29,8 +29,8 @@ export function routeLinks({ routes, remotes = [] }: Routez): Link[] {
         since: timeOf(remote.down_since),
         nextAttempt: timeOf(remote.next_attempt),
         rttMillis: null,
-        out: NO_FLOW,
-        in: NO_FLOW,
+        out: NO_COUNTS,
+        in: NO_COUNTS,
         pendingBytes: 0,
         dropped: 0,
         facts: [["Learned", remote.configured ? "from the configuration" : "from another server"]],

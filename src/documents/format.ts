@@ -1,12 +1,9 @@
 // Formats numbers, durations and times for display, and parses those of the endpoints.
 
-import type { Sent } from "./documents.ts";
+import type { Sent } from "./shapes/gatewayz.ts";
 
 /** Shown for a missing value. */
 export const NONE = "–";
-
-/** The language of the browser, for times. */
-const LANGUAGE = languageOf(globalThis.navigator?.language);
 
 const THOUSANDS = ["", " k", " M", " G", " T"] as const;
 const BYTES = [" B", " kB", " MB", " GB", " TB", " PB"] as const;
@@ -67,25 +64,6 @@ export function duration(millis: number | null): string {
  */
 export function span(millis: number | null): string {
   return millis === 0 ? "under 1 ms" : duration(millis);
-}
-
-/** Formats a time of day in the user's time zone, with the date unless it is today. */
-export function clock(at: number | null, now: number): string {
-  if (at === null) return NONE;
-  const then = new Date(at);
-  const time = then.toLocaleTimeString(LANGUAGE, { hour12: false });
-  const today = then.toDateString() === new Date(now).toDateString();
-  return today ? time : `${then.toLocaleDateString(LANGUAGE, { day: "2-digit", month: "short" })} ${time}`;
-}
-
-/** Returns English for a language that Intl rejects: with the system locale C.UTF-8, Chromium's is
- *  en-US@posix. */
-export function languageOf(tag: string | undefined): string {
-  try {
-    return Intl.getCanonicalLocales(tag)[0] ?? "en";
-  } catch {
-    return "en";
-  }
 }
 
 /** Parses a time formatted by Go to milliseconds since 1970; null if it is absent or Go's zero time. */

@@ -1,17 +1,10 @@
 // Combines the gateway and leaf node documents into one list of links. A gateway link consists of an outbound
 // and inbound connections; a leaf node link is a single connection.
 
-import type {
-  Gatewayz,
-  Inbound,
-  LaneFields,
-  Leaf,
-  LeafRemote,
-  Leafz,
-  Outbound,
-  RemoteFields,
-} from "./documents.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
+import type { GatewayInfo, Gatewayz, OutboundGateway } from "./shapes/gatewayz.ts";
+import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
+import type { LaneFields, RemoteFields } from "./shapes/parts.ts";
 
 /**
  * oneway: a gateway with a connection in only one direction. down: closed, or dialing fails. off: disabled.
@@ -20,7 +13,7 @@ export type LinkState = "up" | "oneway" | "connecting" | "down" | "standby" | "o
 
 export type LinkKind = "gateway" | "route" | "hub" | "spoke";
 
-export interface Flow {
+export interface LinkCounts {
   readonly messages: number;
   readonly bytes: number;
 }
@@ -45,8 +38,8 @@ export interface Link {
   readonly nextAttempt: number | null;
   readonly rttMillis: number | null;
   /** Totals since the connections were opened: sent to the peer and received from it. */
-  readonly out: Flow;
-  readonly in: Flow;
+  readonly out: LinkCounts;
+  readonly in: LinkCounts;
   /** Bytes on the wire to another region. Absent for leaf nodes. */
   readonly sent?: { readonly dayBytes: number; readonly monthBytes: number };
   readonly pendingBytes: number;
@@ -81,7 +74,7 @@ const UNSEEN = { state: "up", why: "", since: null, nextAttempt: null } as const
 /** The server's reason for a remote that has not connected yet. */
 const NEVER_TRIED = "Not Connected Yet";
 
-const NO_FLOW: Flow = { messages: 0, bytes: 0 };
+const NO_COUNTS: LinkCounts = { messages: 0, bytes: 0 };
 
 /** Returns gateways by name, then leaf node remotes, then inbound leaf nodes. */
 export function linksOf(gatewayz: Gatewayz, leafz: Leafz): Link[] {
@@ -129,8 +122,8 @@ export function busiestAccount(gatewayz: Gatewayz, gateway: string, systemAccoun
 /** `now`: the server's time in UTC. */
 function gatewayLink(
   name: string,
-  outbound: Outbound | undefined,
-  inbounds: readonly Inbound[],
+  outbound: OutboundGateway | undefined,
+  inbounds: readonly GatewayInfo[],
   now: string,
 ): Link {
   const out = outbound !== undefined && outbound.connection.cid !== 0 ? outbound : undefined;
@@ -147,7 +140,8 @@ function gatewayLink(
     sent: { dayBytes: today?.wire_bytes ?? 0, monthBytes: thisMonth?.wire_bytes ?? 0 },
     ...gatewayState(outbound, out !== undefined, inbounds),
     rttMillis: millisOf((out?.connection ?? came[0])?.rtt),
-    out: out === undefined ? NO_FLOW : { messages: out.connection.out_msgs, bytes: out.connection.out_bytes },
+    out:
+      out === undefined ? NO_COUNTS : { messages: out.connection.out_msgs, bytes: out.connection.out_bytes },
     in: {
       messages: came.reduce((sum, { in_msgs }) => sum + in_msgs, 0),
       bytes: came.reduce((sum, { in_bytes }) => sum + in_bytes, 0),
@@ -172,9 +166,9 @@ function gatewayLink(
 }
 
 function gatewayState(
-  outbound: Outbound | undefined,
+  outbound: OutboundGateway | undefined,
   isOut: boolean,
-  inbounds: readonly Inbound[],
+  inbounds: readonly GatewayInfo[],
 ): Pick<Link, "state" | "why" | "since" | "nextAttempt"> {
   const start = timeOf((isOut ? outbound?.connection : inbounds[0]?.connection)?.start);
   if (isOut && inbounds.length > 0) return { state: "up", why: "", since: start, nextAttempt: null };
@@ -216,7 +210,7 @@ function dialState(
   return { state: isDown ? "down" : "connecting", why: why || "no response yet", since, nextAttempt };
 }
 
-export function remoteLink(remote: LeafRemote, leaf: Leaf | undefined): Link {
+export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link {
   const kind = remote.is_spoke ? "hub" : "spoke";
   const base = leaf === undefined ? null : leafLink(leaf);
   const more = facts({
@@ -243,8 +237,8 @@ export function remoteLink(remote: LeafRemote, leaf: Leaf | undefined): Link {
     account: remote.account,
     ...(remote.state === "connected" ? UNSEEN : dialState(remote, remote.active)),
     rttMillis: null,
-    out: NO_FLOW,
-    in: NO_FLOW,
+    out: NO_COUNTS,
+    in: NO_COUNTS,
     pendingBytes: 0,
     suppressed: 0,
     dropped: 0,

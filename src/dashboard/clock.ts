@@ -1,0 +1,25 @@
+// Formats times in the language and time zone of the browser.
+
+import { NONE } from "../documents/format.ts";
+
+/** The language of the browser, for times. */
+const LANGUAGE = languageOf(globalThis.navigator?.language);
+
+/** Formats a time of day in the user's time zone, with the date unless it is today. */
+export function clock(at: number | null, now: number): string {
+  if (at === null) return NONE;
+  const then = new Date(at);
+  const time = then.toLocaleTimeString(LANGUAGE, { hour12: false });
+  const today = then.toDateString() === new Date(now).toDateString();
+  return today ? time : `${then.toLocaleDateString(LANGUAGE, { day: "2-digit", month: "short" })} ${time}`;
+}
+
+/** Returns English for a language that Intl rejects: with the system locale C.UTF-8, Chromium's is
+ *  en-US@posix. */
+export function languageOf(tag: string | undefined): string {
+  try {
+    return Intl.getCanonicalLocales(tag)[0] ?? "en";
+  } catch {
+    return "en";
+  }
+}

@@ -1,0 +1,105 @@
+// The shape of /explainz. docs/operate/tools.md describes its fields.
+
+import type { DocumentHead } from "./parts.ts";
+
+export interface Explainz extends DocumentHead, Receivers {
+  readonly account: string;
+  readonly subject: string;
+  readonly from: "client" | "leaf" | "gateway" | "route";
+  readonly size: number;
+  /** This server is the standby of another one. */
+  readonly standby_of?: string;
+  readonly reply?: ExplainedReply;
+  /** Number of copies, and their bytes before compression and TLS. */
+  readonly receivers: number;
+  readonly bytes: number;
+}
+
+export interface ExplainedReply {
+  readonly subject: string;
+  readonly mapped: boolean;
+  readonly why: string;
+}
+
+/** The receivers of one subject in one account. */
+export interface Receivers {
+  readonly denied?: readonly DeniedRegion[];
+  readonly mapping?: { readonly by: string; readonly to: readonly MappedReceivers[] };
+  readonly clients?: readonly ExplainedReceiver[];
+  readonly clients_total?: number;
+  readonly queues?: readonly ExplainedQueue[];
+  readonly routes?: readonly ExplainedReceiver[];
+  readonly leafs?: readonly ExplainedReceiver[];
+  readonly gateways?: readonly ExplainedRegion[];
+  readonly imported_clients?: readonly ExplainedReceiver[];
+  readonly imported_leafs?: readonly ExplainedReceiver[];
+  readonly services?: readonly ServiceReceivers[];
+  readonly answers?: string;
+  /** Why the explanation stops here. */
+  readonly ends?: string;
+}
+
+export interface DeniedRegion {
+  readonly name: string;
+  readonly rule: string;
+}
+
+export interface MappedReceivers extends Receivers {
+  readonly subject: string;
+  readonly percent: number;
+}
+
+export interface ServiceReceivers extends Receivers {
+  readonly account: string;
+  readonly subject: string;
+  readonly by: string;
+}
+
+/** A client (`cid`), a leaf node (`lid`) or another server of the cluster (`rid`). */
+export interface ExplainedReceiver {
+  readonly cid?: number;
+  readonly lid?: number;
+  readonly rid?: number;
+  readonly name?: string;
+  readonly user?: string;
+  readonly sid?: string;
+  readonly is_spoke?: boolean;
+  /** The subscriptions that match. */
+  readonly by?: string | readonly string[];
+  readonly bytes?: number;
+  readonly slow?: boolean;
+  /** Of a server in a queue group: its number of members. */
+  readonly weight?: number;
+  /** Why a leaf node with interest does not get the message. */
+  readonly refused?: string;
+  /** In an account that imports the message: that account, and the subject there. */
+  readonly account?: string;
+  readonly subject?: string;
+}
+
+export interface ExplainedQueue {
+  readonly queue: string;
+  readonly bytes: number;
+  readonly members?: readonly ExplainedReceiver[];
+  readonly members_total?: number;
+  readonly routes?: readonly ExplainedReceiver[];
+  readonly leafs?: readonly ExplainedReceiver[];
+  readonly chosen: string;
+}
+
+export interface ExplainedRegion {
+  readonly name: string;
+  readonly sends: boolean;
+  /** A stable key for tools; `says` has the same for people. */
+  readonly reason: string;
+  readonly says: string;
+  readonly state?: string;
+  readonly gid?: number;
+  readonly mode?: string;
+  readonly by?: readonly string[];
+  readonly queues?: readonly string[];
+  readonly rule?: string;
+  readonly bytes?: number;
+  readonly cost_per_million?: number;
+  readonly slow?: boolean;
+}

@@ -1,0 +1,121 @@
+// The shape of /gatewayz.
+
+import type {
+  Active,
+  ConnectionInfo,
+  DocumentHead,
+  EndedLately,
+  LaneFields,
+  RemoteFields,
+  SubjectFields,
+} from "./parts.ts";
+
+export interface Gatewayz extends DocumentHead {
+  readonly name?: string;
+  readonly host?: string;
+  readonly port?: number;
+  /** Absent if this server is alone. */
+  readonly pair?: Pair;
+  /** By region. As in nats-server, null if the requested region is unknown. */
+  readonly outbound_gateways: Readonly<Record<string, OutboundGateway>> | null;
+  readonly inbound_gateways: Readonly<Record<string, readonly GatewayInfo[]>>;
+  /** Only with `history`. */
+  readonly ended_lately?: readonly EndedLately[];
+}
+
+/** An inbound connection, and what an outbound one has in common with it. */
+export interface GatewayInfo extends GatewayAccounts {
+  readonly configured: boolean;
+  readonly connection: GatewayConnection;
+  readonly server_name?: string;
+  readonly version?: string;
+  readonly modes?: readonly ModeEvent[];
+}
+
+/** While the region is down, `connection.cid` is 0. */
+export interface OutboundGateway extends GatewayInfo, RemoteFields, LaneFields {
+  readonly resumptions?: number;
+  readonly usage: Usage;
+}
+
+export interface GatewayConnection extends ConnectionInfo {
+  readonly pending_age_ms?: number;
+  readonly dropped: number;
+  /** Outbound: messages that were not sent, because the region has no interest. */
+  readonly suppressed?: number;
+  /** Inbound: messages that had no receiver here. */
+  readonly unwanted?: number;
+}
+
+/** Only with `accs` or `acc_name`. */
+export interface GatewayAccounts {
+  readonly accounts?: readonly GatewayAccountInfo[];
+  /** Only if `accounts` is a page. */
+  readonly accounts_total?: number;
+}
+
+export interface GatewayAccountInfo extends ModeFields, TransitionFields, SubjectFields {
+  readonly messages: number;
+  readonly bytes: number;
+  readonly wire_bytes: number;
+  readonly refused?: number;
+  readonly refused_by?: string;
+  readonly refused_by_rule?: Readonly<Record<string, number>>;
+  /** Only of inbound connections. */
+  readonly unwanted?: number;
+  /** This field and the following ones: only of outbound connections. */
+  readonly suppressed?: number;
+  readonly refused_interest?: number;
+  readonly num_subs?: number;
+  readonly num_queue_subs?: number;
+  readonly usage?: Usage;
+}
+
+export interface ModeFields {
+  readonly name: string;
+  readonly interest_mode: string;
+  readonly no_interest_count?: number;
+  readonly interest_only_threshold?: number;
+  /** Like nats-server's `interest_mode`, but splits Optimistic into finer modes. */
+  readonly mode: string;
+  readonly mode_history?: readonly { readonly at: string; readonly mode: string }[];
+}
+
+/** Changes to the mode Interest-Only. */
+export interface TransitionFields {
+  readonly transitions: number;
+  readonly last_transition?: string;
+  readonly transition_causes?: Readonly<Record<string, number>>;
+  readonly last_transition_ms?: number;
+  readonly transitions_ms?: number;
+}
+
+/** A change of an account's interest mode. */
+export interface ModeEvent {
+  readonly at: string;
+  readonly account: string;
+  readonly from: string;
+  readonly mode: string;
+  /** Duration of the previous mode; absent for the first change. */
+  readonly after_ms?: number;
+}
+
+/** By date in UTC, such as 2026-12-31 and 2026-12. */
+export interface Usage {
+  readonly days: Readonly<Record<string, Sent>>;
+  readonly months: Readonly<Record<string, Sent>>;
+}
+
+/** Bytes sent to another region, as they were on the wire. */
+export interface Sent {
+  readonly wire_bytes: number;
+  readonly saved_bytes: number;
+  /** Absent without a price. */
+  readonly cost?: number;
+}
+
+export interface Pair {
+  readonly name?: string;
+  /** "*" for all accounts. */
+  readonly accounts: Readonly<Record<string, Active>>;
+}

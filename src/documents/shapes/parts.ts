@@ -1,0 +1,142 @@
+// Parts that several monitoring documents share. In all documents, a time is RFC 3339 text in UTC, and a
+// duration as text has Go's format, such as "1.5ms". Source of nats-server's fields: monitoring.md.
+
+export interface DocumentHead {
+  readonly server_id: string;
+  readonly now: string;
+}
+
+/** Messages and payload bytes that the server received (in) and sent (out). */
+export interface TrafficFields {
+  readonly in_msgs: number;
+  readonly out_msgs: number;
+  readonly in_bytes: number;
+  readonly out_bytes: number;
+}
+
+/** What connections of every kind have. */
+export interface ConnectionFields extends TrafficFields, TlsFields {
+  readonly ip: string;
+  readonly port: number;
+  readonly start: string;
+  readonly last_activity: string;
+  readonly rtt: string;
+  readonly uptime: string;
+  readonly idle: string;
+  readonly subscriptions: number;
+}
+
+/** A connection in /connz and /gatewayz. */
+export interface ConnectionInfo extends ConnectionFields {
+  readonly cid: number;
+  readonly kind: "Client" | "Leafnode" | "Gateway";
+  /** Only of clients. */
+  readonly type?: "nats" | "websocket";
+  readonly name?: string;
+  readonly pending_bytes: number;
+}
+
+/** Absent without TLS. */
+export interface TlsFields {
+  readonly tls_version?: string;
+  readonly tls_cipher_suite?: string;
+  readonly tls_peer_certs?: readonly Readonly<Record<"subject" | "spki_sha256" | "cert_sha256", string>>[];
+  readonly tls_first?: boolean;
+}
+
+/** Bytes in the output buffer, and the age of the oldest. */
+export interface PendingFields {
+  readonly pending_bytes: number;
+  readonly pending_age_ms: number;
+}
+
+/** The optional fields are absent without compression. */
+export interface WireFields {
+  readonly out_wire_bytes: number;
+  readonly in_wire_bytes?: number;
+  readonly out_compression_ratio?: number;
+  readonly in_compression_ratio?: number;
+  readonly out_saved_bytes?: number;
+  readonly in_saved_bytes?: number;
+  readonly saved_bytes?: number;
+}
+
+export interface SubscriptionDetail {
+  readonly subject: string;
+  readonly qgroup?: string;
+  readonly sid: string;
+  readonly msgs: number;
+  readonly max?: number;
+  readonly cid: number;
+}
+
+/** Only with the parameter `subs`. */
+export interface SubjectFields {
+  readonly subscriptions_list?: readonly string[];
+  readonly subscriptions_list_detail?: readonly SubscriptionDetail[];
+  /** The list ends early, because the answer reached its limit. */
+  readonly subscriptions_truncated?: boolean;
+  /** Number of subjects that match the filter; only with paging. */
+  readonly subscriptions_total?: number;
+}
+
+/** Common fields of the gateways and leaf node remotes that the server dials. */
+export interface RemoteFields {
+  readonly state: "waiting" | "dialing" | "connected" | "standby" | "disabled";
+  readonly reconnects: number;
+  readonly urls: readonly string[];
+  /** One of the reasons in docs/operate/troubleshooting.md; absent while connected. */
+  readonly reason?: string;
+  /** Absent while it is connected, and before the first dial. */
+  readonly down_since?: string;
+  readonly last_error?: string;
+  readonly last_close?: { readonly reason: string; readonly at: string };
+  readonly next_attempt?: string;
+  readonly history?: readonly RemoteEvent[];
+}
+
+/** An event in the history of a remote. */
+export interface RemoteEvent {
+  readonly at: string;
+  readonly event: string;
+  readonly reason?: string;
+}
+
+/** Absent if nothing waits for the link, nothing was dropped, and the configuration has no lanes. */
+export interface LaneFields {
+  readonly lanes?: readonly {
+    readonly name: string;
+    readonly priority: number;
+    readonly pending_msgs: number;
+    readonly pending_bytes: number;
+    readonly pending_age_ms: number;
+  }[];
+  readonly lane_drops?: readonly LaneDrop[];
+}
+
+/** Messages of an account that did not get through a slow link. */
+export interface LaneDrop {
+  readonly lane: string;
+  readonly account: string;
+  readonly cause: "max_age" | "max_pending" | "closed";
+  readonly msgs: number;
+  readonly bytes: number;
+}
+
+/** Recently closed connections of one kind with the same reason. */
+export interface EndedLately {
+  readonly kind: string;
+  readonly reason: string;
+  readonly count: number;
+  /** When the latest one was closed, and its peer. */
+  readonly last: string;
+  readonly peer?: string | undefined;
+}
+
+/** The one of several servers beside a cluster that is active in an account. */
+export interface Active {
+  readonly active: string;
+  readonly active_since: string;
+  readonly active_reason: string;
+  readonly standbys?: readonly string[];
+}

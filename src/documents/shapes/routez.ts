@@ -1,0 +1,34 @@
+// The shape of /routez.
+
+import type { ConnectionFields, DocumentHead, SubjectFields, WireFields } from "./parts.ts";
+
+export interface Routez extends DocumentHead {
+  readonly server_name: string;
+  readonly num_routes: number;
+  readonly routes: readonly RouteConnection[];
+  readonly remotes?: readonly RouteRemoteInfo[];
+}
+
+export interface RouteConnection extends ConnectionFields, WireFields, SubjectFields {
+  readonly rid: number;
+  readonly remote_id: string;
+  readonly remote_name: string;
+  readonly did_solicit: boolean;
+  readonly is_configured: boolean;
+  readonly pending_size: number;
+  readonly compression: string;
+  readonly account?: string;
+  readonly version?: string;
+  readonly dropped?: number;
+}
+
+/** A server that this one dials, configured or learned. */
+export interface RouteRemoteInfo {
+  readonly url: string;
+  readonly configured: boolean;
+  readonly state: "waiting" | "dialing" | "connected" | "joined" | "itself";
+  readonly reason?: string;
+  readonly down_since?: string;
+  readonly last_error?: string;
+  readonly next_attempt?: string;
+}

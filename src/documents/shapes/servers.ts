@@ -1,0 +1,63 @@
+// The shapes of the documents about servers as a whole: /varz, /serversz and the health probes.
+
+import type { DocumentHead, TrafficFields } from "./parts.ts";
+
+/** Identity and figures. Its other fields repeat the configuration, and no part of Isthmus reads them. */
+export interface Varz extends DocumentHead, TrafficFields {
+  readonly server_name: string;
+  readonly start: string;
+  readonly uptime: string;
+  /** Resident memory in bytes. */
+  readonly mem: number;
+  readonly cores: number;
+  readonly gomaxprocs: number;
+  /** In percent of one core. */
+  readonly cpu: number;
+  readonly connections: number;
+  readonly total_connections: number;
+  readonly routes: number;
+  readonly remotes: number;
+  readonly leafnodes: number;
+  readonly subscriptions: number;
+  readonly in_client_msgs: number;
+  readonly in_client_bytes: number;
+  readonly out_client_msgs: number;
+  readonly out_client_bytes: number;
+  readonly slow_consumers: number;
+  readonly stale_connections: number;
+  readonly slow_consumer_stats: CountsByKind;
+  readonly stale_connection_stats: CountsByKind;
+  readonly lame_duck_mode?: boolean;
+  readonly system_account: string;
+  readonly gateway: { readonly name?: string; readonly [setting: string]: unknown };
+  readonly cluster: { readonly name?: string; readonly [setting: string]: unknown };
+  readonly metadata: { readonly product: string; readonly product_version: string };
+}
+
+export type CountsByKind = Readonly<Record<"clients" | "routes" | "gateways" | "leafs", number>>;
+
+export interface Serversz extends DocumentHead {
+  readonly total: number;
+  readonly servers: readonly KnownServer[];
+}
+
+/** A server as it describes itself in the system account. */
+export interface KnownServer {
+  readonly name: string;
+  readonly id: string;
+  readonly cluster: string;
+  readonly version: string;
+  /** Absent for a nats-server. */
+  readonly product?: string;
+  readonly product_version?: string;
+  readonly state: "running" | "lame duck" | "silent";
+  readonly start?: string;
+  readonly last_heard: string;
+  readonly connections: number;
+}
+
+/** /healthz without its details, /livez and /readyz. */
+export interface Healthz {
+  readonly status: string;
+  readonly error?: string;
+}
