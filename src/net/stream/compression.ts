@@ -2,7 +2,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { StreamCompression } from "../../sessions/common/stream.ts";
-import { Predictor } from "./compiled/predictor.ts";
+import type { Predictor, Predictors } from "./compiled/predictor.ts";
 import { PLAIN_BYTES } from "./compiled/predictor-layout.ts";
 import { Frame, type PieceFrame } from "./frame.ts";
 import { ZstdEncoder } from "./zstd.ts";
@@ -47,6 +47,12 @@ export interface LinkState {
   readonly isMetered: boolean;
 }
 
+/** What all streams of a server share. */
+export interface StreamContext {
+  now(): Millis;
+  readonly predictors: Predictors;
+}
+
 export class Compression {
   #encoder: ZstdEncoder | null = null;
   #predictor: Predictor | null = null;
@@ -63,7 +69,7 @@ export class Compression {
   #wasUseless = false;
 
   constructor(
-    private readonly now: () => Millis,
+    private readonly context: StreamContext,
     /** The version of the stream. */
     private readonly version: number,
   ) {}
@@ -75,7 +81,7 @@ export class Compression {
 
   /** Returns the piece as it is sent, and its kind of frame. Valid until the next call. */
   encode(piece: Uint8Array, link: LinkState): readonly [PieceFrame, Uint8Array] {
-    const before = this.now();
+    const before = this.context.now();
     if (this.#busyMillis > BUSY_MILLIS_MAX || before - this.#chosenAt >= CHOICE_MILLIS)
       this.#choose(link, before);
     if (this.#level === 0 || piece.length < LEAST_BYTES || this.#skipped < SKIPPED_PIECES) {
@@ -83,7 +89,7 @@ export class Compression {
       return [Frame.Plain, piece];
     }
     const encoded = this.#mayPredict(piece) ? this.#predict(piece) : this.#compress(piece);
-    this.#busyMillis += this.now() - before;
+    this.#busyMillis += this.context.now() - before;
     const isUseless = encoded[1].length > piece.length * USEFUL_RATIO;
     if (isUseless && this.#wasUseless) this.#skipped = 0;
     this.#wasUseless = isUseless;
@@ -92,6 +98,7 @@ export class Compression {
 
   close(): void {
     this.#encoder?.close();
+    this.#predictor?.close();
     this.#encoder = this.#predictor = null;
   }
 
@@ -116,7 +123,8 @@ export class Compression {
 
   #predict(piece: Uint8Array): readonly [PieceFrame, Uint8Array] {
     this.#predictedBytes += piece.length;
-    this.#predictor ??= new Predictor();
+    this.#predictor ??= this.context.predictors.open();
+    if (this.#predictor === null) return this.#compress(piece);
     return [Frame.Predicted, this.#predictor.encode(piece)];
   }
 

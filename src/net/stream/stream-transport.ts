@@ -6,11 +6,11 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { StreamRequest } from "../../sessions/common/stream.ts";
 import type { Carried, Link, Transport } from "../link.ts";
-import { Predictor } from "./compiled/predictor.ts";
-import { Compression, type LinkState } from "./compression.ts";
-import { End, endFrame, Frame, type PieceFrame } from "./frame.ts";
+import { Compression, type LinkState, type StreamContext } from "./compression.ts";
+import { Decompression } from "./decompression.ts";
+import { End, endFrame, type PieceFrame } from "./frame.ts";
 import { ENDINGS, type Ending, ResumableStream } from "./resumable-stream.ts";
-import { PLAIN_BYTES_MAX, ZstdDecoder } from "./zstd.ts";
+import { PLAIN_BYTES_MAX } from "./zstd.ts";
 
 /** The peer hears at least this often how much arrived, so that it can release memory. */
 const ACKNOWLEDGE_MILLIS: Millis = 1_000;
@@ -18,11 +18,6 @@ const ACKNOWLEDGE_MILLIS: Millis = 1_000;
 /** A connection on which nothing arrives for this long, although the peer owes an acknowledgement, is broken.
  *  The peer sends one every second. */
 const SILENCE_MILLIS: Millis = 10_000;
-
-/** Maximum number of compression contexts that the peer may begin in this time. Each costs as much as a
- *  hundred messages, and a peer needs one when it changes its level. */
-const CONTEXTS_MAX = 20;
-const CONTEXTS_MILLIS: Millis = 1_000;
 
 /** The first byte of -ERR, and of no frame. */
 const MINUS = 0x2d;
@@ -53,11 +48,7 @@ interface Asked {
 export class StreamTransport implements Transport, Carried {
   readonly #stream: ResumableStream;
   readonly #compression: Compression;
-  #decoder: ZstdDecoder | null = null;
-  #predictor: Predictor | null = null;
-  /** Contexts that the peer began in the current period, and since when it lasts. */
-  #contexts = 0;
-  #contextsSince = Number.NEGATIVE_INFINITY;
+  readonly #decompression: Decompression;
   #link: Link | null = null;
   #asked: Asked | null = null;
   /** Why the last connection was lost, while some of its input is still unread. */
@@ -83,11 +74,12 @@ export class StreamTransport implements Transport, Carried {
     /** Who may continue the stream; "" if this end dials. */
     readonly owner: string,
     private readonly request: Pick<StreamRequest, "options" | "version">,
-    private readonly now: () => Millis,
+    private readonly context: StreamContext,
     private readonly events: StreamEvents,
   ) {
     this.#stream = new ResumableStream(id, request.options().keptBytesMax);
-    this.#compression = new Compression(now, request.version);
+    this.#compression = new Compression(context, request.version);
+    this.#decompression = new Decompression(context);
     this.#isUnanswered = owner === "";
   }
 
@@ -95,7 +87,7 @@ export class StreamTransport implements Transport, Carried {
     return this.#stream.id;
   }
 
-  /** Bytes that may not have arrived, when the stream is over. */
+  /** Bytes that were sent and may not have arrived. */
   get unconfirmedBytes(): number {
     return this.#hasSentAll ? 0 : this.#stream.keptBytes;
   }
@@ -113,7 +105,7 @@ export class StreamTransport implements Transport, Carried {
    *  we only log in again, and is used until the peer answers. */
   ask(link: Link): void {
     this.#forgetAsked();
-    this.#asked = { link, since: this.now() };
+    this.#asked = { link, since: this.context.now() };
     link.carried = { drained() {}, disconnected: (reason) => this.#refused(reason) };
     link.input = (chunk) => this.#answered(link, chunk);
     const opening = this.#stream.ask();
@@ -125,10 +117,10 @@ export class StreamTransport implements Transport, Carried {
     // Instead of a frame, the peer sent a line that says why it refuses the login.
     if (chunk[0] === MINUS) return this.#refused(textOf(chunk).trim());
     this.#asked = null;
-    this.#awaySince = Math.min(this.#awaySince, this.now());
+    this.#awaySince = Math.min(this.#awaySince, this.context.now());
     this.#attach(link);
     this.#stream.answered();
-    this.#silentSince = this.now();
+    this.#silentSince = this.context.now();
     this.#feed(chunk);
   }
 
@@ -165,7 +157,7 @@ export class StreamTransport implements Transport, Carried {
   }
 
   #opened(): void {
-    this.#silentSince = this.now();
+    this.#silentSince = this.context.now();
     this.#pump();
     this.#continued();
   }
@@ -187,7 +179,7 @@ export class StreamTransport implements Transport, Carried {
     this.#stream.disconnected();
     this.#silentSince = NEVER;
     if (this.#isEnding || this.request.options().awayMillisMax === 0) return this.giveUp("");
-    if (this.#awaySince === NEVER) this.#awaySince = this.now();
+    if (this.#awaySince === NEVER) this.#awaySince = this.context.now();
     if (this.#asked === null) this.events.paused(reason);
   }
 
@@ -200,7 +192,7 @@ export class StreamTransport implements Transport, Carried {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#compression.close();
-    this.#decoder?.close();
+    this.#decompression.close();
     this.#forgetAsked();
     if (reason === "Protocol Violation") this.#link?.write(endFrame(End.Violation), 0, 2);
     this.#link?.transport.end();
@@ -251,32 +243,12 @@ export class StreamTransport implements Transport, Carried {
   }
 
   readonly #deliver = (frame: PieceFrame, piece: Uint8Array): boolean => {
-    if (frame === Frame.CompressedAnew) {
-      if (!this.#mayBeginContext()) return false;
-      this.#decoder?.close();
-      this.#decoder = new ZstdDecoder();
-    }
-    const plain = this.#plainOf(frame, piece);
+    // Input may follow the end, and nothing would close the decoders that it opens.
+    if (this.#isOver) return false;
+    const plain = this.#decompression.decode(frame, piece);
     if (plain !== null) this.events.data(plain);
     return plain !== null;
   };
-
-  /** Returns null if the piece is damaged. */
-  #plainOf(frame: PieceFrame, piece: Uint8Array): Uint8Array | null {
-    if (frame === Frame.Plain) return piece;
-    if (frame !== Frame.Predicted) return this.#decoder?.decode(piece) ?? null;
-    this.#predictor ??= new Predictor();
-    return this.#predictor.decode(piece);
-  }
-
-  #mayBeginContext(): boolean {
-    const now = this.now();
-    if (now - this.#contextsSince >= CONTEXTS_MILLIS) {
-      this.#contextsSince = now;
-      this.#contexts = 0;
-    }
-    return ++this.#contexts <= CONTEXTS_MAX;
-  }
 
   // ---- output ----
 
@@ -305,7 +277,7 @@ export class StreamTransport implements Transport, Carried {
 
   /** The rest stays in the session's output, where urgent lines can still overtake it. */
   get #takesMore(): boolean {
-    return this.#stream.isIdle && !this.#stream.isFull;
+    return !this.#isOver && this.#stream.isIdle && !this.#stream.isFull;
   }
 
   #hasRoom(): void {

@@ -2,35 +2,49 @@
 // connection of a stream to the session that the stream belongs to.
 
 import type { Millis } from "../../lib/clock.ts";
+import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { StreamRequest } from "../../sessions/common/stream.ts";
 import type { Driver } from "../driver.ts";
 import { Link } from "../link.ts";
+import { Predictors } from "./compiled/predictor.ts";
+import type { StreamContext } from "./compression.ts";
 import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./frame.ts";
 import { StreamTransport } from "./stream-transport.ts";
 
 type Accepting = Extract<StreamRequest, { side: "acceptor" }>;
 type Dialing = Extract<StreamRequest, { side: "dialer" }>;
 
-/** Maximum number of streams that wait for their next connection. Each may hold the whole interest of a
- *  region. Above it, the oldest stream is given up. */
+/** Maximum number of accepted streams that wait for their next connection. Each may hold the whole interest
+ *  of a region. */
 const AWAY_COUNT_MAX = 1_000;
+/** Maximum bytes that they hold together. The largest does not count, so that a single one can use all that
+ *  the configuration allows it. */
+const AWAY_BYTES_MAX = 256 * 1024 * 1024;
+
+/** Maximum number of streams of leaf nodes. A hub stops offering them at half as many, but any number of
+ *  connections may have the offer by then. A refused leaf node dials again and gets a plain connection. */
+const LEAF_STREAMS_MAX = 1_000;
 
 interface Entry {
   readonly transport: StreamTransport;
   readonly session: Session;
   /** Between the two. */
   readonly link: Link;
+  /** See StreamRequest; null if this server dialed. */
+  readonly login: string | null;
 }
 
 export class Streams {
   /** By stream id. */
   readonly #entries = new Map<string, Entry>();
+  readonly #context: StreamContext = { now: () => this.driver.clock.now(), predictors: new Predictors() };
 
   constructor(private readonly driver: Driver) {}
 
   tick(now: Millis): void {
     for (const { transport } of this.#entries.values()) transport.tick(now);
+    this.#limitAway();
   }
 
   /** The session of this connection requested a stream, and everything before it is sent. */
@@ -72,7 +86,7 @@ export class Streams {
     const { owner } = request;
     const { id, exists, received } = opening;
     const entry = this.#entries.get(id);
-    if (!exists && entry === undefined && received === 0) {
+    if (!exists && entry === undefined && received === 0 && this.#hasRoomFor(session)) {
       this.#add(link, session, id, owner, request).accepted(link, received);
       return;
     }
@@ -84,13 +98,21 @@ export class Streams {
     session.close("Not Resumed");
   }
 
-  /** Gives up the oldest stream of the region that has most, so that it cannot push out those of others. */
+  #hasRoomFor({ kind }: Session): boolean {
+    if (kind !== Kind.Leaf || this.#entries.size < LEAF_STREAMS_MAX) return true;
+    const leafs = [...this.#entries.values()].filter(({ session }) => session.kind === Kind.Leaf);
+    return leafs.length < LEAF_STREAMS_MAX;
+  }
+
+  /** Peers choose how many streams this server accepts. The configuration limits those that it dials. */
   #limitAway(): void {
-    const away = [...this.#entries.values()].filter(({ transport }) => transport.isAway);
-    if (away.length <= AWAY_COUNT_MAX) return;
-    const owned = [...Map.groupBy(away, ({ transport }) => transport.owner).values()];
-    const most = owned.reduce((one, other) => (other.length > one.length ? other : one));
-    most[0]!.transport.giveUp("too many others wait");
+    const away = (): Entry[] =>
+      [...this.#entries.values()].filter(({ transport, login }) => transport.isAway && login !== null);
+    for (const { transport } of excessOf(away(), () => 1, AWAY_COUNT_MAX))
+      transport.giveUp("too many others wait");
+    const largest = Math.max(0, ...away().map(heldBytes));
+    for (const { transport } of excessOf(away(), heldBytes, AWAY_BYTES_MAX + largest))
+      transport.giveUp("too many bytes wait for peers that are away");
   }
 
   /** The connection belongs to the stream of an earlier session now. */
@@ -108,7 +130,7 @@ export class Streams {
   #add(link: Link, session: Session, id: string, owner: string, request: StreamRequest) {
     const { driver } = this;
     const { clock } = driver;
-    const transport = new StreamTransport(id, owner, request, () => clock.now(), {
+    const transport = new StreamTransport(id, owner, request, this.#context, {
       data: (bytes) => {
         above.dataPart(bytes);
         driver.received(above, bytes.length);
@@ -118,7 +140,6 @@ export class Streams {
         driver.planTurn();
       },
       paused: (why) => {
-        this.#limitAway();
         session.streamPaused(why, clock.now());
         driver.planTurn();
       },
@@ -147,10 +168,35 @@ export class Streams {
     above.tls = link.tls;
     above.tlsPolicy = link.tlsPolicy;
     link.session = null;
-    this.#entries.set(id, { transport, session, link: above });
+    const login = request.side === "acceptor" ? (request.login ?? owner) : null;
+    this.#entries.set(id, { transport, session, link: above, login });
     driver.bind(above, session);
     session.hasStream = true;
     session.streamBegins(clock.now());
     return transport;
   }
+}
+
+function heldBytes({ transport, session }: Entry): number {
+  return transport.unconfirmedBytes + session.egress.pendingBytes;
+}
+
+/** Returns the streams that must go so that the sizes of the others add up to `max` at most. The login that
+ *  holds most loses first, so it cannot push out the streams of others: its largest, then its oldest. */
+function excessOf(entries: readonly Entry[], sizeOf: (entry: Entry) => number, max: number): Entry[] {
+  const sumOf = (some: readonly Entry[]): number => some.reduce((sum, entry) => sum + sizeOf(entry), 0);
+  let over = sumOf(entries) - max;
+  if (over <= 0) return [];
+  const sorted = entries.toSorted((one, other) => sizeOf(other) - sizeOf(one));
+  const byLogin = Map.groupBy(sorted, ({ login }) => login);
+  const logins = [...byLogin.values()].map((own) => ({ own, size: sumOf(own) }));
+  const excess: Entry[] = [];
+  while (over > 0) {
+    const most = logins.reduce((one, other) => (other.size > one.size ? other : one));
+    const entry = most.own.shift()!;
+    most.size -= sizeOf(entry);
+    over -= sizeOf(entry);
+    excess.push(entry);
+  }
+  return excess;
 }

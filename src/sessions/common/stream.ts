@@ -56,5 +56,7 @@ export type StreamRequest = { readonly options: () => StreamOptions; readonly ve
       readonly side: "acceptor";
       /** The login or certificate. Only the same one may continue the stream later. */
       readonly owner: string;
+      /** Streams of one login share the limits of streams that are away. Absent: the same as `owner`. */
+      readonly login?: string;
     }
 );

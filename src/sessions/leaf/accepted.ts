@@ -192,7 +192,13 @@ export class LeafAccepted extends LeafSession {
     this.#admitted = [asked, login];
     const owner = ownerOf(asked, login, this.certificate);
     const options = (): StreamOptions => this.host.streams.options;
-    this.requestStream(this.reader, { side: "acceptor", version: asked.streamVersion, owner, options });
+    this.requestStream(this.reader, {
+      side: "acceptor",
+      version: asked.streamVersion,
+      owner,
+      login: `${login.account} ${login.user}`,
+      options,
+    });
   }
 
   /** Not called if the connection continues the stream of an earlier session. */

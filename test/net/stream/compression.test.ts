@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { createHash, randomBytes } from "node:crypto";
 import { constants, createZstdCompress } from "node:zlib";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { Predictor } from "../../../src/net/stream/compiled/predictor.ts";
+import { Predictors } from "../../../src/net/stream/compiled/predictor.ts";
 import { PLAIN_BYTES } from "../../../src/net/stream/compiled/predictor-layout.ts";
 import { Compression, type LinkState } from "../../../src/net/stream/compression.ts";
 import { Frame } from "../../../src/net/stream/frame.ts";
@@ -12,14 +12,17 @@ import { PLAIN_BYTES_MAX, ZstdDecoder, ZstdEncoder } from "../../../src/net/stre
 
 const FAR: LinkState = { setting: "auto", rttMillis: 80, isMetered: false };
 
+const predictors = new Predictors();
+const compressionOf = (now: () => number, version: number) => new Compression({ now, predictors }, version);
+
 function messageOf(number: number): Buffer {
   const body = JSON.stringify({ device: `d${number % 40}`, temperature: Math.sin(number), state: "running" });
   return Buffer.from(`RMSG ACC sensors.${number % 40} ${body.length}\r\n${body}\r\n`);
 }
 
 test("single messages become many times smaller, since those before are known", () => {
-  const compression = new Compression(() => 0, 2);
-  const predictor = new Predictor();
+  const compression = compressionOf(() => 0, 2);
+  const predictor = predictors.open()!;
   let [plain, sent] = [0, 0];
   for (let i = 0; i < 300; i++) {
     const message = messageOf(i);
@@ -34,7 +37,7 @@ test("single messages become many times smaller, since those before are known", 
 
 test("large pieces, and those over the limit of a second, are left to zstd", () => {
   let now = 0;
-  const compression = new Compression(() => now, 2);
+  const compression = compressionOf(() => now, 2);
   const frameOf = (size: number) => compression.encode(Buffer.alloc(size, "some text"), FAR)[0];
   expect(frameOf(PLAIN_BYTES)).toBe(Frame.Predicted);
   expect(frameOf(PLAIN_BYTES + 1)).toBe(Frame.CompressedAnew);
@@ -57,7 +60,7 @@ function anyPieces(count: number): Buffer[] {
 }
 
 test("any short piece comes out as it went in, and its code stays as other releases know it", () => {
-  const [encoder, decoder] = [new Predictor(), new Predictor()];
+  const [encoder, decoder] = [predictors.open()!, predictors.open()!];
   const codes = createHash("sha256");
   for (const piece of anyPieces(400)) {
     const code = encoder.encode(piece);
@@ -67,17 +70,27 @@ test("any short piece comes out as it went in, and its code stays as other relea
   expect(codes.digest("hex").slice(0, 16)).toBe("2bbb06bdc74b5a1f");
 });
 
+test("a predictor knows nothing of its neighbours, or of the one that had its memory before", () => {
+  const own = new Predictors();
+  const [before, beside] = [own.open()!, own.open()!];
+  const pieces = anyPieces(200);
+  const codes = pieces.map((piece) => before.encode(piece).toHex());
+  before.close();
+  for (const next of [own.open()!, beside])
+    expect(pieces.map((piece) => next.encode(piece).toHex())).toEqual(codes);
+});
+
 test("a short piece that is damaged becomes no larger than any of ours", () => {
-  const decoder = new Predictor();
-  const zeros = new Predictor().encode(Buffer.alloc(PLAIN_BYTES));
-  expect(new Predictor().decode(zeros)).toHaveLength(PLAIN_BYTES);
-  expect(new Predictor().decode(zeros.subarray(0, -1))).toBeNull();
+  const decoder = predictors.open()!;
+  const zeros = predictors.open()!.encode(Buffer.alloc(PLAIN_BYTES));
+  expect(predictors.open()!.decode(zeros)).toHaveLength(PLAIN_BYTES);
+  expect(predictors.open()!.decode(zeros.subarray(0, -1))).toBeNull();
   for (const piece of [...anyPieces(200), Buffer.alloc(65_535, 255), Buffer.alloc(0)])
     expect(decoder.decode(piece)?.length ?? 0).toBeLessThanOrEqual(PLAIN_BYTES);
 });
 
 test("with a peer that knows no predictions, single messages become several times smaller too", () => {
-  const compression = new Compression(() => 0, 1);
+  const compression = compressionOf(() => 0, 1);
   const decoder = new ZstdDecoder();
   let [plain, sent] = [0, 0];
   for (let i = 0; i < 300; i++) {
@@ -92,7 +105,7 @@ test("with a peer that knows no predictions, single messages become several time
 });
 
 test("random data is sent as it is, apart from an attempt now and then", () => {
-  const compression = new Compression(() => 0, 2);
+  const compression = compressionOf(() => 0, 2);
   compression.encode(messageOf(0), FAR);
   const frames = Array.from({ length: 100 }, () => compression.encode(randomBytes(5_000), FAR)[0]);
   expect(frames.filter((frame) => frame !== Frame.Plain).length).toBeLessThan(6);
@@ -100,7 +113,7 @@ test("random data is sent as it is, apart from an attempt now and then", () => {
 
 test("auto leaves near links alone, and a setting applies to every link", () => {
   const frameFor = (more: Partial<LinkState>): number =>
-    new Compression(() => 0, 1).encode(messageOf(1), { ...FAR, ...more })[0];
+    compressionOf(() => 0, 1).encode(messageOf(1), { ...FAR, ...more })[0];
   expect(frameFor({ rttMillis: 0.3 })).toBe(Frame.Plain);
   expect(frameFor({ rttMillis: 0.3, isMetered: true })).toBe(Frame.CompressedAnew);
   expect(frameFor({ setting: "off" })).toBe(Frame.Plain);
@@ -110,7 +123,7 @@ test("auto leaves near links alone, and a setting applies to every link", () => 
 test("a level that takes too much of the thread's time is lowered, and raised again later", () => {
   let now = 0;
   let cost = 100;
-  const compression = new Compression(() => {
+  const compression = compressionOf(() => {
     now += cost;
     return now;
   }, 1);
@@ -129,7 +142,7 @@ test("a level that takes too much of the thread's time is lowered, and raised ag
 
 test("much that is sent at once keeps its level, such as the interest of a new connection", () => {
   let now = 0;
-  const compression = new Compression(() => {
+  const compression = compressionOf(() => {
     now += 5;
     return now;
   }, 1);
@@ -142,7 +155,7 @@ test("much that is sent at once keeps its level, such as the interest of a new c
 
 test("a connection that compresses takes a few megabytes", () => {
   const before = process.memoryUsage().rss;
-  const encoders = Array.from({ length: 40 }, () => [new ZstdEncoder(9), new Predictor()] as const);
+  const encoders = Array.from({ length: 40 }, () => [new ZstdEncoder(9), predictors.open()!] as const);
   for (const both of encoders) for (const encoder of both) encoder.encode(messageOf(1));
   const each = (process.memoryUsage().rss - before) / encoders.length;
   for (const [encoder] of encoders) encoder.close();

@@ -2,6 +2,7 @@
 
 import type { Clock } from "../../../src/lib/clock.ts";
 import { Link } from "../../../src/net/link.ts";
+import { Predictors } from "../../../src/net/stream/compiled/predictor.ts";
 import { OPEN_BYTES, readOpening } from "../../../src/net/stream/frame.ts";
 import { StreamTransport } from "../../../src/net/stream/stream-transport.ts";
 import type { StreamOptions } from "../../../src/sessions/common/stream.ts";
@@ -113,7 +114,8 @@ export class End {
     };
     const id = "00112233445566778899aabbccddeeff";
     const request = { options: () => all, version: 2 };
-    this.transport = new StreamTransport(id, owner, request, () => time.now, {
+    const context = { now: () => time.now, predictors: new Predictors() };
+    this.transport = new StreamTransport(id, owner, request, context, {
       data: (bytes) => {
         this.received = Buffer.concat([this.received, bytes]);
       },

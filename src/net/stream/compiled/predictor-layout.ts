@@ -1,11 +1,14 @@
 // Where the predictor takes and leaves pieces in its memory. The AssemblyScript compiler reads this file too,
 // so it may only contain plain constants.
 
-export const PLAIN = 0;
-/** Maximum plain bytes of a piece. */
+/** The coded piece of any predictor: as much as a frame can hold. A byte has at most 9 decisions with 13 bits
+ *  each, so that any piece fits. */
+export const CODED = 0;
+export const CODED_PAGES = 1;
+
+/** The models follow, one for each predictor, in pages of 64 KiB. The system only provides the parts that are
+ *  written. */
+export const MODEL_PAGES = 16;
+
+/** A model begins with its plain piece, which has at most this many bytes. */
 export const PLAIN_BYTES = 4096;
-
-export const CODED = 4096;
-
-/** The whole memory, in pages of 64 KiB. The system only provides those that are written. */
-export const PAGES = 17;

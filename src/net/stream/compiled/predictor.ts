@@ -1,39 +1,102 @@
-// Compresses short pieces, with a memory of its own for each direction of a stream.
+// Compresses short pieces, with a model for each direction of a stream. All models share one WebAssembly
+// memory: creating a memory runs a full garbage collection, and peers choose how many streams begin.
 
 import { assert } from "../../../lib/assert.ts";
 import { PREDICTOR_CODE } from "./predictor-code.ts";
-import { CODED, PAGES, PLAIN, PLAIN_BYTES } from "./predictor-layout.ts";
+import { CODED, CODED_PAGES, MODEL_PAGES, PLAIN_BYTES } from "./predictor-layout.ts";
 
-/** See predictor.as. */
-interface Code {
-  encode(size: number): number;
-  decode(size: number): number;
+/** See predictor.as. `model` is an address. */
+interface PredictorCode {
+  encode(model: number, size: number): number;
+  decode(model: number, size: number): number;
+  clear(model: number): void;
 }
 
-const MODULE = new WebAssembly.Module(Uint8Array.fromBase64(PREDICTOR_CODE));
+const PAGE_BYTES = 65_536;
+/** The memory grows by this many models at a time, up to 4 GiB. */
+const GROWTH_MODELS = 16;
+
+/** The predictors of one server. */
+export class Predictors {
+  /** Created for the first one. */
+  #memory: ModelMemory | null = null;
+
+  /** Returns a predictor that has learned nothing; null if there is no memory for it. */
+  open(): Predictor | null {
+    this.#memory ??= new ModelMemory();
+    const model = this.#memory.acquire();
+    return model === null ? null : new Predictor(this.#memory, model);
+  }
+}
 
 /** Either encodes or decodes all pieces of one direction. */
 export class Predictor {
-  readonly #code: Code;
-  readonly #bytes: Uint8Array;
+  constructor(
+    private readonly memory: ModelMemory,
+    private readonly model: number,
+  ) {}
 
-  constructor() {
-    const memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES });
-    this.#code = new WebAssembly.Instance(MODULE, { env: { memory } }).exports as unknown as Code;
-    this.#bytes = new Uint8Array(memory.buffer);
-  }
-
-  /** Returns the encoded piece. Valid until the next call. */
+  /** Returns the encoded piece. Valid until the next call of any predictor. */
   encode(piece: Uint8Array): Uint8Array {
     assert(piece.length <= PLAIN_BYTES, "a piece too large for the predictor");
-    this.#bytes.set(piece, PLAIN);
-    return this.#bytes.subarray(CODED, CODED + this.#code.encode(piece.length));
+    const { bytes, code } = this.memory;
+    bytes.set(piece, this.model);
+    return bytes.subarray(CODED, CODED + code.encode(this.model, piece.length));
   }
 
-  /** Returns the plain piece; null if it is empty or larger than any of ours. Valid until the next call. */
+  /** Returns the plain piece; null if it is empty or larger than any of ours. It is a copy: delivering it may
+   *  open another predictor, and a memory that grows empties its views. */
   decode(piece: Uint8Array): Uint8Array | null {
-    this.#bytes.set(piece, CODED);
-    const length = this.#code.decode(piece.length);
-    return length === 0 ? null : this.#bytes.subarray(PLAIN, PLAIN + length);
+    const { bytes, code } = this.memory;
+    bytes.set(piece, CODED);
+    const length = code.decode(this.model, piece.length);
+    return length === 0 ? null : bytes.slice(this.model, this.model + length);
+  }
+
+  /** Leaves the model to the next predictor. Call it once, and nothing after it. */
+  close(): void {
+    this.memory.release(this.model);
+  }
+}
+
+class ModelMemory {
+  readonly #memory = new WebAssembly.Memory({ initial: CODED_PAGES });
+  readonly code: PredictorCode;
+  bytes = new Uint8Array(this.#memory.buffer);
+  /** Addresses of models that were used before, and of the first one that never was. */
+  readonly #released: number[] = [];
+  #unused = CODED_PAGES * PAGE_BYTES;
+
+  constructor() {
+    const module = new WebAssembly.Module(Uint8Array.fromBase64(PREDICTOR_CODE));
+    const { exports } = new WebAssembly.Instance(module, { env: { memory: this.#memory } });
+    this.code = exports as unknown as PredictorCode;
+  }
+
+  /** Returns the address of a new model; null if the memory cannot grow. */
+  acquire(): number | null {
+    const released = this.#released.pop();
+    if (released !== undefined) {
+      this.code.clear(released);
+      return released;
+    }
+    const model = this.#unused;
+    if (model === this.bytes.length && !this.#grow()) return null;
+    this.#unused += MODEL_PAGES * PAGE_BYTES;
+    return model;
+  }
+
+  release(model: number): void {
+    this.#released.push(model);
+  }
+
+  #grow(): boolean {
+    try {
+      this.#memory.grow(GROWTH_MODELS * MODEL_PAGES);
+    } catch {
+      return false;
+    }
+    this.bytes = new Uint8Array(this.#memory.buffer);
+    return true;
   }
 }

@@ -1,0 +1,53 @@
+// Decompresses the pieces that a stream receives.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { Predictor } from "./compiled/predictor.ts";
+import type { StreamContext } from "./compression.ts";
+import { Frame, type PieceFrame } from "./frame.ts";
+import { ZstdDecoder } from "./zstd.ts";
+
+/** Maximum number of zstd contexts that the peer may begin in this time. Each costs as much as a hundred
+ *  messages, and a peer needs one when it changes its level. */
+const CONTEXTS_MAX = 20;
+const CONTEXTS_MILLIS: Millis = 1_000;
+
+export class Decompression {
+  #decoder: ZstdDecoder | null = null;
+  #predictor: Predictor | null = null;
+  /** Contexts that the peer began in the current period, and when that period began. */
+  #begun = 0;
+  #begunSince = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly context: StreamContext) {}
+
+  /** Returns the plain piece, valid until the next call; null if it is damaged, or there is no memory to
+   *  decode it. */
+  decode(frame: PieceFrame, piece: Uint8Array): Uint8Array | null {
+    if (frame === Frame.Plain) return piece;
+    if (frame === Frame.Predicted) {
+      this.#predictor ??= this.context.predictors.open();
+      return this.#predictor?.decode(piece) ?? null;
+    }
+    if (frame === Frame.CompressedAnew) {
+      if (!this.#mayBeginContext()) return null;
+      this.#decoder?.close();
+      this.#decoder = new ZstdDecoder();
+    }
+    return this.#decoder?.decode(piece) ?? null;
+  }
+
+  close(): void {
+    this.#decoder?.close();
+    this.#predictor?.close();
+    this.#decoder = this.#predictor = null;
+  }
+
+  #mayBeginContext(): boolean {
+    const now = this.context.now();
+    if (now - this.#begunSince >= CONTEXTS_MILLIS) {
+      this.#begunSince = now;
+      this.#begun = 0;
+    }
+    return ++this.#begun <= CONTEXTS_MAX;
+  }
+}

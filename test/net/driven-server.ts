@@ -1,0 +1,118 @@
+// A real core and driver with connections in memory. Time passes only when a test says so.
+
+import { Driver } from "../../src/net/driver.ts";
+import { Link, type Transport } from "../../src/net/link.ts";
+import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
+import { Frame, openFrame } from "../../src/net/stream/frame.ts";
+import type { Session } from "../../src/sessions/common/session.ts";
+import { CLEAR } from "../../src/sessions/common/transport.ts";
+import { connectOf, TestServer, type TestServerOptions } from "../support/test-server.ts";
+import { ALL_CLEAR } from "./fake-core.ts";
+
+const ADDRESS = { ip: "10.0.0.1", port: 1 };
+
+/** A connection whose peer reads everything at once. */
+class MemorySocket implements Transport {
+  readonly link: Link;
+  readonly written: Buffer[] = [];
+  isPaused = false;
+  onWrite = (): void => {};
+
+  constructor(
+    private readonly driver: Driver,
+    readonly session: Session,
+  ) {
+    this.link = new Link(driver.clock, this);
+    this.link.startStream = () => driver.streams.begin(this.link);
+    driver.bind(this.link, session);
+  }
+
+  /** The peer sends these bytes, and the server reads them in one piece. */
+  send(...parts: readonly (string | Uint8Array)[]): void {
+    const chunk = new Uint8Array(Buffer.concat(parts.map((part) => Buffer.from(part))));
+    this.link.data(chunk);
+    this.driver.flushLarge();
+    this.driver.received(this.link, chunk.length);
+  }
+
+  cut(): void {
+    this.driver.linkClosed(this.link, "Read Error");
+  }
+
+  /** Returns and forgets what the server has written. */
+  take(): string {
+    return Buffer.concat(this.written.splice(0)).toString("latin1");
+  }
+
+  write(buf: Uint8Array, from: number, length: number): number {
+    this.written.push(Buffer.from(buf.subarray(from, from + length)));
+    this.onWrite();
+    return length;
+  }
+
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    this.isPaused = false;
+  }
+
+  end(): void {}
+  terminate(): void {}
+}
+
+export class DrivenServer {
+  readonly server: TestServer;
+  readonly driver: Driver;
+  #streams = 0;
+
+  constructor(options: TestServerOptions = {}) {
+    this.server = new TestServer({ maxConnections: 10_000, ...options });
+    const clock = { now: () => this.server.now, after: () => () => {} };
+    this.driver = new Driver(clock, ALL_CLEAR, { ...SYSTEM_SOCKETS, afterReads: () => {} });
+    this.driver.core = this.server.core;
+  }
+
+  /** Runs turns until nothing is left to do. */
+  settle(): void {
+    while (this.driver.turn());
+  }
+
+  /** A client that has sent nothing. */
+  stranger(): MemorySocket {
+    return new MemorySocket(this.driver, this.server.core.acceptClient(ADDRESS, this.server.now));
+  }
+
+  /** A client that has logged in, sent these lines, and read the answers. */
+  client(lines = "", login: object = {}): MemorySocket {
+    const socket = this.stranger();
+    socket.send(`CONNECT ${JSON.stringify({ verbose: false, ...login })}\r\n${lines}`);
+    this.settle();
+    socket.take();
+    return socket;
+  }
+
+  /** A leaf node that has sent nothing. */
+  leaf(): MemorySocket {
+    return new MemorySocket(this.driver, this.server.core.acceptLeaf(ADDRESS, this.server.now, CLEAR));
+  }
+
+  /** The bytes with which a leaf node logs in, begins a stream and sends these lines in it. */
+  streamLogin(lines: string, login: object = {}): Buffer {
+    const id = String(++this.#streams).padStart(32, "0");
+    return Buffer.concat([
+      Buffer.from(`${connectOf(`L${this.#streams}`, { isthmus_stream: 2, ...login })}\r\n`),
+      openFrame({ id, exists: false, received: 0 }),
+      Uint8Array.of(Frame.Plain, lines.length >> 8, lines.length),
+      Buffer.from(lines),
+    ]);
+  }
+
+  /** A leaf node whose stream has begun with these lines. */
+  stream(lines = "PING\r\n", login: object = {}, socket = this.leaf()): MemorySocket {
+    socket.send(this.streamLogin(lines, login));
+    this.settle();
+    return socket;
+  }
+}

@@ -1,0 +1,63 @@
+// What all streams of a server may take together.
+
+import { expect, test } from "bun:test";
+import { Frame } from "../../../src/net/stream/frame.ts";
+import { Count } from "../../../src/sessions/common/counters.ts";
+import type { StreamCompression } from "../../../src/sessions/common/stream.ts";
+import { DrivenServer } from "../driven-server.ts";
+
+function hubWith(compression: StreamCompression): DrivenServer {
+  const stream = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
+  return new DrivenServer({ leaf: { stream } });
+}
+
+test("streams share one WebAssembly memory, which does not grow while they come and go", () => {
+  const hub = hubWith(1);
+  const { Memory } = WebAssembly;
+  const memories: WebAssembly.Memory[] = [];
+  class Counted extends Memory {
+    constructor(...size: ConstructorParameters<typeof Memory>) {
+      super(...size);
+      memories.push(this);
+    }
+  }
+  Object.assign(WebAssembly, { Memory: Counted });
+  const sizes = new Set<number>();
+  try {
+    for (let i = 0; i < 40; i++) {
+      const leaf = hub.stream();
+      expect(leaf.written.at(-1)![0]).toBe(Frame.Predicted);
+      leaf.send(Uint8Array.of(Frame.End, 0));
+      sizes.add(memories[0]!.buffer.byteLength);
+    }
+  } finally {
+    Object.assign(WebAssembly, { Memory });
+  }
+  expect([memories.length, sizes.size]).toEqual([1, 1]);
+});
+
+test("leaf nodes that all got the offer before one logged in begin no more than 1,000 streams", () => {
+  const hub = hubWith("off");
+  const leafs = Array.from({ length: 1_005 }, () => hub.leaf());
+  for (const leaf of leafs) hub.stream("PING\r\n", {}, leaf);
+  expect(leafs.filter(({ session }) => session.closing === null).length).toBe(1_000);
+  const again = hub.leaf();
+  hub.settle();
+  expect(again.take()).toMatch(/^INFO (?!.*isthmus_stream)/);
+});
+
+test("streams that are away hold 256 MiB beside the largest, and the login with most bytes loses its own", () => {
+  const hub = hubWith("off");
+  const otherLogin = { user: "a", pass: "a" };
+  const other = hub.stream("LS+ big\r\n", otherLogin);
+  const many = Array.from({ length: 30 }, () => hub.stream("LS+ big\r\n"));
+  for (const leaf of [other, ...many]) leaf.cut();
+  const message = `PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`;
+  hub.client(message.repeat(11), otherLogin);
+  hub.client(message.repeat(10));
+  hub.driver.streams.tick(hub.server.now);
+  const lost = many.filter(({ session }) => session.closing === "Not Resumed");
+  expect(lost.map(({ session }) => session.counters[Count.Dropped])).toEqual([10, 10, 10, 10]);
+  expect(other.session.closing).toBeNull();
+  expect(hub.server.log.join("\n")).toContain("Stream given up: too many bytes wait");
+});
