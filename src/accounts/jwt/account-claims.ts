@@ -3,77 +3,10 @@
 
 import type { ClaimReader } from "./claim-reader.ts";
 import type { ClaimHead } from "./claims.ts";
-import { type PermissionClaims, readPermissions, readRights, type UserRights } from "./rights.ts";
+import { readPermissions, readRights, type UserRights } from "./rights.ts";
 
-/** Null only in invalid claims. */
-export type ExportKind = "stream" | "service" | null;
-
-export interface ImportClaim {
-  readonly name: string;
-  /** The exporting account. */
-  readonly account: string;
-  readonly kind: ExportKind;
-  /** The exporter's subject, for streams and for services with `localSubject`. */
-  readonly subject: string;
-  /**
-   * The subject in the importing account, with $1 for the first wildcard of `subject`; "": the same subject.
-   */
-  readonly localSubject: string;
-  /**
-   * The older form of `localSubject`: the prefix of a stream, or the exporter's subject of a service. "":
-   * absent.
-   */
-  readonly to: string;
-  /** A JWT that activates a private export, or "". */
-  readonly token: string;
-  readonly share: boolean;
-  readonly allowTrace: boolean;
-}
-
-export interface ExportClaim {
-  readonly name: string;
-  readonly kind: ExportKind;
-  readonly subject: string;
-  /** Private: an importer needs an activation token. */
-  readonly tokenRequired: boolean;
-  readonly revocations: ReadonlyMap<string, number>;
-  /** "" means Singleton. */
-  readonly responseType: string;
-  readonly responseThresholdNanos: number;
-  /** `sampling` is a percentage; 0: decided by message headers. */
-  readonly latency: { readonly sampling: number; readonly results: string } | null;
-  /** The position of the subject token that names the importing account; 0: none. */
-  readonly accountTokenPosition: number;
-  readonly allowTrace: boolean;
-  readonly description: string;
-  readonly infoUrl: string;
-}
-
-export interface JetStreamLimits {
-  readonly memoryStorage: number;
-  readonly diskStorage: number;
-  readonly streams: number;
-  readonly consumers: number;
-  readonly ackPendingMax: number;
-  readonly memoryStreamBytesMax: number;
-  readonly diskStreamBytesMax: number;
-  readonly streamBytesRequired: boolean;
-}
-
-/** -1: no limit. */
-export interface AccountLimits {
-  readonly subs: number;
-  readonly data: number;
-  readonly payload: number;
-  readonly imports: number;
-  readonly exports: number;
-  readonly connections: number;
-  readonly leafs: number;
-  readonly wildcardExports: boolean;
-  readonly bearerForbidden: boolean;
-  readonly jetStream: JetStreamLimits;
-  readonly tiers: ReadonlyMap<string, JetStreamLimits>;
-}
+export type ImportClaim = ReturnType<typeof readImport>;
+export type ExportClaim = ReturnType<typeof readExport>;
 
 /** A signing key whose users have exactly these rights, and none of their own. */
 export interface Scope {
@@ -82,38 +15,10 @@ export interface Scope {
   readonly template: UserRights;
 }
 
-export interface WeightedMapping {
-  readonly subject: string;
-  /** Unit: percent. */
-  readonly weight: number;
-  /** The cluster in which the mapping applies; "": all clusters. */
-  readonly cluster: string;
-}
+export type WeightedMapping = ReturnType<typeof readMapping>;
+export type AccountClaims = ReturnType<typeof readAccount>;
 
-export interface AccountClaims extends ClaimHead {
-  readonly kind: "account";
-  readonly imports: readonly ImportClaim[];
-  readonly exports: readonly ExportClaim[];
-  readonly limits: AccountLimits;
-  /** Null: a key without a scope. */
-  readonly signingKeys: ReadonlyMap<string, Scope | null>;
-  /** By public user key or "*": JWTs issued at or before this time, in seconds since 1970, are revoked. */
-  readonly revocations: ReadonlyMap<string, number>;
-  readonly defaultPermissions: PermissionClaims;
-  readonly mappings: ReadonlyMap<string, readonly WeightedMapping[]>;
-  /** Auth callout, which is not supported: all users except these are rejected. */
-  readonly authorization: {
-    readonly users: readonly string[];
-    readonly accounts: readonly string[];
-    readonly curveKey: string;
-  };
-  readonly trace: { readonly destination: string; readonly sampling: number } | null;
-  readonly clusterTraffic: string;
-  readonly description: string;
-  readonly infoUrl: string;
-}
-
-export function readAccount(head: ClaimHead, reader: ClaimReader): AccountClaims {
+export function readAccount(head: ClaimHead, reader: ClaimReader) {
   const nats = reader.object("nats");
   // Version 1 lacks the fields below.
   const rest = head.version === 1 ? reader.absent() : nats;
@@ -125,10 +30,13 @@ export function readAccount(head: ClaimHead, reader: ClaimReader): AccountClaims
     imports: nats.objects("imports").map(readImport),
     exports: nats.objects("exports").map(readExport),
     limits: readLimits(nats.object("limits"), head.version),
+    /** Null: a key without a scope. */
     signingKeys: readSigningKeys(nats),
+    /** By public user key or "*": JWTs issued at or before this time, in seconds since 1970, are revoked. */
     revocations: nats.integers("revocations"),
     defaultPermissions: readPermissions(rest.object("default_permissions")),
     mappings: readMappings(rest),
+    /** Auth callout, which is not supported: all users except these are rejected. */
     authorization: {
       users: authorization.texts("auth_users"),
       accounts: authorization.texts("allowed_accounts"),
@@ -138,41 +46,55 @@ export function readAccount(head: ClaimHead, reader: ClaimReader): AccountClaims
     clusterTraffic: rest.text("cluster_traffic"),
     description: rest.text("description"),
     infoUrl: rest.text("info_url"),
-  };
+  } as const;
 }
 
-function readImport(reader: ClaimReader): ImportClaim {
+function readImport(reader: ClaimReader) {
   return {
     name: reader.text("name"),
+    /** The exporting account. */
     account: reader.text("account"),
+    /** Null only in invalid claims. */
     kind: reader.word("type", ["stream", "service"]),
+    /** The exporter's subject, for streams and for services with `localSubject`. */
     subject: reader.text("subject"),
+    /** The subject in the importing account, with $1 for the first wildcard of `subject`; "": the same. */
     localSubject: reader.text("local_subject"),
+    /**
+     * The older form of `localSubject`: the prefix of a stream, or the exporter's subject of a service. "":
+     * absent.
+     */
     to: reader.text("to"),
+    /** A JWT that activates a private export, or "". */
     token: reader.text("token"),
     share: reader.flag("share"),
     allowTrace: reader.flag("allow_trace"),
-  };
+  } as const;
 }
 
-function readExport(reader: ClaimReader): ExportClaim {
+function readExport(reader: ClaimReader) {
   const latency = reader.objectOrNull("service_latency");
   const position = reader.integer("account_token_position");
   if (position < 0) reader.addFault("an account token position is negative");
   return {
     name: reader.text("name"),
+    /** Null only in invalid claims. */
     kind: reader.word("type", ["stream", "service"]),
     subject: reader.text("subject"),
+    /** Private: an importer needs an activation token. */
     tokenRequired: reader.flag("token_req"),
     revocations: reader.integers("revocations"),
+    /** "" means Singleton. */
     responseType: reader.text("response_type"),
     responseThresholdNanos: reader.integer("response_threshold"),
+    /** `sampling` is a percentage; 0: decided by message headers. */
     latency: latency === null ? null : { sampling: sampling(latency), results: latency.text("results") },
+    /** The position of the subject token that names the importing account; 0: none. */
     accountTokenPosition: position,
     allowTrace: reader.flag("allow_trace"),
     description: reader.text("description"),
     infoUrl: reader.text("info_url"),
-  };
+  } as const;
 }
 
 function sampling(latency: ClaimReader): number {
@@ -180,7 +102,8 @@ function sampling(latency: ClaimReader): number {
   return typeof value === "string" && value.toLowerCase() === "headers" ? 0 : latency.integer("sampling");
 }
 
-function readLimits(reader: ClaimReader, version: 1 | 2): AccountLimits {
+/** -1: no limit. */
+function readLimits(reader: ClaimReader, version: 1 | 2) {
   const tiers = version === 1 ? [] : reader.entries("tiered_limits");
   return {
     subs: reader.integer("subs"),
@@ -195,10 +118,10 @@ function readLimits(reader: ClaimReader, version: 1 | 2): AccountLimits {
     // Tiered limits replace the global ones.
     jetStream: readJetStream(version === 1 || tiers.length > 0 ? reader.absent() : reader),
     tiers: new Map(tiers.map(([tier, value]) => [tier, readJetStream(reader.inner(value, "tiered_limits"))])),
-  };
+  } as const;
 }
 
-function readJetStream(reader: ClaimReader): JetStreamLimits {
+function readJetStream(reader: ClaimReader) {
   return {
     memoryStorage: reader.integer("mem_storage"),
     diskStorage: reader.integer("disk_storage"),
@@ -208,7 +131,7 @@ function readJetStream(reader: ClaimReader): JetStreamLimits {
     memoryStreamBytesMax: reader.integer("mem_max_stream_bytes"),
     diskStreamBytesMax: reader.integer("disk_max_stream_bytes"),
     streamBytesRequired: reader.flag("max_bytes_required"),
-  };
+  } as const;
 }
 
 /** An entry is a key, or an object with the key and the rights of its users. */
@@ -239,12 +162,14 @@ function readMappings(nats: ClaimReader): ReadonlyMap<string, readonly WeightedM
 }
 
 /** A mapping without a weight has 100 percent. */
-function readMapping(reader: ClaimReader): WeightedMapping {
+function readMapping(reader: ClaimReader) {
   const weight = reader.integer("weight");
   if (weight < 0 || weight > WEIGHT_MAX) reader.addFault("a weight is not between 0 and 255");
   return {
     subject: reader.text("subject"),
+    /** Unit: percent. */
     weight: weight === 0 ? 100 : weight,
+    /** The cluster in which the mapping applies; "": all clusters. */
     cluster: reader.text("cluster"),
-  };
+  } as const;
 }

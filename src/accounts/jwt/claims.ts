@@ -5,48 +5,14 @@ import { type AccountClaims, readAccount } from "./account-claims.ts";
 import { ClaimReader } from "./claim-reader.ts";
 import { decodeJwt, type Jwt } from "./jwt.ts";
 import { isRefusal, quoted, type Refusal, refuse } from "./refusal.ts";
-import { readRights, type UserRights } from "./rights.ts";
+import { readRights } from "./rights.ts";
 
 /** Fields of every JWT. Times are in seconds since 1970; 0: none. */
-export interface ClaimHead {
-  readonly version: 1 | 2;
-  /** Public keys of the signer and of the subject. */
-  readonly issuer: string;
-  readonly subject: string;
-  readonly name: string;
-  readonly id: string;
-  readonly issuedAt: number;
-  readonly notBefore: number;
-  readonly expires: number;
-  readonly tags: readonly string[];
-}
-
-export interface OperatorClaims extends ClaimHead {
-  readonly kind: "operator";
-  readonly signingKeys: readonly string[];
-  readonly accountServerUrl: string;
-  readonly operatorServiceUrls: readonly string[];
-  /** Public key, or "". */
-  readonly systemAccount: string;
-  readonly assertServerVersion: string;
-  /** The main keys of the operator and its accounts must not sign; only signing keys may. */
-  readonly strictSigningKeyUsage: boolean;
-}
-
-export interface UserClaims extends ClaimHead {
-  readonly kind: "user";
-  readonly rights: UserRights;
-  /** The account if one of its signing keys signed the JWT; "" otherwise. */
-  readonly issuerAccount: string;
-}
-
+export type ClaimHead = ReturnType<typeof readHead>;
+export type OperatorClaims = ReturnType<typeof readOperator>;
+export type UserClaims = ReturnType<typeof readUser>;
 /** Allows an account to import a private export. */
-export interface ActivationClaims extends ClaimHead {
-  readonly kind: "activation";
-  readonly importSubject: string;
-  readonly importType: "stream" | "service" | null;
-  readonly issuerAccount: string;
-}
+export type ActivationClaims = ReturnType<typeof readActivation>;
 
 export type { AccountClaims } from "./account-claims.ts";
 export type Claims = OperatorClaims | AccountClaims | UserClaims | ActivationClaims;
@@ -58,11 +24,11 @@ const READERS = {
   activation: readActivation,
 } as const;
 
-type Kind = keyof typeof READERS;
-type ClaimsOf<K extends Kind> = Extract<Claims, { kind: K }>;
+type ClaimKind = keyof typeof READERS;
+type ClaimsOf<K extends ClaimKind> = Extract<Claims, { kind: K }>;
 
 /** Reads a JWT and its claims; rejects other kinds. Does not verify the signature. */
-export function readClaims<K extends Kind>(
+export function readClaims<K extends ClaimKind>(
   text: string,
   kind: K,
 ): { readonly jwt: Jwt; readonly claims: ClaimsOf<K> } | Refusal {
@@ -83,9 +49,10 @@ export function readGeneric(text: string): { readonly jwt: Jwt; readonly head: C
   return reader.fault === null ? { jwt, head } : refuse("malformed", reader.fault);
 }
 
-function readHead(reader: ClaimReader, { version }: Jwt): ClaimHead {
+function readHead(reader: ClaimReader, { version }: Jwt) {
   return {
     version,
+    /** Public keys of the signer and of the subject. */
     issuer: reader.text("iss"),
     subject: reader.text("sub"),
     name: reader.text("name"),
@@ -94,10 +61,10 @@ function readHead(reader: ClaimReader, { version }: Jwt): ClaimHead {
     notBefore: reader.integer("nbf"),
     expires: reader.integer("exp"),
     tags: (version === 1 ? reader : reader.object("nats")).texts("tags"),
-  };
+  } as const;
 }
 
-function readOperator(head: ClaimHead, reader: ClaimReader): OperatorClaims {
+function readOperator(head: ClaimHead, reader: ClaimReader) {
   const nats = reader.object("nats");
   const isOld = head.version === 1;
   return {
@@ -106,13 +73,15 @@ function readOperator(head: ClaimHead, reader: ClaimReader): OperatorClaims {
     signingKeys: nats.texts("signing_keys"),
     accountServerUrl: nats.text("account_server_url"),
     operatorServiceUrls: nats.texts("operator_service_urls"),
+    /** Public key, or "". */
     systemAccount: nats.text("system_account"),
     assertServerVersion: isOld ? "" : nats.text("assert_server_version"),
+    /** The main keys of the operator and its accounts must not sign; only signing keys may. */
     strictSigningKeyUsage: !isOld && nats.flag("strict_signing_key_usage"),
-  };
+  } as const;
 }
 
-function readUser(head: ClaimHead, reader: ClaimReader): UserClaims {
+function readUser(head: ClaimHead, reader: ClaimReader) {
   const nats = reader.object("nats");
   const isOld = head.version === 1;
   const rights = readRights(nats, isOld ? -1 : 0);
@@ -120,12 +89,13 @@ function readUser(head: ClaimHead, reader: ClaimReader): UserClaims {
     kind: "user",
     ...head,
     rights: isOld ? { ...rights, proxyRequired: false, connectionTypes: [] } : rights,
+    /** The account if one of its signing keys signed the JWT; "" otherwise. */
     issuerAccount: (isOld ? reader : nats).text("issuer_account"),
-  };
+  } as const;
 }
 
 /** In version 1, `type` is the kind of import; in version 2 it is the kind of JWT. */
-function readActivation(head: ClaimHead, reader: ClaimReader): ActivationClaims {
+function readActivation(head: ClaimHead, reader: ClaimReader) {
   const nats = reader.object("nats");
   const isOld = head.version === 1;
   return {
@@ -134,7 +104,7 @@ function readActivation(head: ClaimHead, reader: ClaimReader): ActivationClaims 
     importSubject: nats.text("subject"),
     importType: nats.word(isOld ? "type" : "kind", ["stream", "service"]),
     issuerAccount: (isOld ? reader : nats).text("issuer_account"),
-  };
+  } as const;
 }
 
 /** Returns a refusal if the JWT has expired or is not valid yet, else null. */

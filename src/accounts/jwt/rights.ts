@@ -5,36 +5,11 @@ import type { Permission } from "../permission.ts";
 import type { ClaimReader } from "./claim-reader.ts";
 
 /** Permissions as written in a JWT; an empty one has no effect. */
-export interface PermissionClaims {
-  readonly publish: Permission;
-  readonly subscribe: Permission;
-  /** Null: no responses beyond the publish permission. */
-  readonly responses: { readonly max: number; readonly ttlNanos: number } | null;
-}
+export type PermissionClaims = ReturnType<typeof readPermissions>;
 
 /** Times of day as "HH:MM:SS". */
-export interface TimeOfDayRange {
-  readonly start: string;
-  readonly end: string;
-}
-
-export interface UserRights {
-  readonly permissions: PermissionClaims;
-  /** CIDR blocks; empty: any address. */
-  readonly sources: readonly string[];
-  /** Empty: any time. */
-  readonly times: readonly TimeOfDayRange[];
-  /** IANA name; "": the zone of the server. */
-  readonly timeZone: string;
-  /** -1: no limit. */
-  readonly subs: number;
-  readonly data: number;
-  readonly payload: number;
-  readonly bearer: boolean;
-  readonly proxyRequired: boolean;
-  /** Empty: all. */
-  readonly connectionTypes: readonly string[];
-}
+export type TimeOfDayRange = UserRights["times"][number];
+export type UserRights = ReturnType<typeof readRights>;
 
 /** Maximum number of responses to a request, and the time allowed for them; -1: no limit. */
 export interface AllowedResponses {
@@ -50,29 +25,35 @@ export interface EffectivePermissions {
 }
 
 /** `absent` is the value of missing numbers: 0 in a version 2 JWT, -1 in a template and in version 1. */
-export function readRights(reader: ClaimReader, absent: 0 | -1): UserRights {
+export function readRights(reader: ClaimReader, absent: 0 | -1) {
   return {
     permissions: readPermissions(reader),
+    /** CIDR blocks; empty: any address. */
     sources: readSources(reader),
+    /** Empty: any time. */
     times: reader.objects("times").map((time) => ({ start: time.text("start"), end: time.text("end") })),
+    /** IANA name; "": the zone of the server. */
     timeZone: reader.text("times_location"),
+    /** -1: no limit. */
     subs: reader.integer("subs", absent),
     data: reader.integer("data", absent),
     payload: reader.integer("payload", absent),
     bearer: reader.flag("bearer_token"),
     proxyRequired: reader.flag("proxy_required"),
+    /** Empty: all. */
     connectionTypes: reader.texts("allowed_connection_types"),
-  };
+  } as const;
 }
 
-export function readPermissions(reader: ClaimReader): PermissionClaims {
+export function readPermissions(reader: ClaimReader) {
   const responses = reader.objectOrNull("resp");
   return {
     publish: readPermission(reader.object("pub")),
     subscribe: readPermission(reader.object("sub")),
+    /** Null: no responses beyond the publish permission. */
     responses:
       responses === null ? null : { max: responses.integer("max"), ttlNanos: responses.integer("ttl") },
-  };
+  } as const;
 }
 
 function readPermission(reader: ClaimReader): Permission {
