@@ -71,7 +71,7 @@ export class Arena {
     block.limit = base + bytes;
   }
 
-  /** Returns a block from `take` to the pool. */
+  /** Returns a block from `acquire` to the pool. */
   release(block: Block): void {
     if (block.base < 0) return;
     const bytes = block.limit - block.base;

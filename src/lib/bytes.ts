@@ -39,7 +39,7 @@ export function rangeEquals(buf: Uint8Array, from: number, to: number, expected:
   return true;
 }
 
-/** Up to this many bytes a loop is faster than a call into the engine. Measured: bench/wire/copy.ts. */
+/** Up to this many bytes a loop is faster than a call into the engine. */
 const LOOP_BYTES = 24;
 
 /** @hot Copies source[from, to) to target[at, …) and returns the new end. Both may be the same buffer. */

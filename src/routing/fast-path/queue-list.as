@@ -1,5 +1,5 @@
 // Reads the part of a message line between subject and sizes: the reply, and the queue groups that a server
-// names. src/protocol/server-reader.ts does the same for the slow path.
+// names. src/protocol/line-reader.ts does the same for the slow path.
 
 import { copy, MARK_BYTES, PLUS } from "./deliver";
 import { KEY, KEY_BYTES_MAX } from "./layout";
