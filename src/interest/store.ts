@@ -4,7 +4,7 @@
 
 import { SP } from "../lib/ascii.ts";
 import { assert } from "../lib/assert.ts";
-import { copyBytes, textOf } from "../lib/bytes.ts";
+import { copyBytes } from "../lib/bytes.ts";
 import { grown } from "../lib/grown.ts";
 import { INTEREST_BYTES_MAX } from "../lib/limits.ts";
 import { SeededRandom } from "../lib/random.ts";
@@ -20,30 +20,22 @@ import {
   CURSOR_AT,
   CURSORS,
   FOUND,
-  GROUP_KEY,
-  GROUP_NEXT,
   HEAD,
   IS_FIRST,
   KEY_COUNT,
   LINES,
   LINES_BYTES,
-  NODE_ACCOUNT,
-  NODE_BYTES,
-  NODE_LENGTH,
   NODE_NEXT,
   NODES,
   PAGE_BYTES,
   QUEUE_MAX,
-  ROW_NEXT,
-  ROW_OWNER,
-  ROW_TAG,
-  ROW_WEIGHT,
   ROWS,
   TEXT,
   TEXT_BYTES,
   USED_PAGES,
   USED_WORDS,
 } from "./compiled/interest-layout.ts";
+import { InterestRecords } from "./records.ts";
 
 /** Identifies the interest of one owner in one pattern. Code that runs for each line of a peer reuses one
  *  object. */
@@ -67,18 +59,13 @@ export interface InterestRow extends InterestKey {
   weight: number;
 }
 
-/** A *node* is a pattern of an account. It has *groups*, one for each queue and class of owners, and a group
- *  has *rows*, one for each owner with interest. All ids are integers above 0; 0 means none. An id is valid
- *  until its object is removed. Classes are 0 … 15 and defined by the caller. Patterns are valid subjects of
- *  at most TEXT_BYTES. Accounts are integers below 2^24, queues below 2^27 with 0 for no queue, owners above
- *  0. */
-export class InterestStore {
+/** Adds, removes, finds and counts records. InterestRecords explains nodes, groups and rows. */
+export class InterestStore extends InterestRecords {
   /** After `remove`: true if the row was the last one of its group, which is removed too. */
   last = false;
   /** Reads the interest lists of gateways in batches. */
   readonly batchReader: InterestBatchReader;
 
-  readonly #memory: InterestMemory;
   #into = new MatchList();
 
   /** The seed decides only in which bucket a pattern is. Choose it at random and keep it secret. Other keys
@@ -88,14 +75,14 @@ export class InterestStore {
     keys = keysOf(seed),
     private readonly bytesMax = INTEREST_BYTES_MAX,
   ) {
-    this.#memory = new InterestMemory(keys);
-    this.batchReader = new InterestBatchReader(this.#memory);
-    this.#memory.found = (count) => this.#into.append(this.#memory.words, FOUND, count);
+    super(new InterestMemory(keys));
+    this.batchReader = new InterestBatchReader(this.memory);
+    this.memory.found = (count) => this.#into.append(this.memory.words, FOUND, count);
   }
 
   /** After `add`: true if the row is the first one of its group. */
   get first(): boolean {
-    return this.#memory.words[IS_FIRST] === 1;
+    return this.memory.words[IS_FIRST] === 1;
   }
 
   /** Adds a row and returns it. An owner may have more than one row in a group. */
@@ -112,7 +99,7 @@ export class InterestStore {
     const { account, owner, tag, weight } = row;
     const key = keyOf(row);
     const length = this.#copyPattern(row.buf, row.from, row.to);
-    return this.#memory.code.add(account, length, key, owner, tag, weight, once);
+    return this.memory.code.add(account, length, key, owner, tag, weight, once);
   }
 
   /** @hot Returns lines `RS+ account subject` for the next nodes of a cursor, for the account with this name.
@@ -120,7 +107,7 @@ export class InterestStore {
    *  `room` bytes; it is shorter if the cursor is done or had to skip very many nodes. It is valid until the
    *  next call of the store. */
   writeList(cursor: Cursor, name: Uint8Array, classMask: number, room: number): Uint8Array {
-    const { code, bytes } = this.#memory;
+    const { code, bytes } = this.memory;
     const size = code.writeLines(
       cursor.address,
       this.#copyAccountName(name),
@@ -132,7 +119,7 @@ export class InterestStore {
 
   /** The same for all nodes of an account; null if that needs more than `room` or takes long. */
   writeAccounts(account: number, name: Uint8Array, classMask: number, room: number): Uint8Array | null {
-    const { code, bytes } = this.#memory;
+    const { code, bytes } = this.memory;
     const size = code.writeAllLines(
       account,
       this.#copyAccountName(name),
@@ -145,7 +132,7 @@ export class InterestStore {
   /** Copies an account's name and a space to where the compiled code reads them. Returns their length. */
   #copyAccountName(name: Uint8Array): number {
     assert(name.length < TEXT_BYTES, "the name of an account is too long");
-    const { bytes } = this.#memory;
+    const { bytes } = this.memory;
     const end = copyBytes(name, 0, name.length, bytes, HEAD);
     bytes[end] = SP;
     return end + 1 - HEAD;
@@ -153,18 +140,18 @@ export class InterestStore {
 
   /** Removes a row, and also its group and node if they become empty. */
   remove(row: number): void {
-    this.last = this.#memory.code.remove(row) === 1;
+    this.last = this.memory.code.remove(row) === 1;
   }
 
   /** Returns a row of this owner in the group; 0 if there is none. Time is linear in the group's rows. */
   find(key: InterestKey): number {
     const length = this.#copyLookup(key.buf, key.from, key.to);
-    return this.#memory.code.find(key.account, length, keyOf(key), key.owner);
+    return this.memory.code.find(key.account, length, keyOf(key), key.owner);
   }
 
   /** Returns the node with exactly this pattern; 0 if there is none. */
   node(account: number, buf: Uint8Array, from: number, to: number): number {
-    return this.#memory.code.node(account, this.#copyLookup(buf, from, to));
+    return this.memory.code.node(account, this.#copyLookup(buf, from, to));
   }
 
   /** Counts the rows with exactly this pattern and queue, in classes c with bit 1 << c in `classMask`. */
@@ -176,7 +163,7 @@ export class InterestStore {
     queue: number,
     classMask: number,
   ): number {
-    return this.#memory.code.count(account, this.#copyLookup(buf, from, to), queue, classMask);
+    return this.memory.code.count(account, this.#copyLookup(buf, from, to), queue, classMask);
   }
 
   /** @hot Fills `into` with all groups whose pattern matches the literal subject buf[from, to), without
@@ -185,8 +172,8 @@ export class InterestStore {
   match(account: number, buf: Uint8Array, from: number, to: number, into: MatchList): void {
     into.length = 0;
     this.#into = into;
-    const found = this.#memory.code.match(account, this.#copyLookup(buf, from, to));
-    into.append(this.#memory.words, FOUND, found);
+    const found = this.memory.code.match(account, this.#copyLookup(buf, from, to));
+    into.append(this.memory.words, FOUND, found);
   }
 
   /** @hot Copies a subject for a lookup. One that is too long is replaced by the empty one, which no pattern
@@ -198,97 +185,7 @@ export class InterestStore {
   /** @hot Copies a subject to where the compiled code reads it. Returns its length. */
   #copyPattern(buf: Uint8Array, from: number, to: number): number {
     assert(to - from <= TEXT_BYTES, "a pattern is too long");
-    return copyBytes(buf, from, to, this.#memory.bytes, TEXT) - TEXT;
-  }
-
-  groupQueue(group: number): number {
-    return this.#memory.words[group + GROUP_KEY]! >> CLASS_BITS;
-  }
-
-  groupClass(group: number): number {
-    return this.#memory.words[group + GROUP_KEY]! & CLASS_MASK;
-  }
-
-  groupNode(group: number): number {
-    return this.#memory.code.nodeOf(group);
-  }
-
-  /** The number of rows in a group. */
-  groupCount(group: number): number {
-    return this.#memory.code.rowCount(group);
-  }
-
-  groupFirstRow(group: number): number {
-    return this.#memory.code.firstRow(group);
-  }
-
-  /** The next row of the same group; 0 if there is none. */
-  nextRow(row: number): number {
-    return this.#memory.words[row + ROW_NEXT]!;
-  }
-
-  rowOwner(row: number): number {
-    return this.#memory.words[row + ROW_OWNER]!;
-  }
-
-  rowTag(row: number): number {
-    return this.#memory.words[row + ROW_TAG]!;
-  }
-
-  rowWeight(row: number): number {
-    return this.#memory.words[row + ROW_WEIGHT]!;
-  }
-
-  setRowTag(row: number, tag: number): void {
-    this.#memory.words[row + ROW_TAG] = tag;
-  }
-
-  setRowWeight(row: number, weight: number): void {
-    this.#memory.words[row + ROW_WEIGHT] = weight;
-  }
-
-  rowGroup(row: number): number {
-    return this.#memory.code.groupOf(row);
-  }
-
-  nodeAccount(node: number): number {
-    return this.#memory.words[node + NODE_ACCOUNT]! & ACCOUNT_MAX;
-  }
-
-  /** True if the node's pattern has wildcards. */
-  nodeWild(node: number): boolean {
-    return this.#memory.words[node + NODE_ACCOUNT]! > ACCOUNT_MAX;
-  }
-
-  /** The group of a node for this queue and class; 0 if there is none. */
-  groupOf(node: number, queue: number, cls: number): number {
-    return this.#memory.code.findGroup(node, (queue << CLASS_BITS) | cls);
-  }
-
-  nodeFirstGroup(node: number): number {
-    return this.#memory.code.firstGroup(node);
-  }
-
-  /** The next group of the same node; 0 if there is none. */
-  nextGroup(group: number): number {
-    return this.#memory.words[group + GROUP_NEXT]!;
-  }
-
-  /** Length of the node's pattern in bytes. */
-  subjectLength(node: number): number {
-    return this.#memory.words[node + NODE_LENGTH]!;
-  }
-
-  /** @hot Copies the node's pattern to target[at, …). Returns the new end. */
-  copySubject(node: number, target: Uint8Array, at: number): number {
-    const from = (node + NODE_BYTES) * 4;
-    return copyBytes(this.#memory.bytes, from, from + this.subjectLength(node), target, at);
-  }
-
-  /** The node's pattern as text. */
-  subjectText(node: number): string {
-    const from = (node + NODE_BYTES) * 4;
-    return textOf(this.#memory.bytes, from, from + this.subjectLength(node));
+    return copyBytes(buf, from, to, this.memory.bytes, TEXT) - TEXT;
   }
 
   /** The number of nodes of an account. */
@@ -303,32 +200,32 @@ export class InterestStore {
 
   /** The number of rows of an account, or of all accounts. */
   rows(account?: number): number {
-    return account === undefined ? this.#memory.words[ROWS]! : this.#ofAccount(account, ACCOUNT_ROWS);
+    return account === undefined ? this.memory.words[ROWS]! : this.#ofAccount(account, ACCOUNT_ROWS);
   }
 
   /** An unknown account has address 0, where all words are 0. */
   #ofAccount(account: number, count: number): number {
-    return this.#memory.words[this.#memory.code.findAccount(account) + count]!;
+    return this.memory.words[this.memory.code.findAccount(account) + count]!;
   }
 
   /** True if a cursor is open. Each open cursor adds a small cost to every add and remove of its account. */
   get isWalked(): boolean {
-    return this.#memory.words[CURSORS]! > 0;
+    return this.memory.words[CURSORS]! > 0;
   }
 
   /** The number of nodes in all accounts. */
   get nodes(): number {
-    return this.#memory.words[NODES]!;
+    return this.memory.words[NODES]!;
   }
 
   /** Bytes used by the stored data. */
   get bytes(): number {
-    return this.#memory.words[USED_WORDS]! * 4;
+    return this.memory.words[USED_WORDS]! * 4;
   }
 
   /** Bytes of all pages in use. Empty pages are reused. */
   get reservedBytes(): number {
-    return this.#memory.words[USED_PAGES]! * PAGE_BYTES;
+    return this.memory.words[USED_PAGES]! * PAGE_BYTES;
   }
 
   /** Reports whether the account may have another row. An account may use as much memory as is left free; its
@@ -343,7 +240,7 @@ export class InterestStore {
 
   /** Iterates over the nodes of an account from the oldest to the newest, including those added meanwhile. */
   cursor(account: number): Cursor {
-    return new Cursor(this.#memory, account);
+    return new Cursor(this.memory, account);
   }
 }
 
