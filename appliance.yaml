@@ -234,8 +234,11 @@ gateway:
 
 # The cluster of this server: its name, and routes to its other servers. Example:
 #cluster:
-  # Name of this cluster. If gateway.name differs, no other server of the cluster may have gateways.
+  # Name of this cluster. The same as gateway.name, except in a bridge.
   #name: region-a
+
+  # Connects a cluster whose other servers have no gateways to the regions, under its own gateway.name.
+  #bridge: false
 
   # Port to listen on for routes, usually 6222; -1 selects a free port (default: no routes).
   #port: 6222

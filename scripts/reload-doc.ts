@@ -40,6 +40,7 @@ const REFUSED = [
 const OURS = [
   /^(log_format|processes|admin\.(socket|mode))$/,
   /(^|\.)connection_rate$/,
+  /^cluster\.bridge$/,
   /\.other_(password|token)$/,
   /^(gateway|leafnodes)\.(gateways\.\*\.)?link\./,
   /^(gateway|leafnodes)\.max_pending$/,

@@ -1,12 +1,10 @@
 // `bun run pair`: kills, stops and freezes the active of two Isthmus servers beside a cluster, and shows what
-// becomes of the messages. `--failures` also cuts connections. With `--bridge`, they are connected by routes
-// instead of leaf nodes.
+// becomes of the messages. `--failures` also cuts connections.
 
 import { table } from "../../src/cli/output.ts";
 import { whyMissing } from "../../test/support/nats-server.ts";
 import type { Delivery } from "../../test/support/steady-traffic.ts";
 import { green, red } from "../terminal.ts";
-import { BRIDGE_CUTS } from "./bridge-steps.ts";
 import { Pair, type Step } from "./pair.ts";
 import { CUTS, FACING_STEPS, START, STEPS } from "./steps.ts";
 
@@ -22,13 +20,13 @@ async function main(): Promise<number> {
   if (missing !== undefined) throw new Error(missing);
   console.log("A cluster of three nats-servers, two Isthmus servers beside it, and another region.");
   console.log("A message every 5 ms in each direction:\n");
-  const isBridge = process.argv.includes("--bridge");
-  const begin = (): Promise<Pair> => (isBridge ? Pair.startBridges("2.15") : Pair.start("2.15"));
+  const begin = (): Promise<Pair> => Pair.start("2.15");
   const outcomes = await run(STEPS, begin);
   if (process.argv.includes("--failures")) {
-    outcomes.push(...(await run([START, ...(isBridge ? BRIDGE_CUTS : CUTS)], begin)).slice(1));
-    const facing = isBridge ? [] : FACING_STEPS;
-    outcomes.push(...(await run(facing, Pair.startFacing, "two pairs that face each other: ")).slice(1));
+    outcomes.push(...(await run([START, ...CUTS], begin)).slice(1));
+    outcomes.push(
+      ...(await run(FACING_STEPS, Pair.startFacing, "two pairs that face each other: ")).slice(1),
+    );
   }
   const doubled = outcomes.reduce((sum, outcome) => sum + outcome.doubled, 0);
   console.log(`\n${table([HEAD, ...outcomes.map(({ cells }) => cells)], 1).join("\n")}\n`);

@@ -52,11 +52,6 @@ export interface Remote {
   readonly last_error?: string;
 }
 
-/** Of a bridge. */
-interface Gatewayz {
-  readonly pair?: { readonly accounts: { readonly "*"?: { readonly active: string } } };
-}
-
 interface Leafz {
   readonly leafs: readonly { readonly name: string }[];
   readonly remotes: readonly Remote[];
@@ -82,26 +77,6 @@ export class Pair {
         ...SERVERS.map((name): LeafClusterSpec => ({ ...isthmus(name, [REGION]), cabled: true })),
       ],
       links: SERVERS.map((from) => ({ from, to: CLUSTER })),
-    });
-    return new Pair(world, SERVERS).#withoutStandby();
-  }
-
-  /** The same with bridges, which are connected to the cluster by routes instead of leaf nodes. */
-  static async startBridges(kind: Kind): Promise<Pair> {
-    const world = await LeafWorld.start({
-      clusters: [
-        // Bridges need the same system account.
-        {
-          name: CLUSTER,
-          kind,
-          servers: 3,
-          cabled: true,
-          top: { accounts: { SYS: {} }, system_account: "SYS" },
-        },
-        { name: REGION, kind: "2.15", gateways: [SERVERS[0]], cabled: true },
-        ...SERVERS.map((name) => ({ ...isthmus(name, [REGION]), cabled: true, bridgeOf: CLUSTER })),
-      ],
-      links: [],
     });
     return new Pair(world, SERVERS).#withoutStandby();
   }
@@ -166,8 +141,7 @@ export class Pair {
     return (await leafzOf(member)).remotes[0]!;
   }
 
-  /** The server of the cluster to which the active one is connected, by its index; the first one for a
-   *  bridge. */
+  /** The server of the cluster to which the active one is connected, by its index. */
   async hub(): Promise<number> {
     const name = (await leafzOf(this.active)).leafs[0]?.name;
     return Math.max(
@@ -240,9 +214,7 @@ const leafzOf = (member: Member): Promise<Leafz> => monitor(member, "leafz");
 async function statesOf(member: Member): Promise<readonly string[]> {
   if (!member.running) return [];
   const { remotes } = await leafzOf(member);
-  if (remotes.length > 0) return remotes.map(({ state }) => state);
-  const { active } = (await monitor<Gatewayz>(member, "gatewayz")).pair?.accounts["*"] ?? {};
-  return [active === undefined ? "waiting" : active === member.name ? "connected" : "standby"];
+  return remotes.map(({ state }) => state);
 }
 
 /** Waits until more messages arrive in each direction. */

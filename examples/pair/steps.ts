@@ -141,9 +141,9 @@ async function changeRules(pair: Pair): Promise<void> {
   await change(pair.standby);
 }
 
-export type Cable = readonly [LinkTap, dialer?: string];
+type Cable = readonly [LinkTap, dialer?: string];
 
-export async function unplug(cables: readonly Cable[]): Promise<void> {
+async function unplug(cables: readonly Cable[]): Promise<void> {
   for (const [tap, dialer] of cables) tap.unplug(dialer);
   await Bun.sleep(OUTAGE_MILLIS);
   for (const [tap] of cables) tap.mend();
@@ -155,7 +155,7 @@ async function stall(taps: readonly LinkTap[], way: Way): Promise<void> {
   for (const tap of taps) tap.resume(way);
 }
 
-export async function sever(cables: readonly Cable[]): Promise<void> {
+async function sever(cables: readonly Cable[]): Promise<void> {
   for (const [tap, dialer] of cables) tap.sever(dialer);
   await Bun.sleep(OUTAGE_MILLIS);
   for (const [tap] of cables) tap.mend();

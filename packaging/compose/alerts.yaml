@@ -24,12 +24,6 @@ groups:
           and (isthmus_leaf_remote_active_changes_total > 0 or max_over_time(isthmus_leaf_remote_standbys[7d]) > 0)
         for: 5m
         annotations: { summary: "Nothing takes over if {{ $labels.instance }} fails: it has no standby in account {{ $labels.account }}" }
-      - alert: IsthmusBridgeStandbyMissing
-        expr: >-
-          isthmus_bridge_standbys == 0 and on (instance) isthmus_bridge_active == 1
-          and on (instance) (isthmus_bridge_active_changes_total > 0 or max_over_time(isthmus_bridge_standbys[7d]) > 0)
-        for: 5m
-        annotations: { summary: "Nothing takes over if {{ $labels.instance }} fails: this bridge has no standby" }
       - alert: IsthmusGatewayDrops
         expr: increase(isthmus_gateway_dropped_messages_total[5m]) > 0
         annotations: { summary: "{{ $labels.instance }} loses messages for {{ $labels.gateway }}: {{ $labels.cause }}" }

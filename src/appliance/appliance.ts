@@ -231,12 +231,11 @@ export class Appliance {
   /** Lets standbys take over in this account, or in all for null. Resolves with the accounts in which one
    *  did. */
   async yieldToStandby(account: string | null, why = "isthmus yield"): Promise<readonly string[]> {
-    const all = [this.core?.leafs, this.core?.routes.bridge];
-    const accounts = all.flatMap((each) => each?.yieldToStandby(account, why) ?? []);
+    const leafs = this.core?.leafs;
+    const accounts = leafs?.yieldToStandby(account, why) ?? [];
     const until = this.#clock.now() + YIELD_MILLIS_MAX;
     this.#driver.planTurn();
-    const isLeaving = (): boolean => all.some((each) => each?.isLeaving === true);
-    while (isLeaving() && this.#clock.now() < until) await Bun.sleep(YIELD_LOOK_MILLIS);
+    while (leafs?.isLeaving === true && this.#clock.now() < until) await Bun.sleep(YIELD_LOOK_MILLIS);
     return accounts;
   }
 

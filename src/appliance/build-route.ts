@@ -15,21 +15,20 @@ export function routeOptions(
 ): RouteOptions | null {
   const { cluster, client, gateway, leaf, webSocket, identity: who } = configuration;
   if (cluster === null) return null;
-  const { listen, advertise, tls, pingMillis, poolSize, accounts, ...rest } = cluster;
+  const { listen, advertise, tls, pingMillis, poolSize, accounts, isBridge, ...rest } = cluster;
   const name = configuration.clusterName ?? identity.serverName;
   const urlOf = (of: Parameters<typeof gatewayAddress>[0], port: number): string => {
     const address = gatewayAddress({ ...of, listen: { ...of.listen, port } });
     return authority(address.host, address.port);
   };
   const { listener = null } = leaf ?? {};
-  const bridge = gateway === null || gateway.name === name ? null : gateway.name;
+  const bridge = isBridge && gateway !== null ? gateway.name : null;
   return {
     ...rest,
     // Only responses of regions need it.
     poolSize: gateway !== null && bridge === null ? poolSize : 0,
     dedicated: new Set([...accounts, who.systemAccount]),
     bridge,
-    pair: gateway?.pair ?? "",
     identity: {
       ...identity,
       cluster: name,

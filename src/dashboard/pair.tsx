@@ -60,8 +60,7 @@ function columnsOf(server: string, now: number): Column<Row>[] {
     return at === null ? "" : `${clock(at, now)} (${duration(Math.max(0, now - at))})`;
   };
   return [
-    // A bridge is active in all of them.
-    { title: "Account", cell: ({ account }) => (account === "*" ? "all" : <Name text={account} />) },
+    { title: "Account", cell: ({ account }) => <Name text={account} /> },
     {
       title: "Active",
       cell: ({ active }) => (

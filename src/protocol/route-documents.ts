@@ -1,7 +1,7 @@
 // Parsers for the INFO and CONNECT of routes. Servers of a cluster trust each other, but this code does not:
 // fields of the wrong type count as absent, and lists are bounded. Source: route.md §1, §5.
 
-import { type Fields, flag, text } from "./documents.ts";
+import { type Fields, flag, membersOf, readObject, text } from "./documents.ts";
 import { entries, whole } from "./leaf-documents.ts";
 
 /** What a server understands of lines that name the cluster of a leaf node. */
@@ -49,8 +49,9 @@ export interface RouteInfo {
   readonly headers: boolean;
   /** Of two routes between such servers, the one stays that the server with the lesser id opened. */
   readonly isIsthmus: boolean;
-  /** The gateway name of a bridge, which connects the cluster to regions; "" for all other servers. */
-  readonly bridge: string;
+  /** When a bridge began to wait, in milliseconds since 1970; 0 if it does not say. The bridge with the
+   *  earliest time is active. null: the server is not a bridge. */
+  readonly bridgeSince: number | null;
   readonly authRequired: boolean;
   /** A mode of compression; "" if the server has none. */
   readonly compression: string;
@@ -85,7 +86,7 @@ export function routeInfo(fields: Fields): RouteInfo {
     url: text(fields, "ip"),
     headers: flag(fields, "headers"),
     isIsthmus: flag(fields, "isthmus"),
-    bridge: text(fields, "isthmus_bridge"),
+    bridgeSince: text(fields, "isthmus_bridge") === "" ? null : whole(fields, "isthmus_bridge_since"),
     authRequired: flag(fields, "auth_required"),
     compression: text(fields, "compression"),
     cluster: text(fields, "cluster"),
@@ -105,6 +106,15 @@ export function routeInfo(fields: Fields): RouteInfo {
     gatewayUrls: entries(fields, "gateway_urls") ?? [],
     regionServers: regionServers(entries(fields, "isthmus_regions")),
   };
+}
+
+/** Returns the server ids in an answer to `$SYS.REQ.SERVER.<id>.ROUTEZ`; null if it is no such answer. */
+export function listedRoutes(payload: Uint8Array): readonly string[] | null {
+  const routes = membersOf(readObject(payload, 0, payload.length)?.get("data"))?.get("routes");
+  if (!Array.isArray(routes)) return null;
+  const ids = routes.map((route) => membersOf(route)?.get("remote_id"));
+  // A connection has no id during its handshake.
+  return ids.filter((id): id is string => typeof id === "string" && id !== "");
 }
 
 /** Each entry is a server id, a space and a cluster name. */

@@ -112,11 +112,6 @@ export class Forwarder {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
     if (mapped > 0) return this.replies.fromRegion(frame, mapped, now);
-    if (
-      from.accounts.state(account).isWithheld ||
-      !(this.host.routes.mayCross(from) || this.host.isSystem(account))
-    )
-      return;
     if (frame.headerBytes <= 0 || !isTraced(frame)) return this.#fromGateway(from, frame, now);
     this.#traced(from, frame, now, () => this.#fromGateway(from, frame, now));
   }
@@ -196,7 +191,7 @@ export class Forwarder {
     const views = this.#viewsOf(frame, frame.subjectFrom, null, now);
     set.messages++;
     this.delivery.fanOut(frame, set, views, from, true, now);
-    if (this.host.routes.mayCross(from)) this.#toGateways(frame, views.sent, set.gateways, true, now);
+    this.#toGateways(frame, views.sent, set.gateways, true, now);
     this.#toImports(frame, set, views, from, now);
   }
 

@@ -62,14 +62,7 @@ export class Propagator implements SharedInterest {
 
   /** Interest of regions is sent to leaf nodes only, and by a bridge to the other servers of the cluster. */
   #isRegionsInterestSent(account: number): boolean {
-    return this.host.leafsOf(account).length > 0 || this.#changesReachRoutes;
-  }
-
-  /** Whether the other servers of the cluster receive changes of the regions' interest. A standby does not
-   *  send that, but may still be taking it back. */
-  get #changesReachRoutes(): boolean {
-    const { isBridge, isStandby, ready } = this.host.routes;
-    return isBridge && ready.some(({ interestSender }) => !isStandby || !interestSender.isIdle);
+    return this.host.leafsOf(account).length > 0 || this.host.routes.isActiveBridge;
   }
 
   #added(row: number, interest: Interest): void {
@@ -177,22 +170,6 @@ export class Propagator implements SharedInterest {
     }
   }
 
-  /** Calls `tell` with the interest that another server receives as that of regions; a weight of 0 ends
-   *  it. */
-  tellRegions(
-    session: RouteSession,
-    node: number,
-    queue: number,
-    tell: (origin: string | null, weight: number) => void,
-  ): void {
-    this.#copy(node);
-    if (this.#isRoutedReply() || !crossesBridge(this.host, this.#account, this.#pattern, 0, this.#length))
-      return;
-    this.#countMembers(node, queue);
-    const origin = session.originOfRegions(queue);
-    tell(origin, this.#sentTo(session, queue, origin));
-  }
-
   /** The weight behind one group changed by `change`; its pattern is copied. A row that is `leaving` is still
    *  in the store. */
   #changed(group: number, holder: InterestKind, owner: number, change: number, leaving: boolean): void {
@@ -250,9 +227,9 @@ export class Propagator implements SharedInterest {
   /** Whether the other servers of the cluster receive this holder's interest in the pattern. */
   #isSentToRoutes(holder: InterestKind): boolean {
     const { host } = this;
-    if ((sentToRoutes(host.routes.isBridge) & (1 << holder)) === 0) return false;
+    if ((sentToRoutes(host.routes.isActiveBridge) & (1 << holder)) === 0) return false;
     if (holder !== InterestKind.Gateway) return true;
-    return this.#changesReachRoutes && crossesBridge(host, this.#account, this.#pattern, 0, this.#length);
+    return crossesBridge(host, this.#account, this.#pattern, 0, this.#length);
   }
 
   /** Returns how many members the other server receives as interest of this cluster of leaf nodes; null: of
@@ -260,8 +237,7 @@ export class Propagator implements SharedInterest {
   #sentTo(session: RouteSession, queue: number, as: string | null): number {
     let sum = as === null ? this.#clients : 0;
     const hasRegions = this.#gateways > 0 && session.originOfRegions(queue) === as;
-    if (hasRegions && !this.host.routes.isStandby && this.#isSentToRoutes(InterestKind.Gateway))
-      sum += this.#gateways;
+    if (hasRegions && this.#isSentToRoutes(InterestKind.Gateway)) sum += this.#gateways;
     for (const origins of [this.#spokesOf, this.#hubsOf])
       for (const [origin, weight] of origins) if (session.originFor(origin) === as) sum += weight;
     return sum;

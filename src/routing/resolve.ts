@@ -16,7 +16,7 @@ import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import { crossesBridge, hasRegions } from "./bridge.ts";
+import { crossesBridge } from "./bridge.ts";
 import type { RoutingHost } from "./host.ts";
 import { isListed, longListOf } from "./queue-list.ts";
 import { SharedSets } from "./shared-sets.ts";
@@ -143,14 +143,14 @@ export class Resolver {
     for (const target of work.leafs.values()) if (target !== null) set.leafs.push(target);
     set.routes.push(...work.routes.values());
     const mayLeave = source !== Source.Gateway && (source !== Source.Route || this.#reachesRegions(work));
-    if (mayLeave && hasRegions(this.host, account)) this.#addGateways(account, work);
+    if (mayLeave) this.#addGateways(account, work);
     if (isSystemSubject(buf, from, to)) this.#addSystemServices(account, work);
     return set;
   }
 
   /** Whether regions get the message if another server of this cluster sent it. */
   #reachesRegions({ account, buf, from, to }: Work): boolean {
-    return this.host.routes.isBridge && crossesBridge(this.host, account, buf, from, to);
+    return this.host.routes.isActiveBridge && crossesBridge(this.host, account, buf, from, to);
   }
 
   /** Adds internal handlers for requests of local clients and leaf nodes. Other servers do not receive
@@ -202,7 +202,7 @@ export class Resolver {
     const { routes } = this.host;
     const source = work.source === Source.Route ? undefined : routes.source(owner);
     if (source === undefined || source.session.closing !== null) return;
-    if (work.source === Source.Gateway && routes.isBridge && !this.#reachesRegions(work)) return;
+    if (work.source === Source.Gateway && routes.isActiveBridge && !this.#reachesRegions(work)) return;
     const { session, origin } = source;
     if (!session.out.isOpen) {
       this.#dependsOnSubject = true;

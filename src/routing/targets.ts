@@ -2,7 +2,6 @@
 
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription } from "../sessions/client/subscriptions.ts";
-import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../sessions/gateway/outbound-account.ts";
@@ -35,14 +34,8 @@ export interface RouteFlows {
 
 /** The other servers of this cluster. */
 export interface RouteTable {
-  /** This server connects the cluster to regions, and is the only one of it with gateways, except for other
-   *  bridges. */
-  readonly isBridge: boolean;
-  /** Another bridge is active and does so now. */
-  readonly isStandby: boolean;
-  /** Whether messages that come from this connection now may pass between the regions and the other servers.
-   *  A bridge drops what was sent before it became active, because another one has carried it. */
-  mayCross(from: Session): boolean;
+  /** This server is a bridge, and connects its cluster to the regions now. */
+  readonly isActiveBridge: boolean;
   /** Connections whose handshake is done. */
   readonly ready: readonly RouteSession[];
   flowsOf(account: number): RouteFlows;

@@ -1,201 +1,150 @@
-// This server's part as one of several bridges beside a cluster: sends and reads their beats over the routes,
-// and lets the cluster and the regions know of each other while this bridge is active.
+// Decides whether a bridge has gateway connections. Of several bridges in one cluster only the oldest has
+// them. The others wait as ordinary members, so no message has two ways to a region.
+// See docs/develop/decisions/0022-bridge.md.
 
-import { textOf } from "../lib/bytes.ts";
-import type { Millis } from "../lib/clock.ts";
-import {
-  ALL_BEATS,
-  BEAT_REQUEST,
-  type Beat,
-  beatSubject,
-  isBeat,
-  ROUTES_REQUEST,
-  readBeat,
-  routesSubject,
-} from "../sessions/route/beat.ts";
-import { BridgePair, type BridgePairHost } from "../sessions/route/bridge-pair.ts";
+import { dateOf, type Millis, NEVER } from "../lib/clock.ts";
+import { listedRoutes } from "../protocol/route-documents.ts";
+import { Kind } from "../sessions/common/kind.ts";
+import type { GatewayRefusal } from "../sessions/gateway/admission.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import type { Core } from "./core.ts";
-import type { Routes } from "./routes.ts";
 
-/** How often each server is asked whether it has lost a bridge too. It may notice that a little later. */
-const QUESTIONS_MAX = 50;
+const CHECK_MILLIS = 1_000;
 
-/** Number of beats without any answer after which the log has a warning. */
-const UNANSWERED_MAX = 50;
+/** Checks in a row that must find no reason to wait. Meanwhile the servers answer, and the cluster forgets
+ *  the interest of the previous bridge, which regions must not get back. */
+const CLEAR_CHECKS = 3;
 
-/** Another bridge to which our route ended. */
-interface Lost {
-  readonly serverId: string;
-  /** The servers that may still be connected to it, and how often they were asked. */
-  readonly asked: Map<RouteSession, number>;
-}
+/** What a waiting bridge answers to a region. */
+export const BRIDGE_WAITS: GatewayRefusal = {
+  reason: "Bridge Waits",
+  answer: "Bridge Waits",
+  why: "this bridge waits, and accepts no gateway connections",
+};
 
-export class Bridge implements BridgePairHost {
-  readonly pair: BridgePair;
-  /** Servers that send beats back. */
-  readonly #answering = new Set<RouteSession>();
-  #lost: Lost | null = null;
-  #unanswered = 0;
-  /** Whether this bridge was active when the cluster was last told what regions want. */
-  #hasTold = false;
+export class Bridge {
+  /** Whether this bridge dials and accepts regions. */
+  isActive = false;
+  /** When it last began to wait, in milliseconds since 1970. It changes only while no route is open, so any
+   *  two bridges compare the same two numbers, whatever their clocks say. */
+  since: Millis = 0;
+  /** When to call tick() next. */
+  deadline: Millis = NEVER;
+  /** By server id: the ids of the servers to which that server has routes, from its last answer. */
+  readonly #routesOf = new Map<string, readonly string[]>();
+  readonly #inbox: string;
+  #hasJoined = false;
+  #hasMetBridge = false;
+  #clearChecks = 0;
+  #loggedReason = "";
 
-  constructor(
-    private readonly core: Core,
-    private readonly routes: Routes,
-  ) {
-    const { serverId, serverName } = core.options.client;
-    this.pair = new BridgePair(this, serverId, serverName, core.now());
+  constructor(private readonly core: Core) {
+    this.#inbox = `$SYS._INBOX.${this.#serverId}.bridge`;
+    this.#renew();
   }
 
-  // ---- called by routes ----
-
-  opened({ egress }: RouteSession, now: Millis): void {
-    egress.text(`RS+ ${this.#account} ${ALL_BEATS}\r\n`);
-    if (this.routes.ready.length === 1) this.pair.listen(now);
-    else this.pair.beat(now);
+  start(now: Millis): void {
+    this.deadline = now;
+    this.core.system.subscribe(`${this.#inbox}.*`, ({ subject, payload }) => {
+      const id = subject.slice(this.#inbox.length + 1);
+      const routes = this.#hasRoute(id) ? listedRoutes(payload) : null;
+      if (routes !== null) this.#routesOf.set(id, routes);
+    });
   }
 
-  /** `isServed`: there is another route to the same server. */
-  closed(session: RouteSession, isServed: boolean, now: Millis): void {
-    this.#answering.delete(session);
-    if (this.#lost?.asked.delete(session) === true) this.#conclude(this.#lost, now);
-    if (!isServed && this.pair.isMate(session.serverId)) this.#ask(session.serverId, now);
+  /** The route to a bridge that goes before this one; undefined if there is none. */
+  get older(): RouteSession | undefined {
+    return this.core.routes.ready.find((route) => this.#isOlder(route));
   }
 
-  /** Returns false if the message in the frame is not for bridges. */
-  reads(session: RouteSession, now: Millis): boolean {
-    const { account, buf, subjectFrom, subjectTo, payloadFrom, size } = this.core.frame;
-    if (!isBeat(buf, subjectFrom, subjectTo)) return false;
-    // Clients can publish to these subjects in their own accounts.
-    if (!this.core.isSystem(account)) return true;
-    const subject = textOf(buf, subjectFrom, subjectTo);
-    if (this.#lost !== null && subject === this.#questionOf(this.#lost)) {
-      this.#answered(this.#lost, session, textOf(buf, payloadFrom, payloadFrom + size), now);
-      return true;
-    }
-    const beat = readBeat(subject, this.routes.password);
-    if (beat === null) return true;
-    if (beat.serverId === this.#serverId) this.#answering.add(session);
-    this.pair.heard(beat, now);
-    return true;
+  /** A route is about to become ready. An older bridge makes this one close all routes, also the new one. */
+  routeOpens(route: RouteSession, now: Millis): void {
+    if (route.bridgeSince === null) this.#hasJoined = true;
+    else this.#hasMetBridge = true;
+    if (this.isActive && this.#isOlder(route)) this.#waitAgain(`bridge "${route.serverName}" is older`, now);
   }
 
-  // ---- called by the appliance ----
-
-  /** Lets a standby take over in all accounts; it cannot do so in one. Returns their names. */
-  yieldToStandby(account: string | null, why: string): readonly string[] {
-    const { accounts, users } = this.core;
-    if (account !== null || !this.pair.leave(why, this.core.now())) return [];
-    return [...users.own].filter((own) => own !== users.system).map((own) => accounts.text(own));
+  /** The last route to a server has ended. Without any, another bridge may take over unnoticed. */
+  serverLeft(serverId: string, now: Millis): void {
+    this.#routesOf.delete(serverId);
+    if (this.#hasJoined && this.#members.length === 0) this.#waitAgain("it lost the cluster", now);
   }
 
-  /** Whether this bridge is active and has a standby. */
-  get hasStandby(): boolean {
-    return this.pair.isActive && this.pair.standbys.length > 0;
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.deadline = now + CHECK_MILLIS;
+    const { routes, system, cleanup, world } = this.core;
+    if (routes.all.size === 0) this.#renew();
+    const reason = this.#reasonToWait();
+    this.#clearChecks = reason === null ? this.#clearChecks + 1 : 0;
+    // The store may still hold interest that the previous bridge sent.
+    if (this.#clearChecks >= CLEAR_CHECKS && cleanup.isIdle) return this.#activate(now);
+    if (reason !== null && reason !== this.#loggedReason)
+      world.log.info(`Bridge waits: ${reason}`, { kind: "route" });
+    this.#loggedReason = reason ?? "";
+    for (const { serverId } of this.#members)
+      system.publish(`$SYS.REQ.SERVER.${serverId}.ROUTEZ`, "", `${this.#inbox}.${serverId}`);
   }
 
-  /** Whether a standby is taking over. */
-  get isLeaving(): boolean {
-    return this.pair.isLeaving(this.core.now());
+  #reasonToWait(): string | null {
+    const { older } = this;
+    if (older !== undefined) return `bridge "${older.serverName}" is older`;
+    if (this.#members.length === 0) return "it has no route to the cluster";
+    if (this.#hasMetBridge && this.#routesOf.size === 0) return this.#noAnswer;
+    const listed = [...this.#routesOf.values()].flat();
+    const unknown = listed.find((id) => id !== this.#serverId && !this.#hasRoute(id));
+    if (unknown === undefined) return null;
+    return `it has no route to server ${unknown} of the cluster, which may be another bridge`;
   }
 
-  /** Asks the servers of the cluster whether they have lost this bridge too. Then it is gone; else only our
-   *  route to it is. */
-  #ask(serverId: string, now: Millis): void {
-    const others = this.routes.ready.filter((each) => !this.pair.isMate(each.serverId));
-    // Else its beats decide: whether they go on.
-    if (!others.every((each) => this.#answering.has(each))) return;
-    this.#lost = { serverId, asked: new Map(others.map((each) => [each, 0])) };
-    for (const each of others) this.#request(each, ROUTES_REQUEST, this.#questionOf(this.#lost));
-    this.#conclude(this.#lost, now);
+  #activate(now: Millis): void {
+    const { remotes, generations, world } = this.core;
+    this.isActive = true;
+    this.deadline = NEVER;
+    generations.moved();
+    remotes?.start(now);
+    world.log.info("Bridge is active", { kind: "route" });
+    if (this.#routesOf.size === 0)
+      world.log.warn(`No second bridge can take over: ${this.#noAnswer}`, { kind: "route" });
   }
 
-  #questionOf({ serverId }: Lost): string {
-    return routesSubject(this.#serverId, serverId);
+  get #noAnswer(): string {
+    const { systemAccount } = this.core.options.accounts;
+    return `no server answers in the system account "${systemAccount}"; write the cluster's system_account`;
   }
 
-  #answered(lost: Lost, session: RouteSession, routes: string, now: Millis): void {
-    const count = lost.asked.get(session);
-    if (count === undefined) return;
-    if (!routes.includes(lost.serverId)) lost.asked.delete(session);
-    else if (count < QUESTIONS_MAX) {
-      lost.asked.set(session, count + 1);
-      this.#request(session, ROUTES_REQUEST, this.#questionOf(lost));
-    }
-    this.#conclude(lost, now);
+  /** Closes all gateways and routes. That removes the interest that this bridge has sent to both sides. */
+  #waitAgain(why: string, now: Millis): void {
+    const { remotes, sessions, world } = this.core;
+    if (this.isActive) world.log.warn(`Bridge is no longer active: ${why}`, { kind: "route" });
+    this.isActive = this.#hasJoined = false;
+    this.#clearChecks = 0;
+    this.deadline = now + CHECK_MILLIS;
+    remotes?.stop();
+    for (const session of sessions.values())
+      if (session.kind !== Kind.Client && session.kind !== Kind.Leaf) session.close("Bridge Waits");
+    this.#renew();
   }
 
-  #conclude({ serverId, asked }: Lost, now: Millis): void {
-    if (asked.size > 0) return;
-    this.#lost = null;
-    this.pair.gone(serverId, now);
+  #renew(): void {
+    this.since = Math.floor(dateOf(this.core.world.clock));
+  }
+
+  #isOlder({ bridgeSince, serverId }: RouteSession): boolean {
+    if (bridgeSince === null) return false;
+    return bridgeSince === this.since ? serverId < this.#serverId : bridgeSince < this.since;
+  }
+
+  #hasRoute(id: string): boolean {
+    return this.core.routes.ready.some(({ serverId }) => serverId === id);
+  }
+
+  /** One route to each server that is not a bridge. */
+  get #members(): readonly RouteSession[] {
+    return this.core.routes.servers.filter(({ bridgeSince }) => bridgeSince === null);
   }
 
   get #serverId(): string {
     return this.core.options.client.serverId;
-  }
-
-  /** The system account, in which servers answer. */
-  get #account(): string {
-    return this.core.options.accounts.systemAccount;
-  }
-
-  #request({ egress }: RouteSession, to: string, reply: string): void {
-    egress.text(`RMSG ${this.#account} ${to} ${reply} 0\r\n\r\n`);
-  }
-
-  // ---- called by the pair ----
-
-  missingRegions(): number {
-    return this.core.gateways?.regions.missing ?? 0;
-  }
-
-  get isAnswered(): boolean {
-    return this.#answering.size > 0;
-  }
-
-  get hasServers(): boolean {
-    return this.routes.ready.some(({ bridge }) => bridge === "");
-  }
-
-  send(beat: Beat): void {
-    const subject = beatSubject(beat, this.routes.password);
-    for (const session of this.routes.ready) {
-      if (session.bridge === "") this.#request(session, BEAT_REQUEST, subject);
-      else session.egress.text(`RMSG ${this.#account} ${subject} 0\r\n\r\n`);
-    }
-    this.#warnOfSilence();
-  }
-
-  #warnOfSilence(): void {
-    if (this.isAnswered || !this.hasServers || this.pair.isAlone) this.#unanswered = 0;
-    else if (++this.#unanswered === UNANSWERED_MAX) {
-      const text = `No server of the cluster answers in the system account "${this.#account}"`;
-      const fix = "write the system_account of the cluster, or bridges do not notice each other reliably";
-      this.core.world.log.warn(`${text}: ${fix}`, { kind: "route" });
-    }
-  }
-
-  changed(): void {
-    const { core, routes, pair } = this;
-    const isOther = pair.isActive !== this.#hasTold;
-    this.#hasTold = pair.isActive;
-    core.generations.moved();
-    // Another bridge has carried what was sent before the answer.
-    if (isOther && pair.isActive)
-      for (const session of [...core.inbounds, ...routes.ready]) if (session.ready) session.sync();
-    for (const session of core.inbounds) session.reviewWithheld();
-    if (isOther) for (const session of routes.ready) session.interestSender.regionsChanged();
-  }
-
-  closeSilent({ serverId, appliance }: Beat): void {
-    this.core.gateways?.closeSilent(appliance);
-    for (const session of this.routes.ready)
-      if (session.serverId === serverId) session.close("Stale Connection", null, true);
-  }
-
-  log(text: string): void {
-    this.core.world.log.info(text, { kind: "route" });
   }
 }

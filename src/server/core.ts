@@ -205,7 +205,8 @@ export class Core implements ClientHost, RoutingHost {
 
   /** Starts to connect to remotes. The listeners must accept connections already. */
   start(now: Millis): void {
-    this.remotes?.start(now);
+    // A bridge dials regions when it becomes active.
+    (this.routes.bridge ?? this.remotes)?.start(now);
     this.leafs?.remotes.start(now);
     this.routes.remotes.start(now);
     this.#dialAll(now);

@@ -19,6 +19,7 @@ import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import { type DialRequest, Remotes } from "../sessions/gateway/remotes.ts";
 import { rulesFor } from "../sessions/gateway/rules.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
+import { BRIDGE_WAITS } from "./bridge.ts";
 import type { Core } from "./core.ts";
 import type { Waiter } from "./password-checks.ts";
 import { PausedGateways } from "./paused-gateways.ts";
@@ -120,6 +121,7 @@ export class Gateways implements GatewayHost {
     const known = remotes.all.get(name);
     if (known === undefined || known.state === "connected") session.close("Duplicate Remote Gateway");
     else if (known.session === null) remotes.opened(known, session);
+    if (core.routes.bridge?.isActive === false) session.close("Bridge Waits");
     return session;
   }
 
@@ -199,7 +201,7 @@ export class Gateways implements GatewayHost {
   /** Called for a new local account: sends all of its interest to remotes that received "no interest" for
    *  it, and that of the regions to the cluster beside a bridge. */
   accountAdded(account: number): void {
-    if (this.core.routes.isBridge) {
+    if (this.core.routes.bridge !== null) {
       for (const session of this.outbounds) session.askForInterest(account);
       for (const route of this.core.routes.ready) route.accountAdded(account);
     }
@@ -242,7 +244,7 @@ export class Gateways implements GatewayHost {
   }
 
   accountsToAskFor(): Iterable<number> {
-    if (this.core.routes.isBridge) return this.ownAccounts();
+    if (this.core.routes.bridge !== null) return this.ownAccounts();
     return this.core.leafs?.accountsInUse() ?? [];
   }
 
@@ -255,7 +257,8 @@ export class Gateways implements GatewayHost {
   }
 
   refusalOf(login: GatewayLogin, from: Waiter): GatewayRefusal | "waits" | null {
-    return refusalOf(this.options, login, this.core.passwords.checkFor(from));
+    const refusal = refusalOf(this.options, login, this.core.passwords.checkFor(from));
+    return refusal ?? (this.core.routes.bridge?.isActive === false ? BRIDGE_WAITS : null);
   }
 
   inboundMessage(session: GatewayInbound, now: Millis): void {
@@ -263,13 +266,8 @@ export class Gateways implements GatewayHost {
   }
 
   inboundMessages(session: GatewayInbound, input: LineReader, now: Millis): number {
-    if (this.core.choices.size > 0 || !this.core.routes.mayCross(session)) return 0;
+    if (this.core.choices.size > 0) return 0;
     return this.core.fastPath?.fromGateway(session, input.account, input, now) ?? 0;
-  }
-
-  isWithheld({ serverId }: GatewayInbound, account: number): boolean {
-    const { isStandby, bridge } = this.core.routes;
-    return (isStandby && !this.core.isSystem(account)) || bridge.pair.isMate(serverId);
   }
 
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
@@ -313,7 +311,7 @@ export class Gateways implements GatewayHost {
     const urls = remote.urls.all.map(urlKey);
     const { serverId } = this.options.identity;
     // Servers without gateways log an error.
-    const routes = this.core.routes.isBridge ? [] : this.core.routes.servers;
+    const routes = this.core.routes.bridge !== null ? [] : this.core.routes.servers;
     for (const route of routes) this.#tellRoute(route, serverId, session.gateway, urls);
     return true;
   }
@@ -357,8 +355,8 @@ export class Gateways implements GatewayHost {
    *  answered its last PING fastest. It goes on for up to 46 seconds when that one is silent. So an active
    *  server with a standby answers late: if it freezes, the standby is the nearer one. */
   inboundPinged({ egress, heartbeat, login }: GatewayInbound, now: Millis): void {
-    const { leafs, routes, world } = this.core;
-    const hasStandby = leafs?.hasStandby === true || routes.bridge.hasStandby;
+    const { leafs, world } = this.core;
+    const hasStandby = leafs?.hasStandby === true;
     if (!hasStandby || now < this.#atOnceUntil || heartbeat.owesPong) return egress.text("PONG\r\n");
     const isStream = login !== null && login.asked.streamVersion > 0;
     const late = isStream ? LATE_PONG_STREAM_MILLIS : LATE_PONG_MILLIS;

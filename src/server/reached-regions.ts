@@ -101,8 +101,8 @@ export class ReachedRegions {
 
   /** A server of a region connected here, or disconnected. */
   changed(): void {
-    // Bridges are regions of their own, although they are in one cluster.
-    if (this.core.routes.isBridge) return;
+    // The other servers have no part in the gateway of a bridge.
+    if (this.core.routes.bridge !== null) return;
     for (const route of this.core.routes.servers) this.tell(route);
   }
 

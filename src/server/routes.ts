@@ -11,7 +11,7 @@ import type { CloseReason } from "../sessions/common/close.ts";
 import { Count } from "../sessions/common/counters.ts";
 import { ONE_LANE } from "../sessions/common/lanes/options.ts";
 import { RoutedReplies } from "../sessions/common/routed-replies.ts";
-import type { Address, Session } from "../sessions/common/session.ts";
+import type { Address } from "../sessions/common/session.ts";
 import type { RouteHost, RouteLogin } from "../sessions/route/host.ts";
 import { parseRouteUrl, type RouteOptions } from "../sessions/route/options.ts";
 import type { InterestSource } from "../sessions/route/remote-interest.ts";
@@ -30,7 +30,8 @@ export class Routes implements RouteHost, RouteTable {
   ready: readonly RouteSession[] = [];
   readonly remotes: RouteRemotes;
   readonly replies = new RoutedReplies();
-  readonly bridge: Bridge;
+  /** null: this server is not a bridge. */
+  readonly bridge: Bridge | null;
   #isLame = false;
   /** Second connections to servers that have a route, while the other end decides which one stays. */
   readonly #waiting = new Set<RouteSession>();
@@ -44,7 +45,7 @@ export class Routes implements RouteHost, RouteTable {
   ) {
     const { world } = core;
     this.remotes = new RouteRemotes(options, world.random, world.log, (remote) => world.dialRoute(remote));
-    this.bridge = new Bridge(core, this);
+    this.bridge = options === null || options.bridge === null ? null : new Bridge(core);
   }
 
   // ---- called by the network driver ----
@@ -103,11 +104,11 @@ export class Routes implements RouteHost, RouteTable {
     for (const session of this.#waiting) {
       if (this.#inPlaceOf(session) === undefined) session.resume(now);
     }
-    if (this.isBridge) this.bridge.pair.tick(now);
+    this.bridge?.tick(now);
   }
 
   get deadline(): Millis {
-    return Math.min(this.remotes.deadline, this.isBridge ? this.bridge.pair.deadline : NEVER);
+    return Math.min(this.remotes.deadline, this.bridge?.deadline ?? NEVER);
   }
 
   /** One connection to each other server, for what is not about an account. */
@@ -117,21 +118,8 @@ export class Routes implements RouteHost, RouteTable {
 
   // ---- called by forward ----
 
-  get isBridge(): boolean {
-    return this.options !== null && this.options.bridge !== null;
-  }
-
-  get isStandby(): boolean {
-    return this.isBridge && !this.bridge.pair.isActive;
-  }
-
-  mayCross({ isSynced }: Session): boolean {
-    return !this.isBridge || (this.bridge.pair.isActive && isSynced);
-  }
-
-  /** With which other servers log in; null without a login. */
-  get password(): string | null {
-    return this.options?.password ?? null;
+  get isActiveBridge(): boolean {
+    return this.bridge?.isActive === true;
   }
 
   source(owner: number): InterestSource | undefined {
@@ -233,8 +221,7 @@ export class Routes implements RouteHost, RouteTable {
     this.core.world.log.info(line, { ...fields, peer: serverName });
     if (!isFirst) return "ready";
     this.#tellOthers(session, info);
-    if (this.isBridge) this.bridge.opened(session, now);
-    else this.core.gateways?.routeJoined(session);
+    if (this.bridge === null) this.core.gateways?.routeJoined(session);
     this.#membersChanged(session.addresses, now);
     return "ready";
   }
@@ -319,17 +306,7 @@ export class Routes implements RouteHost, RouteTable {
     this.core.interest.tellRoute(session, node, queue, tell);
   }
 
-  regionsInterestFor(
-    session: RouteSession,
-    node: number,
-    queue: number,
-    tell: (origin: string | null, weight: number) => void,
-  ): void {
-    this.core.interest.tellRegions(session, node, queue, tell);
-  }
-
   routeMessage(session: RouteSession, now: Millis): void {
-    if (this.isBridge && this.bridge.reads(session, now)) return;
     const { account, size } = this.core.frame;
     if (this.core.hasAccount(account)) countFlow(this.flowsOf(account).received, 1, size);
     this.core.forwarder.fromRoute(session, now);
@@ -337,8 +314,6 @@ export class Routes implements RouteHost, RouteTable {
 
   routeMessages(session: RouteSession, input: LineReader, now: Millis): number {
     const { account } = input;
-    // Bridges tell each other in the system account that they are there.
-    if (!session.isSynced || (this.isBridge && this.core.isSystem(account))) return 0;
     const { counters } = session;
     const before = counters[Count.InBytes]!;
     const taken = this.core.fastPath?.fromRoute(session, account, input, now) ?? 0;
@@ -363,7 +338,8 @@ export class Routes implements RouteHost, RouteTable {
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
     if (ready && !this.#isConnected(serverId)) this.#membersChanged(session.addresses, now);
-    if (ready && this.isBridge) this.bridge.closed(session, isServed, now);
+    const hasLeft = ready && !isServed && !this.#isConnected(serverId);
+    if (hasLeft && reason !== "Server Shutdown") this.bridge?.serverLeft(serverId, now);
     this.remotes.lost(session, reason, isServed, now);
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;

@@ -1,5 +1,5 @@
-// A cluster of nats-servers without gateways, and two appliances that are members of it and connect it to a
-// region: an active bridge and its standby.
+// A cluster of nats-servers without gateways, and two bridges that are members of it and connect it to a
+// region: an active one, and one that waits.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -27,16 +27,17 @@ describeWith("two bridges between two nats-servers and a region", ["isthmus", HO
   beforeAll(async () => {
     const far = freePort();
     const gateways = [{ name: "R", url: `nats://127.0.0.1:${far}` }];
-    const gateway = (at: number): JsonObject => ({
-      name: `M-${at}`,
+    const gateway = (): JsonObject => ({
+      name: "M-gw",
       listen: `127.0.0.1:${freePort()}`,
       gateways,
     });
     const region = { ...ACCOUNTS, gateway: { name: "R", listen: `127.0.0.1:${far}` } };
     const top = (at: number): JsonObject =>
-      BRIDGES.includes(at) ? { ...ACCOUNTS, ...FEWER, gateway: gateway(at) } : ACCOUNTS;
+      BRIDGES.includes(at) ? { ...ACCOUNTS, ...FEWER, gateway: gateway() } : ACCOUNTS;
+    const cluster = (at: number): JsonObject => (BRIDGES.includes(at) ? { bridge: true } : {});
     world = await RouteWorld.start(
-      { name: "M", kinds: [HOME, HOME, "isthmus", "isthmus"], top },
+      { name: "M", kinds: [HOME, HOME, "isthmus", "isthmus"], top, cluster },
       // Leaf nodes of a nats-server and of both bridges.
       { name: "E", kinds: [HOME, HOME, HOME], leafOf: "M", leafAt: 1 },
       { name: "R", kinds: ["2.15"], top: () => region },
@@ -116,9 +117,10 @@ describeWith("two bridges between two nats-servers and a region", ["isthmus", HO
 
   test("system accounts and key-value stores of the two sides are separate", async () => {
     const system = await clients("SYS");
+    const active = world.members("M").find(({ log }) => log.includes("Bridge is active"))!;
     for (const [client, names] of [
       [system[0]!, ["M1", "M2", "M3", "M4"]],
-      [system.at(-1)!, ["M3", "M4", "R1"]],
+      [system.at(-1)!, [active.name, "R1"]],
     ] as const) {
       const inbox = unique("_INBOX");
       const answers = await collect(client, inbox);
@@ -179,6 +181,12 @@ describeWith("two bridges between two nats-servers and a region", ["isthmus", HO
     near.publish(subject, "back");
     await allReach(near, far);
     expect(heard.texts).toEqual(["back"]);
+  });
+
+  test("the region finds the second bridge under the same gateway name", async () => {
+    const active = world.members("M").find(({ log }) => log.includes("Bridge is active"))!;
+    await active.restart();
+    await allReach(await world.client("M", { account: "ONE" }), await world.client("R", { account: "ONE" }));
   });
 
   test("a server with gateways of its own is refused, and the log says what to do", async () => {

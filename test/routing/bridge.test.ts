@@ -11,17 +11,18 @@ const THEIRS = `_GR_.${hash6("B")}.zzzzzz.`;
 
 function world(fastPath = false) {
   const server = new TestServer({ route: { bridge: "A-1" }, fastPath });
+  const member = server.route("M");
+  server.core.start(server.now);
+  // Until then, the bridge waits.
+  server.wait(5_000);
   const region = server.outbound("B", { gateway_iom: true });
   const from = server.inbound("B", { gateway_iom: true });
-  const member = server.route("M");
   for (const account of ["$SYS", "ACC", "OTHER"]) region.send(start("B", account), complete("B", account));
-  // Until then, another bridge could be active.
-  server.wait(5_000);
   for (const peer of [region, from, member]) peer.received();
   return { server, region, from, member };
 }
 
-/** What the other server received, without what bridges tell each other. */
+/** What the other server received, without PINGs and the system account. */
 const told = (member: Peer<RouteSession>): string[] =>
   member.received().filter((line) => !/^$|^PING$|\$SYS/.test(line));
 
@@ -81,4 +82,47 @@ test("another server with gateways is refused, because messages would cross twic
   const other = server.route("X", { gateway_url: "x:7222" });
   expect(other.ended).toBe("Cluster Name Conflict");
   expect(server.logged("has gateways too")).toHaveLength(1);
+});
+
+const bridgeInfo = (since: number) => ({ isthmus: true, isthmus_bridge: "A-1", isthmus_bridge_since: since });
+
+test("an active bridge that meets an older one closes its connections, and sends it no interest of regions", () => {
+  const { server, region, from, member } = world();
+  region.send("RS+ ACC orders");
+  expect(server.route("YOUNGER", bridgeInfo(Number.MAX_SAFE_INTEGER)).ended).toBeNull();
+  expect(region.ended).toBeNull();
+  const older = server.rawRoute();
+  const info = { server_id: "NO", cluster: "A", ...bridgeInfo(0) };
+  older.send('CONNECT {"name":"NO","cluster":"A"}', `INFO ${JSON.stringify(info)}`);
+  expect(older.receivedRaw()).not.toContain("orders");
+  for (const peer of [region, from, member, older]) expect(peer.ended).toBe("Bridge Waits");
+});
+
+test("a bridge that loses the cluster has no regions until it is the oldest bridge there again", () => {
+  const { server, region, member } = world();
+  member.disconnect();
+  server.settle();
+  expect(region.ended).toBe("Bridge Waits");
+  const again = server.route("M");
+  const lists = (...ids: string[]): void => {
+    const answer = JSON.stringify({ data: { routes: ids.map((id) => ({ remote_id: id })) } });
+    again.send(`RMSG $SYS $SYS._INBOX.${SERVER_ID}.bridge.NM ${answer.length}`, answer);
+  };
+  const older = server.route("OLDER", bridgeInfo(0));
+  server.dials.length = 0;
+  server.wait(10_000);
+  expect([server.dials.length, server.inbound("B").ended]).toEqual([0, "Bridge Waits"]);
+  older.disconnect();
+  server.wait(5_000);
+  lists(SERVER_ID, "NOLDER");
+  server.wait(5_000);
+  lists(SERVER_ID);
+  server.wait(1_900);
+  expect(server.dials).toEqual([]);
+  server.wait(1_200);
+  expect(server.dials.map(({ remote }) => remote)).toContain("B");
+});
+
+test("the log says what to do if no server answers in the system account", () => {
+  expect(world().server.logged("write the cluster's system_account")).toHaveLength(1);
 });

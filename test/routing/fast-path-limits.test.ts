@@ -35,14 +35,3 @@ test("the fast path goes on after any number of connections", () => {
   expect(fastPath!.messages - before).toBeGreaterThan(900);
   expect(subscriber.received()).toHaveLength(2_000);
 });
-
-test("messages that bridges send each other reach no client", () => {
-  const server = new TestServer({ fastPath: true, route: { bridge: "REGIONS" } });
-  const client = server.client({ user: "s", pass: "s" });
-  const route = server.route("r1");
-  client.send("SUB > 1");
-  route.send("RMSG $SYS _INBOX.a.1 1\r\nx");
-  client.received();
-  for (let i = 0; i < 300; i++) route.send(`RMSG $SYS _ISTHMUS.proof.${i} 1\r\nx`);
-  expect(client.received()).toEqual([]);
-});

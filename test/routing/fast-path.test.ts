@@ -323,9 +323,10 @@ describe("messages between servers take the fast path", () => {
       (server) => {
         const to = server.route("B");
         to.send("RS+ ACC a");
+        server.core.start(server.now);
+        // Until then, the bridge waits.
+        server.wait(3_000);
         const from = server.inbound("R");
-        // Until then, another bridge could be active.
-        server.wait(5_000);
         return { from, to, line: "RMSG ACC a 2\r\nhi", heard: "RMSG ACC a 2\r\nhi" };
       },
     ],

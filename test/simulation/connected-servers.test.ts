@@ -9,7 +9,7 @@ const CLUSTER = ["home-1", "home-2", "home-3"].map((name) => ({ name, cluster: "
 const WORLD = [...CLUSTER, { name: "away", gateway: "away" }];
 const BRIDGED = [
   ...["home-1", "home-2"].map((name) => ({ name, cluster: "home" })),
-  ...["bridge-1", "bridge-2"].map((name) => ({ name, cluster: "home", gateway: name })),
+  ...["bridge-1", "bridge-2"].map((name) => ({ name, cluster: "home", gateway: "bridge" })),
   { name: "away", gateway: "away" },
 ];
 const OUTAGE_MILLIS = 2_000;
@@ -71,7 +71,7 @@ describe("three servers of a cluster and a region", () => {
 });
 
 describe("two bridges beside a cluster", () => {
-  test("carry each message twice if they do not hear each other, and the check notices", () => {
+  test("carry each message twice without a route between them and answers of the cluster, and the check notices", () => {
     const world = new ConnectedServers(BRIDGED);
     world.answers = false;
     world.fail(world.named("bridge-1"), world.named("bridge-2"), "severed");

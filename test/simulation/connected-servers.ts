@@ -144,16 +144,11 @@ export class ConnectedServers {
   }
 
   /** Answers what bridges ask nats-servers. */
-  #answer({ core: { system, routes } }: TestServer): void {
-    const answers = {
-      GATEWAYZ: () => "{}",
-      ROUTEZ: () => JSON.stringify(routes.ready.map(({ serverId }) => serverId)),
-    };
-    for (const [what, answer] of Object.entries(answers)) {
-      system.subscribe(`$SYS.REQ.SERVER.PING.${what}`, ({ reply }) => {
-        if (this.answers) system.publish(reply, answer());
-      });
-    }
+  #answer({ core: { system, routes, options } }: TestServer): void {
+    system.subscribe(`$SYS.REQ.SERVER.${options.client.serverId}.ROUTEZ`, ({ reply }) => {
+      const data = { routes: routes.ready.map(({ serverId }) => ({ remote_id: serverId })) };
+      if (this.answers) system.publish(reply, JSON.stringify({ data }));
+    });
   }
 
   /** The process ends. The system closes its connections. */

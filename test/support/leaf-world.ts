@@ -222,6 +222,7 @@ export class LeafWorld extends ServerWorld {
     const plans = this.#plans.get(spec.bridgeOf ?? spec.name)!;
     const cluster = {
       name: spec.bridgeOf ?? spec.name,
+      ...(spec.bridgeOf === undefined ? {} : { bridge: true }),
       listen: `127.0.0.1:${ports.route}`,
       routes: plans.map(({ dialedRoute }) => `nats-route://127.0.0.1:${dialedRoute}`),
       ...(spec.cabled === true ? { advertise: `127.0.0.1:${ports.dialedRoute}` } : {}),

@@ -128,7 +128,6 @@ const COMPRESSION = { mode: "off", rttThresholdsMillis: [10, 50, 100] } as const
 
 const ROUTE: RouteOptions = {
   bridge: null,
-  pair: "",
   identity: {
     serverId: SERVER_ID,
     serverName: SERVER_NAME,

@@ -120,6 +120,7 @@ function privateCluster({ client }: Configuration, { password }: Member): Cluste
     listen: PRIVATE,
     advertise: null,
     tls: null,
+    isBridge: false,
     noAdvertise: true,
     user: "isthmus",
     password,

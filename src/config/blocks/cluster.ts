@@ -72,8 +72,13 @@ export const CLUSTER = block(
   {
     name: key(
       name("the name of this cluster", "region-a"),
-      "Name of this cluster. If gateway.name differs, no other server of the cluster may have gateways.",
+      "Name of this cluster. The same as gateway.name, except in a bridge.",
       { restart: true },
+    ),
+    bridge: key(
+      flag(),
+      "Connects a cluster whose other servers have no gateways to the regions, under its own gateway.name.",
+      { default: false, restart: true },
     ),
     host: key(host(), "Address to listen on for routes (default: 127.0.0.1).", { aliases: ["net"] }),
     port: key(
@@ -152,6 +157,7 @@ export function checkCluster(settings: Settings, places: Places): void {
   const { cluster, gateway, leafnodes } = settings;
   if (cluster === undefined) return;
   if (cluster.name === RESERVED_CLUSTER_NAME) places.onValue([...HERE, "name"], "the name _ is reserved");
+  checkBridge(settings, cluster, places);
   checkAuthorization(cluster, places);
   if (listenAddress(cluster) === null) {
     if (places.isMissing([...HERE, "port"]) && places.isGiven([...HERE, "routes"])) {
@@ -175,6 +181,19 @@ export function checkCluster(settings: Settings, places: Places): void {
     "cannot be combined with cluster.port: messages would reach the hub by each server of this cluster; " +
     "connect the hub's servers by routes or a gateway, or remove cluster.port";
   places.onKey(["leafnodes", "remotes"], message);
+}
+
+/** Only a bridge has different names for its cluster and its gateway. */
+function checkBridge({ gateway, processes }: Settings, cluster: ClusterSettings, places: Places): void {
+  const differs = cluster.name !== undefined && gateway?.name !== undefined && cluster.name !== gateway.name;
+  const refuse = (key: string, message: string): void => places.onValue([...HERE, key], message);
+  if (!cluster.bridge) {
+    const fix = "write the same name, or bridge: true if no other server of the cluster has gateways";
+    if (differs) refuse("name", `differs from gateway.name, which is ${gateway.name}; ${fix}`);
+  } else if (!differs)
+    refuse("bridge", "a bridge needs two names; write cluster.name and another gateway.name");
+  else if (listenAddress(cluster) === null) refuse("bridge", "a bridge needs routes; write port: 6222");
+  else if (processes !== 1) refuse("bridge", "a bridge is one process; remove processes");
 }
 
 function checkAuthorization({ authorization }: ClusterSettings, places: Places): void {
@@ -201,6 +220,7 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings) {
     listen,
     advertise: cluster.advertise ?? null,
     tls: cluster.tls === undefined ? null : buildTls(cluster.tls),
+    isBridge: cluster.bridge,
     noAdvertise: cluster.no_advertise,
     user: authorization?.user ?? null,
     /** Every password with which a server is accepted; null without a user. */

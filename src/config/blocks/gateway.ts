@@ -118,7 +118,7 @@ const HASHED = /^\$2[abxy]\$/;
 export function checkGateway(settings: Settings, places: Places): void {
   const { gateway } = settings;
   if (gateway === undefined) return;
-  checkName(settings, gateway, places);
+  checkName(gateway, places);
   checkListener(gateway, { path: HERE, at: HERE, who: "gateways are accepted" }, places);
   checkAuthorization(gateway, places);
   checkTls(gateway, places);
@@ -126,19 +126,10 @@ export function checkGateway(settings: Settings, places: Places): void {
   checkRemotes(settings, gateway, places);
 }
 
-function checkName(settings: Settings, gateway: GatewaySettings, places: Places): void {
+function checkName(gateway: GatewaySettings, places: Places): void {
   const path = [...HERE, "name"];
   if (places.isMissing(path)) places.onValue(path, "the gateway has no name; write name: region-a");
   if (gateway.name === RESERVED_CLUSTER_NAME) places.onValue(path, "the name _ is reserved");
-  const { cluster } = settings;
-  if (cluster?.name === undefined || gateway.name === undefined || cluster.name === gateway.name) return;
-  // A bridge has one process, and routes to the cluster that it connects.
-  if (listenAddress(cluster) !== null && settings.processes === 1) return;
-  const only = listenAddress(cluster) === null ? "without cluster.port" : "with several processes";
-  places.onValue(
-    ["cluster", "name"],
-    `differs from gateway.name, which is ${gateway.name}; ${only} they must be the same`,
-  );
 }
 
 function checkAuthorization(gateway: GatewaySettings, places: Places): void {

@@ -46,7 +46,7 @@ export function explainGateways(
   cost: Cost,
 ): ExplainedRegion[] {
   // Other servers of this cluster send their messages to the regions themselves.
-  if (source === Source.Route && !core.routes.isBridge) return [];
+  if (source === Source.Route && !core.routes.isActiveBridge) return [];
   const remotes = [...(core.remotes?.all.values() ?? [])];
   return remotes.map((remote) => {
     const session = connected(core, remote);

@@ -34,20 +34,15 @@ function fieldsOf(clock: Clock, { name, since, why }: ActiveServer, standbys: re
 /** The server that connects the cluster in our place, in this account or in any for null; "" if we do it, or
  *  there is none. */
 export function standbyOf({ leafs, routes }: Core, account: string | null): string {
-  if (routes.isStandby) return routes.bridge.pair.active.server?.name ?? "";
+  if (routes.bridge !== null) return routes.bridge.older?.serverName ?? "";
   const isHere = ({ options, session }: LeafRemote): boolean =>
     (account ?? options.account) === options.account && session?.isStandby === true;
   return leafs?.remotes.all.find(isHere)?.active.server?.name ?? "";
 }
 
-/** By account; a bridge is active in all of them. Empty if this server is alone and its pair has no name. */
-export function pairDocument({ leafs, routes, options, world }: Core): { pair?: Pair } {
-  const name = options.route?.pair ?? options.leaf?.identity.pair ?? "";
-  if (routes.isBridge) {
-    const { active, standbys } = routes.bridge.pair;
-    const all = active.server === null ? {} : { "*": fieldsOf(world.clock, active.server, standbys) };
-    return { pair: { ...omitEmpty({ name }), accounts: all } };
-  }
+/** By account. Empty if this server is alone and its pair has no name. */
+export function pairDocument({ leafs, options, world }: Core): { pair?: Pair } {
+  const name = options.leaf?.identity.pair ?? "";
   const accounts: Record<string, Active> = {};
   for (const remote of leafs?.remotes.all ?? []) {
     const fields = pairFields(world.clock, remote);

@@ -36,13 +36,7 @@ const OUTBOUND_MODES: readonly OutboundMode[] = [
 const INBOUND_MODES: readonly InboundMode[] = ["Unknown", "Optimistic", "Transitioning", "InterestOnly"];
 
 const OUTBOUND_CAUSES: readonly TransitionCause[] = ["first", "switched", "again"];
-const INBOUND_CAUSES: readonly TransitionCause[] = [
-  "handshake",
-  "account-added",
-  "leaf-joined",
-  "threshold",
-  "took-over",
-];
+const INBOUND_CAUSES: readonly TransitionCause[] = ["handshake", "account-added", "leaf-joined", "threshold"];
 
 /** An account of a gateway in one direction, and the connections that were open when the scrape began. */
 interface AccountSeries {

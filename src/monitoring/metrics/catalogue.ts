@@ -76,15 +76,7 @@ const PROCESS = {
 } as const;
 
 const GATEWAYS = {
-  isthmus_bridge_active: gauge(
-    "pair server",
-    "1 while this bridge is active, 0 while another one, server, is. Only of a bridge.",
-  ),
-  isthmus_bridge_standbys: gauge("", "Number of other bridges that would take over. Only of a bridge."),
-  isthmus_bridge_active_changes_total: counter(
-    "",
-    "How often another bridge became active. Only of a bridge.",
-  ),
+  isthmus_bridge_active: gauge("", "1 while this bridge is active, 0 while it waits. Only of a bridge."),
   isthmus_gateway_up: gauge(
     "gateway configured",
     "1 while messages can be sent to the remote cluster, else 0.",

@@ -66,23 +66,14 @@ export function shownLinks(core: Core, past: PastTraffic): GatewayLink[] {
   return gatewayLinks(core, past).slice(0, GATEWAYS_MAX);
 }
 
-function scrapeBridge(scrape: OwnMetricsWriter, { routes, options }: Core): void {
-  if (!routes.isBridge) return;
-  const { active, isActive, standbys } = routes.bridge.pair;
-  const server = active.server?.name;
-  const pair = options.route?.pair ?? "";
-  if (server !== undefined) scrape.add("isthmus_bridge_active", labelsOf({ pair, server }), isActive ? 1 : 0);
-  scrape.add("isthmus_bridge_standbys", NO_LABELS, isActive ? standbys.length : 0);
-  scrape.add("isthmus_bridge_active_changes_total", NO_LABELS, active.changes);
-}
-
 /** Returns the gateways that have series. */
 export function* scrapeGateways(
   scrape: OwnMetricsWriter,
   core: Core,
   past: PastTraffic,
 ): Sliced<GatewayLink[]> {
-  scrapeBridge(scrape, core);
+  const { bridge } = core.routes;
+  if (bridge !== null) scrape.add("isthmus_bridge_active", NO_LABELS, bridge.isActive ? 1 : 0);
   const all = gatewayLinks(core, past);
   const links = all.slice(0, GATEWAYS_MAX);
   for (const link of links) {

@@ -100,7 +100,6 @@ export class FastPath {
   fromGateway(from: GatewayInbound, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account)) return 0;
     const state = from.accounts.state(account);
-    if (state.isWithheld) return 0;
     const scope = this.#scopeIn(state, account);
     this.#writeServer(account);
     this.#account = account;

@@ -32,6 +32,7 @@ export type CloseReason =
   | "Standby Takes Over"
   | "Standby Moves"
   | "Yields To Standby"
+  | "Bridge Waits"
   | "Configuration Changed"
   | "Kicked"
   | "Cluster Names Identical"
@@ -59,6 +60,7 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
   [/attempted to connect to (gateway|leaf node|route) port/i, "Incorrect Port"],
   [/same cluster name/i, "Cluster Names Identical"],
   [/cluster name .* (is reserved|does not match)/i, "Cluster Name Conflict"],
+  [/bridge waits/i, "Bridge Waits"],
   [/loop detected/i, "Loop Detected"],
   [/minimum version required/i, "Minimum Version Required"],
   [/maximum payload violation/i, "Maximum Message Payload Exceeded"],

@@ -1,5 +1,4 @@
-// The rules by which one of several servers beside a cluster is active and the others are its standbys. Leaf
-// node connections and bridges have them in common.
+// The rules by which one of several servers beside a cluster is active and the others are its standbys.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
@@ -59,10 +58,7 @@ export class Patience {
   /** The longest pause between two signs, as far as it is not forgotten. */
   #longest: Millis;
 
-  constructor(
-    private readonly intervalMillis: Millis,
-    private readonly least: Millis = SILENCE * intervalMillis,
-  ) {
+  constructor(private readonly intervalMillis: Millis) {
     this.#longest = LONGEST * intervalMillis;
   }
 
@@ -72,7 +68,7 @@ export class Patience {
   }
 
   get millis(): Millis {
-    const silence = Math.max(this.least, this.#longest * LATE_FACTOR);
+    const silence = Math.max(SILENCE * this.intervalMillis, this.#longest * LATE_FACTOR);
     return Math.min(SILENCE_MAX * this.intervalMillis, silence);
   }
 }

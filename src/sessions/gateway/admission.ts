@@ -13,7 +13,7 @@ export interface GatewayLogin {
 }
 
 export interface GatewayRefusal {
-  readonly reason: "Authentication Failure" | "Wrong Gateway";
+  readonly reason: "Authentication Failure" | "Wrong Gateway" | "Bridge Waits";
   /** For the peer. */
   readonly answer: string;
   /** For our log. */

@@ -52,9 +52,6 @@ export interface GatewayHost {
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
   /** Its stream goes on over a new connection. */
   inboundResumed(session: GatewayInbound, now: Millis): void;
-  /** Whether the remote exchanges messages of the account with another bridge of this cluster, and not with
-   *  this server. */
-  isWithheld(session: GatewayInbound, account: number): boolean;
   /** Other gateways and their URLs, for gossip. */
   gossip(except: string): { serverId: string; name: string; urls: readonly string[] }[];
   /** Forwards the message in the frame. */

@@ -24,9 +24,6 @@ export interface InboundAccount {
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
   readonly transitions: Transitions;
-  /** The remote gets no interest and its messages are dropped, because it exchanges them with another bridge
-   *  of this cluster. */
-  isWithheld: boolean;
   /** The queue group as whose interest ours is sent too, during a hand-over; 0: none. */
   group: number;
   /** The lines of this group are being removed. */
@@ -34,7 +31,7 @@ export interface InboundAccount {
 }
 
 /** The initial state: no interest sent, no messages received. */
-export function newAccount(rules: SubjectRules, isWithheld = false): InboundAccount {
+export function newAccount(rules: SubjectRules): InboundAccount {
   return {
     mode: "Unknown",
     changed: null,
@@ -46,7 +43,6 @@ export function newAccount(rules: SubjectRules, isWithheld = false): InboundAcco
     in: rules,
     ruleHits: rules.noHits,
     transitions: new Transitions(),
-    isWithheld,
     group: 0,
     leavesGroup: false,
   };
@@ -62,9 +58,8 @@ export type InboundMode = "Unknown" | "Optimistic" | "Transitioning" | "Interest
  *  Full: like Missed, but the threshold of RS- subjects is reached.
  *  First/Last: the first plain subscription to a subject was added, or the last one removed.
  *  Switch: the account must become interest-only.
- *  Again: all interest was taken back, and is now sent again.
  *  Listed: the last line of the list is written. */
-export type InboundEvent = "Missed" | "Full" | "First" | "Last" | "Switch" | "Again" | "Listed";
+export type InboundEvent = "Missed" | "Full" | "First" | "Last" | "Switch" | "Listed";
 
 /** addNoInterest: send RS- and remember it. removeNoInterest: send RS+ for the RS- subjects that this covers.
  *  add: send RS+. drop: send RS-. list: send start and then every plain subject. finish: send complete. */
@@ -95,13 +90,11 @@ export const INBOUND_TRANSITIONS = {
   Transitioning: {
     First: ["Transitioning", "add"],
     Last: ["Transitioning", "drop"],
-    Again: ["Transitioning", "list"],
     Listed: ["InterestOnly", "finish"],
   },
   InterestOnly: {
     First: ["InterestOnly", "add"],
     Last: ["InterestOnly", "drop"],
-    Again: ["Transitioning", "list"],
   },
 } as const satisfies Record<InboundMode, Row>;
 

@@ -86,9 +86,7 @@ export class GatewayInbound extends Session implements RegionLink {
     this.reader.messageFault = "message-early";
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.#rules = rulesOf(options.rules, "", core.accounts);
-    this.accounts = new InboundAccounts(core.accounts, (account) =>
-      newAccount(this.#rules.in(account), host.isWithheld(this, account)),
-    );
+    this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.#rules.in(account)));
     const listed = (account: number, what: What) => this.#listSent(account, what);
     this.#interestSender = new InterestSender(core.store, core.accounts, core.queues, egress, listed);
     egress.text(infoLine(options.identity, offersStreams(options.streams), host.ownUrls));
@@ -159,8 +157,6 @@ export class GatewayInbound extends Session implements RegionLink {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);
     if (!state.in.isOpen && !state.in.allowsInterest(subject, from, to)) return;
-    // While a list takes the interest back, it does not contain what ends meanwhile.
-    if (state.isWithheld && (added || this.isListed)) return;
     // An interest-only account receives every change.
     if (queue !== 0 || state.mode === "InterestOnly")
       this.#interestSender.write(added, account, subject, from, to, queue);
@@ -190,30 +186,9 @@ export class GatewayInbound extends Session implements RegionLink {
     if (state.in.isClosed) return;
     if (this.#transition(account, state, "Switch") !== "list") return;
     // Other servers of the cluster may have had groups in the account before this connection was there.
-    if (cause === "account-added" && !state.isWithheld && this.core.store.queueGroups(account) > 0)
+    if (cause === "account-added" && this.core.store.queueGroups(account) > 0)
       this.#interestSender.add(account, "queues", state.in);
     this.#sendList(account, state, cause);
-  }
-
-  /** Sends all interest of the accounts that are no longer withheld, and takes back that of those that are
-   *  now. */
-  reviewWithheld(): void {
-    if (!this.ready || this.closing !== null) return;
-    for (const account of this.host.ownAccounts()) {
-      const state = this.accounts.state(account);
-      const isWithheld = this.host.isWithheld(this, account);
-      if (state.isWithheld === isWithheld) continue;
-      state.isWithheld = isWithheld;
-      if (state.in.isClosed) continue;
-      if (isWithheld) {
-        this.switchAccount(account, "took-over");
-        this.#interestSender.add(account, "withdraw", state.in);
-        this.#interestSender.pump();
-      } else {
-        this.#interestSender.add(account, "queues", state.in);
-        if (this.#transition(account, state, "Again") === "list") this.#sendList(account, state, "took-over");
-      }
-    }
   }
 
   override get isListed(): boolean {
@@ -293,8 +268,7 @@ export class GatewayInbound extends Session implements RegionLink {
     state.noInterest = NO_SUBJECTS;
     state.transitions.began(cause, this.#now);
     this.#interestSender.command(this.host.startWriter, account);
-    if (state.isWithheld) this.#listSent(account, "plain");
-    else this.#interestSender.add(account, "plain", state.in);
+    this.#interestSender.add(account, "plain", state.in);
     this.#interestSender.pump();
   }
 
@@ -404,8 +378,8 @@ export class GatewayInbound extends Session implements RegionLink {
    *  Source: gateway.md §1.2, §3.4, §3.6. */
   #announceAll(): void {
     for (const account of this.host.ownAccounts()) {
-      const { in: rules, isWithheld } = this.accounts.state(account);
-      if (this.core.store.queueGroups(account) > 0 && !rules.isClosed && !isWithheld)
+      const { in: rules } = this.accounts.state(account);
+      if (this.core.store.queueGroups(account) > 0 && !rules.isClosed)
         this.#interestSender.add(account, "queues", rules);
     }
     this.#interestSender.pump();
@@ -414,8 +388,7 @@ export class GatewayInbound extends Session implements RegionLink {
     }
     const waits = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
     for (const account of this.host.ownAccounts()) {
-      const isAtOnce = !waits || this.core.isSystem(account) || this.accounts.state(account).isWithheld;
-      if (isAtOnce) this.switchAccount(account, "handshake");
+      if (!waits || this.core.isSystem(account)) this.switchAccount(account, "handshake");
     }
   }
 

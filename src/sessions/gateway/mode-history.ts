@@ -64,7 +64,6 @@ export function changesOf({ changed }: { readonly changed: ModeChange | null }):
 /** Causes of lists that this server sends (inbound connections):
  *  handshake: the remote expects interest-only from the start. account-added: the account is new.
  *  leaf-joined: the account got its first leaf node. threshold: too many no-interest subjects.
- *  took-over: this bridge became active, or no longer is.
  *  Causes of lists that remotes send (outbound connections), derived from the account's previous mode:
  *  first: nothing was received before. switched: the account was optimistic. again: there was a list
  *  before. */
@@ -73,7 +72,6 @@ export type TransitionCause =
   | "account-added"
   | "leaf-joined"
   | "threshold"
-  | "took-over"
   | "first"
   | "switched"
   | "again";

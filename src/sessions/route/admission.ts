@@ -41,16 +41,9 @@ export function serverRefusal(
     const text = `${where} is in cluster "${info.cluster}" and this server in "${cluster}"`;
     return silent("Cluster Name Conflict", `${text}: write the same cluster.name in both`);
   }
-  if (bridge !== null && info.bridge === bridge && info.serverId !== serverId) {
-    const text = `Server "${info.serverName}" has the same gateway.name "${bridge}"`;
-    return silent(
-      "Cluster Name Conflict",
-      `${text}: write another one in each bridge of cluster "${cluster}"`,
-    );
-  }
   if (bridge !== null && info.addresses.gateway !== "" && info.serverId !== serverId) {
     const text = `Server "${info.serverName}" of cluster "${cluster}" has gateways too`;
-    const fix = "remove its gateway block, or write the same gateway.name and cluster.name in both";
+    const fix = "remove its gateway block, or remove cluster.bridge here and write its gateway.name";
     return silent("Cluster Name Conflict", `${text}, and messages would reach regions twice: ${fix}`);
   }
   if (info.serverName !== serverName || info.serverId === serverId) return null;

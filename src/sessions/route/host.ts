@@ -12,7 +12,16 @@ import type { RouteSession } from "./session.ts";
 /** The credentials that another server presented. */
 export type RouteLogin = Pick<Connect, "user" | "pass">;
 
+/** What routes use of src/server/bridge.ts. */
+interface RouteBridge {
+  readonly since: Millis;
+  /** May close the route. */
+  routeOpens(route: RouteSession, now: Millis): void;
+}
+
 export interface RouteHost {
+  /** null: this server is not a bridge. */
+  readonly bridge: RouteBridge | null;
   /** The replies to requests of regions that the other servers got. Any of them may send the response. */
   readonly replies: RoutedReplies;
   /** The ids of the accounts that exist here. */
@@ -36,13 +45,6 @@ export interface RouteHost {
   /** Calls `tell` with each part of the interest in a subject and queue group of the store that this route is
    *  told. `origin` is null for clients, else the cluster of leaf nodes. */
   interestFor(
-    session: RouteSession,
-    node: number,
-    queue: number,
-    tell: (origin: string | null, weight: number) => void,
-  ): void;
-  /** The same for the interest of regions alone. A weight of 0 ends it. */
-  regionsInterestFor(
     session: RouteSession,
     node: number,
     queue: number,

@@ -7,23 +7,14 @@ import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import { routeInterestLineBytes, writeRouteInterest } from "../../protocol/route-writer.ts";
 import type { SessionCore } from "../common/core.ts";
 import { writeSlice } from "../common/interest-slice.ts";
-import { InterestKind, sentToRoutes } from "../common/kind.ts";
+import { sentToRoutes } from "../common/kind.ts";
 import { SubjectGroups } from "../common/subject-groups.ts";
 import type { RouteHost } from "./host.ts";
 import type { RouteSession } from "./session.ts";
 
-interface Job {
-  readonly account: number;
-  /** Only what has changed because a bridge became active, or no longer is. */
-  readonly isOfRegions: boolean;
-}
-
-const OF_REGIONS: number = 1 << InterestKind.Gateway;
-
 export class RouteInterestSender {
-  /** What is still to be sent; the next one is last. */
-  #jobs: Job[] = [];
-  #isOfRegions = false;
+  /** The accounts that are still to be sent; the next one is last. */
+  #jobs: number[] = [];
   #cursor: Cursor | null = null;
   readonly #groups: SubjectGroups;
   #line = new Uint8Array(256);
@@ -41,25 +32,14 @@ export class RouteInterestSender {
   }
 
   start(): void {
-    this.#jobs = this.#all(false);
+    this.#jobs = [...this.host.ownAccounts()].filter((account) => this.session.share.has(account));
     this.pump();
-  }
-
-  /** This bridge became active, or no longer is. */
-  regionsChanged(): void {
-    this.#jobs.unshift(...this.#all(true));
-    this.pump();
-  }
-
-  #all(isOfRegions: boolean): Job[] {
-    const accounts = [...this.host.ownAccounts()].filter((account) => this.session.share.has(account));
-    return accounts.map((account) => ({ account, isOfRegions }));
   }
 
   /** Sends all interest in an account that is new here. */
   add(account: number): void {
     if (!this.session.share.has(account)) return;
-    this.#jobs.push({ account, isOfRegions: false });
+    this.#jobs.push(account);
     this.pump();
   }
 
@@ -74,8 +54,7 @@ export class RouteInterestSender {
     if (this.#cursor === null) {
       const job = this.#jobs.pop();
       if (job === undefined) return false;
-      this.#isOfRegions = job.isOfRegions;
-      this.#cursor = this.core.store.cursor(job.account);
+      this.#cursor = this.core.store.cursor(job);
     }
     const node = this.#cursor.next();
     if (node !== 0) this.#node(node);
@@ -95,14 +74,13 @@ export class RouteInterestSender {
   #node(node: number): void {
     const { egress } = this.session;
     const account = this.core.store.nodeAccount(node);
-    const holders = this.#isOfRegions ? OF_REGIONS : sentToRoutes(this.session.isBridge);
+    const holders = sentToRoutes(this.session.isBridge);
     for (const queue of this.#groups.queuesAt(node, holders)) {
       const length = this.#groups.copySubject(node);
       const { subject } = this.#groups;
       const tell = (origin: string | null, weight: number): void =>
         egress.bytes(this.#lineOf(account, subject, length, queue, origin, weight));
-      if (this.#isOfRegions) this.host.regionsInterestFor(this.session, node, queue, tell);
-      else this.host.interestFor(this.session, node, queue, tell);
+      this.host.interestFor(this.session, node, queue, tell);
     }
   }
 

@@ -19,8 +19,6 @@ export interface RouteOptions {
   /** The name of this server's gateway if no other server of the cluster has gateways: then this server is a
    *  bridge between them and the regions. Else null. */
   readonly bridge: string | null;
-  /** The configured name of the bridges beside one cluster; "" for none. */
-  readonly pair: string;
   /** Configured servers. Others are learned from them. */
   readonly urls: readonly RouteUrl[];
   /** Connections to each nats-server that has several too, and accounts with a connection of their own there,

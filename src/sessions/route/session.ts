@@ -71,7 +71,7 @@ export class RouteSession extends CompressibleSession {
   headers = false;
   isIsthmus = false;
   /** As in RouteInfo. */
-  bridge = "";
+  bridgeSince: Millis | null = null;
   /** Where the other server's clients, leaf nodes and gateways connect. */
   addresses: ServerAddresses = NO_ADDRESSES;
   /** The servers of regions that are connected to the other server, with the names of their clusters. */
@@ -133,18 +133,17 @@ export class RouteSession extends CompressibleSession {
       (account, subject, weight) => this.interestChanged(account, subject, subject.length, 0, null, weight),
     );
     if (solicited === null) this.#sendInfo(options.compression.mode);
-    else this.#sendConnect(solicited.url);
-  }
-
-  #sendConnect(url: RouteUrl): void {
-    this.egress.text(routeConnectLine(this.options.identity, ...loginFor(url, this.options)));
+    else this.egress.text(routeConnectLine(options.identity, ...loginFor(solicited.url, options)));
   }
 
   #sendInfo(compression: string): void {
     const gossipMode = this.solicited?.gossipMode;
     const { identity, bridge } = this.options;
+    const bridgeSince = this.host.bridge?.since;
     const { size: poolSize, slot } = this.share;
-    this.egress.text(routeInfoLine(identity, { compression, bridge, gossipMode, poolSize, slot }));
+    this.egress.text(
+      routeInfoLine(identity, { compression, bridge, bridgeSince, gossipMode, poolSize, slot }),
+    );
   }
 
   override get deadline(): Millis {
@@ -362,11 +361,12 @@ export class RouteSession extends CompressibleSession {
     this.headers = info.headers;
     this.origins = info.origins;
     this.isIsthmus = info.isIsthmus;
-    this.bridge = info.bridge;
+    this.bridgeSince = info.bridgeSince;
     this.addresses = info.addresses;
     this.hash = bytesOf(hash6(info.serverId));
     if (!info.origins.removes) this.reader.verbs = OLD_ROUTE;
-    this.#begin(info, now);
+    this.host.bridge?.routeOpens(this, now);
+    if (this.closing === null) this.#begin(info, now);
   }
 
   /** Agrees with the other server on the accounts of this connection. Returns false if there are none. */

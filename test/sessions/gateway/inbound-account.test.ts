@@ -7,16 +7,16 @@ import {
 } from "../../../src/sessions/gateway/inbound-account.ts";
 
 const MODES: InboundMode[] = ["Unknown", "Optimistic", "Transitioning", "InterestOnly"];
-const TELLINGS: InboundEvent[] = ["Missed", "Full", "First", "Last", "Switch", "Again", "Listed"];
+const TELLINGS: InboundEvent[] = ["Missed", "Full", "First", "Last", "Switch", "Listed"];
 
 /** The transitions of gateway.md §3.4–§3.7, written again as `to/action`; a dash is an empty cell. Columns as
  *  in TELLINGS. */
 const EXPECTED: Record<InboundMode, string> = {
-  Unknown: "Optimistic/addNoInterest Transitioning/list - - Transitioning/list - -",
+  Unknown: "Optimistic/addNoInterest Transitioning/list - - Transitioning/list -",
   Optimistic:
-    "Optimistic/addNoInterest Transitioning/list Optimistic/removeNoInterest - Transitioning/list - -",
-  Transitioning: "- - Transitioning/add Transitioning/drop - Transitioning/list InterestOnly/finish",
-  InterestOnly: "- - InterestOnly/add InterestOnly/drop - Transitioning/list -",
+    "Optimistic/addNoInterest Transitioning/list Optimistic/removeNoInterest - Transitioning/list -",
+  Transitioning: "- - Transitioning/add Transitioning/drop - InterestOnly/finish",
+  InterestOnly: "- - InterestOnly/add InterestOnly/drop - -",
 };
 
 for (const mode of MODES) {
