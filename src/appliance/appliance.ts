@@ -323,6 +323,7 @@ export class Appliance {
     const stage = new Stage();
     try {
       const tls = new TlsContexts(next, this.#tls);
+      this.#certificates.checkReplacements(tls.uses);
       // Called before anything is opened, because credentials files may be unusable.
       optionsOf(next, identity, this.#listeners.ports);
       const accountFiles = core.operator?.resolver.read() ?? [];

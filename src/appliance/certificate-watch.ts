@@ -2,9 +2,15 @@
 
 import { type Clock, dateOf, type Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
-import { validityOf } from "../net/tls/certificate.ts";
 import { checkOptions } from "../net/tls/options.ts";
-import { filesOf, missingHost, type TlsUse, tlsOptions } from "./tls-contexts.ts";
+import {
+  aboutCertificate,
+  certificateWarnings,
+  checkReplacement,
+  dateProblem,
+  dateText,
+} from "./certificate-checks.ts";
+import { filesOf, type TlsUse, tlsOptions } from "./tls-contexts.ts";
 import { CHECK_MILLIS, WatchedFiles } from "./watched-files.ts";
 
 const DAY_MILLIS = 24 * 60 * 60 * 1_000;
@@ -59,14 +65,28 @@ export class CertificateWatch {
     if (this.clock.now() - this.#warnedAt >= DAY_MILLIS) this.#warn();
   }
 
+  /** For a reload: throws an Error that names a block whose certificate must not replace the one in use. */
+  checkReplacements(next: readonly TlsUse[]): void {
+    const uses = this.#watched.flatMap((one) => one.uses);
+    for (const { who, tls } of next) {
+      // A block with another ca_file is meant for other peers.
+      const inUse = uses.find((use) => use.who === who && use.tls.caFile === tls.caFile);
+      try {
+        if (inUse !== undefined) checkReplacement(inUse.context.files, tlsOptions(tls), dateOf(this.clock));
+      } catch (error) {
+        throw new Error(`TLS of ${who}: ${(error as Error).message}`);
+      }
+    }
+  }
+
   #renew(one: Shared): void {
     try {
       const renewed = one.uses
         .map(({ tls, context }) => ({ context, options: tlsOptions(tls) }))
         .filter(({ context, options }) => !context.hasOptions(options));
-      for (const { options } of renewed) {
+      for (const { context, options } of renewed) {
         checkOptions(options);
-        this.#checkValidity(options.cert);
+        checkReplacement(context.files, options, dateOf(this.clock));
       }
       for (const { context, options } of renewed) context.renew(options);
       one.refusal = null;
@@ -88,40 +108,27 @@ export class CertificateWatch {
     }
   }
 
-  /** Throws if the certificate has expired or is not valid yet: peers would reject it. */
-  #checkValidity(certificate: string | null): void {
-    if (certificate === null) return;
-    const { from, to } = validityOf(certificate);
-    const now = dateOf(this.clock);
-    if (to <= now) throw new Error(`the certificate expired at ${dateText(to)}`);
-    if (from > now) throw new Error(`the certificate is not valid before ${dateText(from)}`);
-  }
-
   #warn(): void {
     this.#warnedAt = this.clock.now();
     for (const one of this.#watched) this.#warnAbout(one);
   }
 
   #warnAbout(one: Shared): void {
-    for (const missing of one.uses.map(missingHost)) if (missing !== null) this.log.warn(missing);
-    const ends = one.uses[0]!.context.notAfter;
+    for (const warning of one.uses.flatMap(certificateWarnings)) this.log.warn(warning);
+    const { tls, context } = one.uses[0]!;
+    const ends = context.notAfter;
     if (ends === null) return;
-    const left = ends - dateOf(this.clock);
-    const certificate = `TLS of ${usersOf(one)}: the certificate ${one.watched.files[0]}`;
-    if (left <= 0) this.log.error(`${certificate} expired at ${dateText(ends)}`);
-    else if (left < WARNING_MILLIS) {
-      const days = Math.floor(left / DAY_MILLIS);
-      this.log.warn(
-        `${certificate} expires at ${dateText(ends)}, in ${days === 1 ? "1 day" : `${days} days`}`,
-      );
+    const about = (problem: string): string => aboutCertificate({ who: usersOf(one), tls }, problem);
+    const date = dateOf(this.clock);
+    const outOfDate = dateProblem(context.files, date);
+    if (outOfDate !== null) this.log.error(about(outOfDate));
+    else if (ends - date < WARNING_MILLIS) {
+      const days = Math.floor((ends - date) / DAY_MILLIS);
+      this.log.warn(about(`expires at ${dateText(ends)}, in ${days === 1 ? "1 day" : `${days} days`}`));
     }
   }
 }
 
 function usersOf({ uses }: Shared): string {
   return uses.map(({ who }) => who).join(", ");
-}
-
-function dateText(at: Millis): string {
-  return new Date(at).toISOString();
 }

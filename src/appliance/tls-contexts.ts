@@ -10,7 +10,6 @@ import type { ResolverTls } from "../net/account-fetch.ts";
 import { TlsContext } from "../net/tls/context.ts";
 import { checkOptions, type TlsFiles, type TlsOptions } from "../net/tls/options.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../net/tls/settings.ts";
-import { isAddress } from "../sessions/common/tls-name.ts";
 
 /** A tls block and its context. */
 export interface TlsUse {
@@ -20,14 +19,6 @@ export interface TlsUse {
   readonly context: TlsContext;
   /** The host that this server advertises to its peers; null: none is configured. */
   readonly advertised: string | null;
-}
-
-/** Says that peers will refuse the certificate because it lacks the advertised host name; null if it has the
- *  name. If an IP address is advertised, peers may verify another name of the region (see `tlsNameOf`). */
-export function missingHost({ who, tls, context, advertised }: TlsUse): string | null {
-  if (advertised === null || isAddress(advertised) || context.covers(advertised)) return null;
-  const certificate = `TLS of ${who}: the certificate ${tls.certFile}`;
-  return `${certificate} is not valid for ${advertised}, which is advertised: peers will refuse it`;
 }
 
 /** The contexts of all tls blocks. Throws an Error that names a block with unusable files. */

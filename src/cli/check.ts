@@ -1,6 +1,7 @@
 // `isthmus check` and `-t`: validate a configuration file and print its findings.
 
-import { missingHost, TlsContexts } from "../appliance/tls-contexts.ts";
+import { aboutCertificate, certificateWarnings, dateProblem } from "../appliance/certificate-checks.ts";
+import { TlsContexts } from "../appliance/tls-contexts.ts";
 import { ConfigurationError, type Finding, formatFinding } from "../config/finding.ts";
 import { loadConfiguration } from "../config/load.ts";
 import type { Overrides } from "../config/overrides.ts";
@@ -49,8 +50,11 @@ function tlsFindings(file: string, configuration: Loaded["configuration"]): Find
     return { file, line: 0, column: 0, path: "", message, severity };
   };
   try {
-    const missing = new TlsContexts(configuration).uses.map(missingHost).filter((text) => text !== null);
-    return missing.map((text) => finding("warning", text));
+    const warnings = new TlsContexts(configuration).uses.flatMap((use) => {
+      const outOfDate = dateProblem(use.context.files, Date.now());
+      return [...certificateWarnings(use), ...(outOfDate === null ? [] : [aboutCertificate(use, outOfDate)])];
+    });
+    return warnings.map((text) => finding("warning", text));
   } catch (error) {
     return [finding("error", (error as Error).message)];
   }

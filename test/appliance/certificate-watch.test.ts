@@ -1,7 +1,7 @@
 // Renewed certificates are reloaded from disk, invalid ones are not, and expiry is logged in advance.
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CertificateWatch } from "../../src/appliance/certificate-watch.ts";
@@ -19,7 +19,7 @@ const DAY = 24 * 60 * 60 * 1_000;
 describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), () => {
   let dir: string;
   let authority: Authority;
-  let made: Record<"old" | "renewed" | "ended" | "short" | "elsewhere", JsonObject>;
+  let made: Record<"old" | "renewed" | "ended" | "short" | "elsewhere" | "foreign", JsonObject>;
   let now: number;
   let lines: string[];
   let contexts: TlsContexts;
@@ -32,6 +32,7 @@ describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), (
       old: authority.tls("old", { names, days: 100 }),
       renewed: authority.tls("renewed", { names, days: 200 }),
       ended: authority.tls("ended", { names, days: -1 }),
+      foreign: new Authority(dir, "other").tls("foreign", { names, days: 200 }),
       short: authority.tls("short", { names, days: 3 }),
       elsewhere: authority.tls("gw.example.com", { names: "DNS:gw.example.org", days: 200 }),
     };
@@ -110,6 +111,7 @@ describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), (
       /the private key does not match the certificate/,
     ],
     ["an expired certificate", () => put(made.ended), /the certificate expired at 20/],
+    ["a certificate of another authority", () => put(made.foreign), /not signed by an authority of ca_file/],
     ["no certificate at all", () => writeFileSync(cert(), "nothing"), /the certificate cannot be used: /],
     ["an empty key", () => writeFileSync(key(), ""), /the private key cannot be used: /],
     ["a missing file", () => rmSync(key()), /ENOENT/],
@@ -131,6 +133,8 @@ describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), (
 
   test("a certificate that is not valid yet is used as soon as it is", () => {
     now -= DAY;
+    watch.check();
+    expect(lines.splice(0)).toEqual([expect.stringContaining("live.pem is not valid before 20")]);
     put(made.renewed);
     for (let i = 0; i < 4; i++) watch.check();
     expect(lines).toEqual([expect.stringContaining("the certificate is not valid before 20")]);
@@ -177,6 +181,30 @@ describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), (
     expect(lines[1]).toMatch(
       /^warn TLS of gateways: the certificate .*live\.pem is not valid for gw\.example\.com, which is advertised/,
     );
+  });
+
+  test("a certificate whose authority never was in ca_file can be renewed", () => {
+    const third = new Authority(dir, "third");
+    put(third.tls("first", { days: 100 }));
+    begin();
+    put(third.tls("second", { days: 200 }));
+    now = Date.now();
+    watch.check();
+    watch.check();
+    expect(isOld()).toBe(false);
+  });
+
+  test("a certificate of an intermediate authority is used when its file has the chain", () => {
+    const intermediate = new Authority(dir, "intermediate", authority);
+    put(intermediate.tls("chained", { days: 200 }));
+    now = Date.now();
+    watch.check();
+    watch.check();
+    expect(isOld()).toBe(true);
+    appendFileSync(cert(), readFileSync(intermediate.certificate));
+    watch.check();
+    watch.check();
+    expect(isOld()).toBe(false);
   });
 
   test("a later expiry is not logged", () => {

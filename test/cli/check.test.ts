@@ -150,3 +150,19 @@ test.skipIf(whyNoCertificates() !== undefined)(
       expect((await check(text(host))).lines.join()).not.toContain("is not valid");
   },
 );
+
+test.skipIf(whyNoCertificates() !== undefined)(
+  "a certificate that regions will refuse is a warning",
+  async () => {
+    const own = new Authority(folder, "own");
+    const warnings = async (tls: object): Promise<string[]> => {
+      const gateway = { name: "A", host: "127.0.0.1", tls: { ...tls, ca_file: own.certificate } };
+      return (await check(JSON.stringify({ gateway }))).lines.filter((line) => line.includes("warning:"));
+    };
+    expect(await warnings(own.tls("good"))).toEqual([]);
+    expect(await warnings(own.tls("old", { days: -1 }))).toEqual([expect.stringContaining("expired at 20")]);
+    expect(await warnings(new Authority(folder, "other").tls("foreign"))).toEqual([
+      expect.stringContaining("is not signed by an authority of ca_file"),
+    ]);
+  },
+);

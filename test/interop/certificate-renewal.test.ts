@@ -168,6 +168,15 @@ describe.skipIf(why !== undefined)(`certificates that are renewed ${why ?? ""}`.
         from,
       );
       expect(await shown(at.client)).toBe("renewed");
+      for (const [refused, reason] of [
+        [new Authority(dir, "other").tls("foreign"), /reload.*not signed by an authority of ca_file/i],
+        [authority.tls("ended", { days: -1 }), /reload.*the certificate expired at/i],
+      ] as const) {
+        put(refused);
+        isthmus.process.signal("SIGHUP");
+        await isthmus.process.logged(reason, 15_000, from);
+        expect(await shown(at.gateway)).toBe("renewed");
+      }
     } finally {
       clearInterval(flow);
     }

@@ -14,7 +14,7 @@ export class Authority {
   readonly #dir: string;
   readonly #name: string;
 
-  constructor(dir: string, name: string) {
+  constructor(dir: string, name: string, signer?: Authority) {
     this.#dir = dir;
     this.#name = name;
     const subject = ["-subj", `/CN=${name}`];
@@ -23,6 +23,7 @@ export class Authority {
       "-x509",
       ...FRESH_KEY,
       ...subject,
+      ...(signer === undefined ? [] : ["-CA", signer.certificate, "-CAkey", signer.#key]),
       "-days",
       "2",
       "-keyout",

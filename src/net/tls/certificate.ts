@@ -3,6 +3,7 @@
 import { createHash, X509Certificate } from "node:crypto";
 import type { Millis } from "../../lib/clock.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
+import type { TlsFiles } from "./options.ts";
 
 /** The names in a peer's certificate. Without a subject, only its alternative names are returned. Source:
  *  gateway.md §6, leafnode.md §11. */
@@ -31,10 +32,30 @@ export function subjectOf(certificate: X509Certificate): string {
 /** Whether one of these authorities, in PEM, signed the certificate directly. null: the system's authorities,
  *  which are not checked here. */
 export function isIssuedBy(certificate: X509Certificate, authorities: string | null): boolean {
-  const blocks = authorities?.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs) ?? [];
-  return blocks
-    .map((pem) => new X509Certificate(pem))
-    .some((authority) => certificate.checkIssued(authority) && certificate.verify(authority.publicKey));
+  return certificatesIn(authorities).some((authority) => hasSigned(authority, certificate));
+}
+
+/** Whether the first certificate of `cert` leads to an authority of `ca`, by way of the others in `cert`.
+ *  False if one of the files is not configured. */
+export function leadsToAuthority({ cert, ca }: TlsFiles): boolean {
+  const [own, ...intermediates] = certificatesIn(cert);
+  const chain = new Set(own === undefined ? [] : [own]);
+  for (const certificate of chain) {
+    if (isIssuedBy(certificate, ca)) return true;
+    for (const issuer of intermediates) if (hasSigned(issuer, certificate)) chain.add(issuer);
+  }
+  return false;
+}
+
+function certificatesIn(pem: string | null): X509Certificate[] {
+  const blocks = pem?.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs) ?? [];
+  return blocks.map((block) => new X509Certificate(block));
+}
+
+/** A self-signed certificate can be trusted as it is, without the right to sign others. */
+function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  if (issuer.fingerprint256 === certificate.fingerprint256) return true;
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
 /** SHA-256 of the public key info, hex. */

@@ -9,7 +9,7 @@ import type { TLSOptions } from "bun";
 import type { Millis } from "../../lib/clock.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
 import { isIssuedBy, keyDigestOf, namesOf, validityOf } from "./certificate.ts";
-import { bunOptions, checkOptions, nodeOptions, type TlsOptions } from "./options.ts";
+import { bunOptions, checkOptions, nodeOptions, type TlsFiles, type TlsOptions } from "./options.ts";
 
 /** TLS details of a connection, as monitoring shows them: "1.3", "TLS_AES_128_GCM_SHA256". */
 export interface TlsDetails {
@@ -58,6 +58,10 @@ export class TlsContext {
     this.#server = serverOptions(options);
     this.#notAfter = options.cert === null ? null : validityOf(options.cert).to;
     for (const listener of this.#renewalListeners) listener();
+  }
+
+  get files(): TlsFiles {
+    return this.#options;
   }
 
   /** Whether the contents are the same. */
