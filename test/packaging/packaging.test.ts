@@ -1,12 +1,14 @@
 // The packaging files match the appliance: ports, paths, probes, flags and configurations.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { parseArguments } from "../../src/cli/flags.ts";
+import { whyNoCertificates } from "../support/certificates.ts";
 import { filesOf, ROOT } from "../tidy/sources.ts";
 
 setDefaultTimeout(20_000);
@@ -138,3 +140,21 @@ test.skipIf(analyze === null)("systemd-analyze finds no error in the unit", () =
     rmSync(dir, { recursive: true, force: true });
   }
 });
+
+test.skipIf(whyNoCertificates() !== undefined)(
+  "certificates.sh tells names from addresses, and reports errors",
+  () => {
+    const folder = mkdtempSync(join(tmpdir(), "isthmus-certificates-"));
+    const run = (names: string) => Bun.spawnSync([join(ROOT, "packaging/certificates.sh"), folder, names]);
+    try {
+      expect(run("a,gw1.a2.b3.c4,192.0.2.1,::1").exitCode).toBe(0);
+      expect(new X509Certificate(readFileSync(join(folder, "a/tls.crt"))).subjectAltName).toEndWith(
+        "DNS:gw1.a2.b3.c4, IP Address:192.0.2.1, IP Address:0:0:0:0:0:0:0:1",
+      );
+      const { exitCode, stderr } = run("b,192.0.2.300");
+      expect([exitCode, `${stderr}`]).toEqual([1, expect.stringContaining("b,192.0.2.300 failed")]);
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  },
+);
