@@ -4,13 +4,24 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { editDistance, nearest } from "../../src/config/schema/nearest.ts";
 
-const KEYS = ["host", "port", "listen", "gateway", "max_payload", "max_pending", "server_name"];
+const KEYS = [
+  "host",
+  "port",
+  "listen",
+  "gateway",
+  "max_payload",
+  "max_pending",
+  "server_name",
+  "certs",
+  "cert_file",
+];
 
 test.each([
   ["gatway", "gateway"],
   ["max_paylod", "max_payload"],
   ["servername", "server_name"],
   ["prot", "port"],
+  ["cert", "cert_file"],
   ["x", null],
   ["completely_different", null],
   ["g".repeat(10_000), null],

@@ -3,12 +3,14 @@
 /** Longer keys are not compared, because the cost grows with the product of the lengths. */
 const LENGTH_MAX = 64;
 
-/** Returns the candidate with the fewest edits to `word`, or null if none is similar enough to suggest. */
+/** Returns the first candidate that continues `word`, as cert_file does cert; else the one with the fewest
+ *  edits to it, or null if none is similar enough to suggest. */
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   if (word.length > LENGTH_MAX) return null;
   let best: string | null = null;
   let bestEdits = Math.max(2, Math.ceil(word.length / 3)) + 1;
   for (const candidate of candidates) {
+    if (candidate.startsWith(`${word}_`)) return candidate;
     const edits = editDistance(word, candidate);
     if (edits < bestEdits && edits < candidate.length) {
       best = candidate;
