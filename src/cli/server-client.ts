@@ -1,5 +1,6 @@
 // HTTP client for a running server, over its admin socket or its monitoring port.
 
+import { causeOf } from "../lib/system-error.ts";
 import { isListening } from "../net/unix-socket.ts";
 import { CommandError } from "./command.ts";
 
@@ -69,7 +70,7 @@ export class ServerClient {
       const isJson = answer.headers.get("content-type")?.includes("json") === true;
       return { status: answer.status, body: isJson ? JSON.parse(text) : text };
     } catch (error) {
-      throw new CommandError(`${this.address}: ${(error as Error).message}`, EXIT_UNREACHABLE);
+      throw new CommandError(`${this.address}: ${causeOf(error as Error)}`, EXIT_UNREACHABLE);
     }
   }
 
@@ -85,8 +86,7 @@ export class ServerClient {
     try {
       return await fetch(`${this.#base}${path}`, { ...this.#unix, method, signal, keepalive: false });
     } catch (error) {
-      const { name, message } = error as Error;
-      const why = name === "TimeoutError" ? "timeout" : message;
+      const why = causeOf(error as Error);
       const hint = this.address === DEFAULT_URL ? `; write --url URL, or ${SOCKET_FLAG}` : "";
       throw new CommandError(`${this.address} cannot be reached: ${why}${hint}`, EXIT_UNREACHABLE);
     }

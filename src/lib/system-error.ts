@@ -4,6 +4,7 @@
 import { getSystemErrorMap } from "node:util";
 
 interface SystemError {
+  readonly name?: string;
   readonly message: string;
   readonly code?: string;
 }
@@ -26,7 +27,8 @@ export function dialFault(place: string, cause: SystemError | string): string {
 }
 
 /** The system's words for the error's code; the error's own message where it has none. */
-function causeOf({ code, message }: SystemError): string {
+export function causeOf({ name, code, message }: SystemError): string {
+  if (name === "TimeoutError") return "timeout";
   if (code === "ENOTFOUND") return "no such host";
   return [...getSystemErrorMap().values()].find(([name]) => name === code)?.[1] ?? message;
 }

@@ -1,5 +1,6 @@
 // Fetches the JWT of an account from a resolver's URL. Source: client-and-auth.md §4.1.
 
+import { causeOf } from "../lib/system-error.ts";
 import { fileOptions, type TlsFiles } from "./tls/options.ts";
 
 /** Maximum time of one request, in milliseconds; a login waits no longer than this. Source:
@@ -40,7 +41,7 @@ export async function fetchAccount(
       ? { jwt: null, why: "the response of the resolver is too large" }
       : { jwt: text.trim(), why: "" };
   } catch (error) {
-    return { jwt: null, why: `cannot reach the resolver: ${(error as Error).message}` };
+    return { jwt: null, why: `cannot reach the resolver: ${causeOf(error as Error)}` };
   }
 }
 

@@ -35,12 +35,15 @@ describe("Isthmus", () => {
       expect(told).toMatchObject({
         code,
         out: "",
-        err: expect.stringContaining(`${url} cannot be reached: `),
+        err: expect.stringContaining(`${url} cannot be reached: connection refused\n`),
       });
     }
     const socket = join(dir, "no.sock");
     const told = await isthmus("top", "--once", "--admin", socket);
-    expect(told).toMatchObject({ code: 2, err: expect.stringContaining(`${socket} cannot be reached: `) });
+    expect(told).toMatchObject({
+      code: 2,
+      err: expect.stringContaining(`${socket} cannot be reached: no such file or directory\n`),
+    });
   });
 
   test("answers on its admin socket as on its monitoring port", async () => {
