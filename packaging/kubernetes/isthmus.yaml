@@ -82,6 +82,8 @@ data:
       remotes:
       - account: APP
         credentials: /run/secrets/nats-app/isthmus.creds
+        tls:
+          ca_file: /run/secrets/nats-app/ca.crt
         urls:
         - nats-leaf://nats-0.nats-headless.nats:7422
         - nats-leaf://nats-1.nats-headless.nats:7422
@@ -118,6 +120,8 @@ data:
       remotes:
       - account: APP
         credentials: /run/secrets/nats-app/isthmus.creds
+        tls:
+          ca_file: /run/secrets/nats-app/ca.crt
         urls:
         - nats-leaf://nats-0.nats-headless.nats:7422
         - nats-leaf://nats-1.nats-headless.nats:7422
@@ -214,7 +218,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 5ec85abca9794a94f894d1b478238286e2be380ba040531ea9cb20ce67b46b49
+        checksum/config: 49c722a297eee3f090fe4759e34fdf9e0842008e80e0e57d884f70befa887ee0
       labels:
         app.kubernetes.io/instance: isthmus
         app.kubernetes.io/name: isthmus

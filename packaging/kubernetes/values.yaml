@@ -14,4 +14,5 @@ config:
       - urls: ["nats-leaf://nats-0.nats-headless.nats:7422", "nats-leaf://nats-1.nats-headless.nats:7422"]
         account: APP
         credentials: /run/secrets/nats-app/isthmus.creds
+        tls: { ca_file: /run/secrets/nats-app/ca.crt }
 secretNames: [nats-app]

@@ -12,6 +12,16 @@ const TLS = "tls: {cert_file: c, key_file: k}";
 
 table("clear-text", [
   [
+    "leafnodes: {remotes: [{url: 'nats://hub', user: u, password: p}]}",
+    "1:29 leafnodes.remotes[0].url: warning: password and messages can go to the hub unencrypted; write tls",
+    "leafnodes: {remotes: [{url: 'nats://hub', user: u, password: p, tls: {ca_file: c}}]}",
+  ],
+  [
+    "leafnodes: {remotes: [{url: 'ws://token@hub'}]}",
+    "1:29 leafnodes.remotes[0].url: warning: password",
+    "leafnodes: {remotes: [{url: 'wss://token@hub'}, {url: 'nats://u:p@localhost'}]}",
+  ],
+  [
     "host: 0.0.0.0",
     "1:7 host: warning: clients send passwords and messages unencrypted on 0.0.0.0:4222; write tls",
     "host: 127.0.0.9",

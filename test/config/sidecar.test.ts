@@ -24,6 +24,7 @@ test("each account has a connection to every server, but the system account has 
       user: "isthmus-A",
       password: "secret",
       account: "A",
+      tls: { ca_file: "tls/ca.crt" },
     },
   ]);
   expect(conf).toContain('{ user: "isthmus-A", password: "secret", account: "A" }');
@@ -31,7 +32,12 @@ test("each account has a connection to every server, but the system account has 
 
 test("clients without an account are connected too", () => {
   expect(plan("port: 4222").yaml.leafnodes.remotes).toEqual([
-    { urls: ["nats-leaf://127.0.0.1:7422"], user: "isthmus-$G", password: "secret" },
+    {
+      urls: ["nats-leaf://127.0.0.1:7422"],
+      user: "isthmus-$G",
+      password: "secret",
+      tls: { ca_file: "tls/ca.crt" },
+    },
   ]);
 });
 
@@ -57,7 +63,7 @@ test.each([
 ])("%s of the nats-servers: the file does not replace the block", (_, block, port) => {
   const { yaml, steps } = plan(block);
   expect(yaml.leafnodes.remotes[0].urls).toEqual([`nats-leaf://127.0.0.1:${port}`]);
-  expect(steps[0]).toContain("Do not include leafnodes.conf");
+  expect(steps[1]).toContain("Do not include leafnodes.conf");
   // The file that is not included cannot contain the system account.
   const withGateway = plan(`${block}\ngateway { name: east }`);
   expect(withGateway.steps[0]).toContain("Write a system account");
@@ -72,4 +78,13 @@ test("streams of both regions are mentioned before the start", () => {
 
 test("an operator's accounts are not planned, and the reason says what to do", () => {
   expect(() => plan("operator: some.jwt")).toThrow("nsc add user");
+});
+
+test("a leaf node listener that exists stays with or without TLS", () => {
+  const clear = plan("leafnodes { port: 7422 }");
+  expect(clear.yaml.leafnodes.remotes[0].tls).toBeUndefined();
+  expect(clear.steps[0]).toContain("not encrypted");
+  const secure = plan("leafnodes { port: 7422, tls { cert_file: c, key_file: k } }");
+  expect(secure.yaml.leafnodes.remotes[0].tls).toEqual({ ca_file: "tls/ca.crt" });
+  expect(clear.conf + secure.conf).not.toContain("cert_file");
 });

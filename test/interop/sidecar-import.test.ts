@@ -40,6 +40,7 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
   const dir = mkdtempSync(join(tmpdir(), "isthmus-sidecar-"));
   const servers: ServerProcess[] = [];
   const clients: NatsConnection[] = [];
+  const certificate: [string, string] = ["/etc/nats/leaf-tls", join(dir, "nats")];
   let said = "";
 
   const start = async (name: string, kind: "isthmus" | "2.15", file: string): Promise<void> => {
@@ -59,6 +60,7 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
   };
 
   beforeAll(async () => {
+    Bun.spawnSync([join(REPO_ROOT, "packaging/certificates.sh"), dir, "nats"]);
     await Bun.write(join(dir, "west.conf"), WEST);
     await Bun.write(join(dir, "east.conf"), EAST);
     const command = [...commandFor("isthmus"), "import", "--sidecar", join(dir, "east.conf"), "-o", dir];
@@ -71,12 +73,13 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
   });
 
   test("its steps connect the accounts of the cluster to another region", async () => {
-    expect(said).toContain("1. Write `include ./leafnodes.conf`");
+    expect(said).toContain("2. Write `include ./leafnodes.conf`");
     await Bun.write(join(dir, "east.conf"), `${EAST}\ninclude ./leafnodes.conf\n`);
-    await edit("leafnodes.conf", ["0.0.0.0:7422", `127.0.0.1:${ports.leaf}`]);
+    await edit("leafnodes.conf", ["0.0.0.0:7422", `127.0.0.1:${ports.leaf}`], certificate);
     const urls = `gateways: [{ name: west, url: "nats://127.0.0.1:${ports.westGateway}" }]`;
     await edit(
       "isthmus.yaml",
+      ["tls/ca.crt", join(dir, "ca.crt")],
       ["7422", String(ports.leaf)],
       ["127.0.0.1:4221", `127.0.0.1:${free[0]}`],
       ["127.0.0.1:8221", `127.0.0.1:${free[1]}`],
@@ -103,7 +106,7 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
     const file = join(dir, folder, "nats.conf");
     await Bun.write(file, `listen: 127.0.0.1:-1\n${conf}`);
     expect((await commandLine(["import", "--sidecar", file, "-o", join(dir, folder)])).exitCode).toBe(0);
-    await edit(`${folder}/leafnodes.conf`, ["0.0.0.0:7422", "127.0.0.1:-1"]);
+    await edit(`${folder}/leafnodes.conf`, ["0.0.0.0:7422", "127.0.0.1:-1"], certificate);
     await Bun.write(file, `${await Bun.file(file).text()}\ninclude ./leafnodes.conf\n`);
     await start(folder, "2.15", `${folder}/nats.conf`);
   });

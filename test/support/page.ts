@@ -144,7 +144,7 @@ export class Stage {
       .replace(/(?:root@)?([\w.-]+)\.example\.com:\/etc\/\w+/g, (_, machine: string) =>
         this.folderOf(machine),
       )
-      .replaceAll(/\/(?:etc|run)\/isthmus\//g, "./")
+      .replaceAll(/\/(?:etc|run)\/(?:isthmus|nats)\//g, "./")
       .replace(written, (_, host: string, port: string) => {
         const isName = !/^\d/.test(host);
         const address = `${isName ? host.replace(".example.com", "") : at}:${port}`;

@@ -36,6 +36,7 @@ config:
     # - urls: ["nats-leaf://nats-0.nats-headless.nats:7422", "nats-leaf://nats-1.nats-headless.nats:7422"]
     #   account: APP
     #   credentials: /run/secrets/nats-app/isthmus.creds
+    #   tls: { ca_file: /run/secrets/nats-app/ca.crt }
   monitor:
     port: 8443
   # Any other keys of the configuration.

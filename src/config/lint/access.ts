@@ -1,10 +1,11 @@
 // Warnings about who can connect, and about passwords.
 
 import { urlsOf } from "../blocks/gateway-remotes.ts";
+import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { admitsGuests, calledBy, isOperated, writtenUsers } from "../blocks/users.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import { isPublic, isReachable, type Listener } from "../listeners.ts";
+import { isLoopback, isPublic, isReachable, type Listener } from "../listeners.ts";
 import { formatAddress } from "../schema/address.ts";
 import { othersOf } from "./links.ts";
 import type { Linted } from "./lint.ts";
@@ -104,6 +105,25 @@ export function lintClearText({ settings, listeners, places }: Linted): void {
       places.danger("clear-text", ["allow_non_tls"], message);
     }
   }
+  lintClearLogins(settings, places);
+}
+
+/** A hub can ask for TLS, but only the remote's own settings make sure that it is used. */
+function lintClearLogins({ leafnodes }: Settings, places: Places): void {
+  const hubs: Path[] = [];
+  for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {
+    const path = ["leafnodes", "remotes", at];
+    const urls = leafUrlsOf(remote);
+    const hasTls =
+      !places.isMissing([...path, "tls"]) || urls.some(({ scheme }) => scheme === "tls" || scheme === "wss");
+    const hasSecret = (remote.password ?? remote.token) !== undefined;
+    if (!hasTls && urls.some(({ host, user }) => !isLoopback(host) && (hasSecret || user !== null))) {
+      hubs.push([...path, remote.urls === undefined ? "url" : "urls"]);
+    }
+  }
+  const message =
+    "password and messages can go to the hub unencrypted; write tls, or a URL with tls:// or wss://";
+  places.dangers("clear-text", hubs, message);
 }
 
 const HASHED = /^\$2[abxy]\$/;

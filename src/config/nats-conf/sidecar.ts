@@ -8,6 +8,10 @@ import type { ConfMap, ConfValue } from "./tree.ts";
 
 const LEAF_PORT = 7422;
 
+/** Where the guide puts the certificate of each nats-server, and its authority on a sidecar. */
+const CERTIFICATE_FOLDER = "/etc/nats/leaf-tls";
+const AUTHORITY_FILE = "tls/ca.crt";
+
 /** nats-server's name of the account of clients without one. */
 const GLOBAL_ACCOUNT = "$G";
 
@@ -87,6 +91,7 @@ function yamlOf(conf: PlainMap, links: readonly Link[]): string {
         urls: hosts.map((host) => `nats-leaf://${host}:${port}`),
         user,
         password,
+        ...(hasClearListener(conf) ? {} : { tls: { ca_file: AUTHORITY_FILE } }),
         ...(account === GLOBAL_ACCOUNT ? {} : { account }),
         ...(conf["gateway"] === undefined ? {} : { disabled: true }),
       })),
@@ -110,6 +115,9 @@ function confOf(conf: PlainMap, links: readonly Link[]): string {
     `# ${use}`,
     "leafnodes {",
     `  listen: 0.0.0.0:${leafPortOf(conf)}`,
+    ...(hasListener(conf)
+      ? []
+      : [`  tls { cert_file: "${CERTIFICATE_FOLDER}/tls.crt", key_file: "${CERTIFICATE_FOLDER}/tls.key" }`]),
     "  authorization {",
     "    users: [",
     ...users,
@@ -146,6 +154,7 @@ function stepsOf(conf: PlainMap): string[] {
         "although `nats-server -t` reports no error.",
     );
   }
+  steps.push(certificateStep(conf));
   const restart = "restart the nats-servers one after the other";
   if (conf["leafnodes"] === undefined) {
     const place = "at the end of the configuration of every nats-server";
@@ -153,7 +162,7 @@ function stepsOf(conf: PlainMap): string[] {
   } else {
     steps.push(
       "Do not include leafnodes.conf: it would replace the `leafnodes` block that the nats-servers have. Write its " +
-        "`listen` into that block, unless there is a listener. Write its users into `leafnodes.authorization.users`, and " +
+        "`listen` and `tls` into that block, unless there is a listener. Write its users into `leafnodes.authorization.users`, and " +
         "move a single `user` there too; or write them into `accounts` if leaf nodes log in with those. Then " +
         `${restart}.`,
     );
@@ -181,6 +190,33 @@ function stepsOf(conf: PlainMap): string[] {
       "`outbound_gateways`, and also in `inbound_gateways`. Then send a request each way.",
   );
   return steps;
+}
+
+function certificateStep(conf: PlainMap): string {
+  const authority = `Copy the certificate of its authority to ${AUTHORITY_FILE} in the folder in which Isthmus starts.`;
+  if (hasClearListener(conf)) {
+    return (
+      "The leaf node listener of the nats-servers has no TLS, so passwords and messages are not encrypted. If its other " +
+      "leaf nodes can use TLS, add `tls` to it, and `tls: {ca_file: FILE}` to each entry of `leafnodes.remotes` of Isthmus."
+    );
+  }
+  if (hasListener(conf)) {
+    return `The leaf node listener has a certificate. ${authority} If it has \`verify\`, add \`cert_file\` and \`key_file\` beside \`ca_file\`.`;
+  }
+  return (
+    `Give every nats-server a certificate for its host, as tls.crt and tls.key in ${CERTIFICATE_FOLDER}; ` +
+    `packaging/certificates.sh creates one. ${authority}`
+  );
+}
+
+function hasListener(conf: PlainMap): boolean {
+  const { port, listen } = mapOf(conf["leafnodes"]);
+  return (port ?? listen) !== undefined;
+}
+
+/** TLS cannot be added to a listener that is in use: it would lock out its leaf nodes. */
+function hasClearListener(conf: PlainMap): boolean {
+  return hasListener(conf) && mapOf(conf["leafnodes"])["tls"] === undefined;
 }
 
 function clusterOf(conf: PlainMap): string {
