@@ -6,7 +6,7 @@ import { bytes, count, modeMeaning, NONE, sentText, span, timeOf } from "../docu
 import type { GatewayAccountInfo, Gatewayz } from "../documents/shapes/gatewayz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { useAsked, useResting } from "./hooks.ts";
+import { useAsked, usePage, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
 
@@ -16,7 +16,8 @@ export function AccountsPanel({ gateway, now }: { gateway: string; now: number }
   const [side, setSide] = useState<"out" | "in">("out");
   const [filter, setFilter] = useState("");
   const [sort, setSort] = useState("messages");
-  const [offset, setOffset] = useState(0);
+  const page = usePage(LIMIT, side, filter, sort);
+  const { offset } = page;
   const resting = useResting(filter);
   const asked = useAsked<Gatewayz>(
     urlOf("gatewayz", { gw_name: gateway, accs: true, limit: LIMIT, offset, filter: resting, sort }),
@@ -26,10 +27,6 @@ export function AccountsPanel({ gateway, now }: { gateway: string; now: number }
     side === "out" ? [answer?.outbound_gateways?.[gateway]] : (answer?.inbound_gateways[gateway] ?? []);
   const rows = sides.flatMap((one) => one?.accounts ?? []);
   const total = Math.max(0, ...sides.map((one) => one?.accounts_total ?? 0));
-  const first = (change: () => void): void => {
-    setOffset(0);
-    change();
-  };
   return (
     <section class="panel" aria-label="Accounts">
       <div class="bar">
@@ -41,15 +38,10 @@ export function AccountsPanel({ gateway, now }: { gateway: string; now: number }
             ["out", "outbound"],
             ["in", "inbound"],
           ]}
-          onValue={(value) => first(() => setSide(value === "in" ? "in" : "out"))}
+          onValue={(value) => setSide(value === "in" ? "in" : "out")}
         />
-        <Field
-          label="Filter"
-          value={filter}
-          hint="part of the name"
-          onValue={(value) => first(() => setFilter(value))}
-        />
-        <Pager offset={offset} limit={LIMIT} total={total} what="accounts" onOffset={setOffset} />
+        <Field label="Filter" value={filter} hint="part of the name" onValue={setFilter} />
+        <Pager {...page} total={total} what="accounts" />
       </div>
       {asked.error !== "" && <p class="trouble">{asked.error}</p>}
       <Table
@@ -58,7 +50,7 @@ export function AccountsPanel({ gateway, now }: { gateway: string; now: number }
         rows={rows}
         keyOf={({ name }) => name}
         sort={sort}
-        onSort={(name) => first(() => setSort(name))}
+        onSort={setSort}
         empty={answer === null ? "Loading …" : "No accounts on this link in this direction."}
       />
     </section>

@@ -6,7 +6,7 @@ import { bytes, count, duration, millisOf, timeOf } from "../documents/format.ts
 import type { Client, Connz } from "../documents/shapes/clients.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { useAsked, useResting } from "./hooks.ts";
+import { useAsked, usePage, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
 
@@ -20,7 +20,8 @@ export function ClientsPage(): JSX.Element {
   const [account, setAccount] = useState("");
   const [user, setUser] = useState("");
   const [subject, setSubject] = useState("");
-  const [offset, setOffset] = useState(0);
+  const page = usePage(LIMIT, state, sort, account, user, subject);
+  const { offset } = page;
   const named = { acc: account, user, filter_subject: account === "" ? "" : subject };
   const asked = useAsked<Connz>(
     useResting(urlOf("connz", { kind: "Client", state, sort, auth: true, limit: LIMIT, offset, ...named })),
@@ -30,12 +31,6 @@ export function ClientsPage(): JSX.Element {
   // With a filter, the endpoint does not return the total, so assume another page after a full one.
   const isFiltered = user !== "" || named.filter_subject !== "";
   const guess = offset + rows.length + (rows.length === LIMIT ? 1 : 0);
-  const first = <T,>(set: (value: T) => void) => {
-    return (value: T): void => {
-      setOffset(0);
-      set(value);
-    };
-  };
   return (
     <section class="panel" aria-label="Clients">
       <div class="bar">
@@ -47,23 +42,17 @@ export function ClientsPage(): JSX.Element {
             ["open", "open"],
             ["closed", "closed"],
           ]}
-          onValue={first((value: string) => {
+          onValue={(value) => {
             setState(value === "closed" ? "closed" : "open");
             setSort(value === "closed" ? "stop" : "cid");
-          })}
+          }}
         />
-        <Field label="Account" value={account} hint="full name" onValue={first(setAccount)} />
-        <Field label="User" value={user} hint="full name" onValue={first(setUser)} />
+        <Field label="Account" value={account} hint="full name" onValue={setAccount} />
+        <Field label="User" value={user} hint="full name" onValue={setUser} />
         {account !== "" && (
-          <Field label="Subscribed to" value={subject} hint="orders.eu" onValue={first(setSubject)} />
+          <Field label="Subscribed to" value={subject} hint="orders.eu" onValue={setSubject} />
         )}
-        <Pager
-          offset={offset}
-          limit={LIMIT}
-          total={isFiltered ? guess : (answer?.total ?? 0)}
-          what="clients"
-          onOffset={setOffset}
-        />
+        <Pager {...page} total={isFiltered ? guess : (answer?.total ?? 0)} what="clients" />
       </div>
       {asked.error !== "" && <p class="trouble">{asked.error}</p>}
       <Table
@@ -72,7 +61,7 @@ export function ClientsPage(): JSX.Element {
         rows={rows}
         keyOf={({ cid }) => cid}
         sort={sort}
-        onSort={first(setSort)}
+        onSort={setSort}
         empty={answer === null ? "Loading …" : "No matching clients."}
       />
     </section>

@@ -99,3 +99,16 @@ export function useResting<T>(value: T, millis = 250): T {
   }, [value, millis]);
   return resting;
 }
+
+/** The page of a list that is shown, as props of `Pager`. It is the first one again when a value of
+ *  `selection` changes, such as a filter or the order. */
+export function usePage(limit: number, ...selection: readonly unknown[]) {
+  const of = JSON.stringify(selection);
+  const [page, setPage] = useState({ of, offset: 0 });
+  if (page.of !== of) setPage({ of, offset: 0 });
+  return {
+    limit,
+    offset: page.of === of ? page.offset : 0,
+    onOffset: (offset: number) => setPage({ of, offset }),
+  };
+}

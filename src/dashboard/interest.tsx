@@ -9,7 +9,7 @@ import type { Leafz } from "../documents/shapes/leafz.ts";
 import type { SubscriptionDetail } from "../documents/shapes/parts.ts";
 import { urlOf } from "./api.ts";
 import { ExplainPanel } from "./explain.tsx";
-import { useAsked, useFirst, useLive, useResting } from "./hooks.ts";
+import { useAsked, useFirst, useLive, usePage, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
 
@@ -79,22 +79,17 @@ interface ExplorerProps {
 
 function Explorer({ links, link, account, onLink, onAccount }: ExplorerProps): JSX.Element {
   const [subject, setSubject] = useState("");
-  const [offset, setOffset] = useState(0);
-  const page = { subs_limit: LIMIT, subs_offset: offset, subs_filter: subject.trim() };
+  const page = usePage(LIMIT, link.key, account, subject);
+  const { offset } = page;
+  const part = { subs_limit: LIMIT, subs_offset: offset, subs_filter: subject.trim() };
   const isGateway = link.kind === "gateway";
   const question = !isGateway
-    ? urlOf("leafz", { id: link.id, subs: true, limit: 1, ...page })
+    ? urlOf("leafz", { id: link.id, subs: true, limit: 1, ...part })
     : account === null
       ? null
-      : urlOf("gatewayz", { gw_name: link.name, acc_name: account, subs: "detail", ...page });
+      : urlOf("gatewayz", { gw_name: link.name, acc_name: account, subs: "detail", ...part });
   const asked = useAsked<Gatewayz | Leafz>(useResting(question));
   const wanted = asked.answer === null ? null : wantedOf(asked.answer, link.name);
-  const first = (set: (value: string) => void) => {
-    return (value: string): void => {
-      setOffset(0);
-      set(value);
-    };
-  };
   return (
     <>
       <div class="bar">
@@ -102,19 +97,11 @@ function Explorer({ links, link, account, onLink, onAccount }: ExplorerProps): J
           label="Region or leaf node"
           value={link.key}
           choices={links.map(({ key, name, kind }) => [key, `${name.slice(0, 60)} · ${LINK_KINDS[kind]}`])}
-          onValue={first(onLink)}
+          onValue={onLink}
         />
-        {isGateway && (
-          <AccountField gateway={link.name} account={account ?? ""} onAccount={first(onAccount)} />
-        )}
-        <Field label="Subject" value={subject} hint="orders.eu.1" onValue={first(setSubject)} />
-        <Pager
-          offset={offset}
-          limit={LIMIT}
-          total={wanted?.total ?? 0}
-          what="subjects"
-          onOffset={setOffset}
-        />
+        {isGateway && <AccountField gateway={link.name} account={account ?? ""} onAccount={onAccount} />}
+        <Field label="Subject" value={subject} hint="orders.eu.1" onValue={setSubject} />
+        <Pager {...page} total={wanted?.total ?? 0} what="subjects" />
       </div>
       {asked.error !== "" && <p class="trouble">{asked.error}</p>}
       {wanted?.isCut === true && (

@@ -7,7 +7,7 @@ import { compressionText, type Link, remoteLink } from "../documents/links.ts";
 import type { Leaf, Leafz } from "../documents/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { hrefOf, useAsked, useResting } from "./hooks.ts";
+import { hrefOf, useAsked, usePage, useResting } from "./hooks.ts";
 import { Name, StateBadge } from "./state.tsx";
 import { type Column, Field, Pager, Table } from "./table.tsx";
 
@@ -58,15 +58,12 @@ const REMOTE_COLUMNS: readonly Column<Link>[] = [
 export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] }): JSX.Element {
   const [filter, setFilter] = useState(cluster);
   const [sort, setSort] = useState("name");
-  const [offset, setOffset] = useState(0);
+  const page = usePage(LIMIT, filter, sort);
+  const { offset } = page;
   const resting = useResting(filter);
   const asked = useAsked<Leafz>(urlOf("leafz", { limit: LIMIT, offset, sort, filter: resting }));
   const { answer } = asked;
   const remotes = (answer?.remotes ?? []).map((remote) => remoteLink(remote, undefined));
-  const first = (change: () => void): void => {
-    setOffset(0);
-    change();
-  };
   return (
     <>
       {remotes.length > 0 && (
@@ -78,19 +75,8 @@ export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] })
       <section class="panel" aria-label="Leaf nodes">
         <div class="bar">
           <h2>Leaf nodes</h2>
-          <Field
-            label="Filter"
-            value={filter}
-            hint="part of name, cluster or account"
-            onValue={(value) => first(() => setFilter(value))}
-          />
-          <Pager
-            offset={offset}
-            limit={LIMIT}
-            total={answer?.total ?? 0}
-            what="leaf nodes"
-            onOffset={setOffset}
-          />
+          <Field label="Filter" value={filter} hint="part of name, cluster or account" onValue={setFilter} />
+          <Pager {...page} total={answer?.total ?? 0} what="leaf nodes" />
         </div>
         {asked.error !== "" && <p class="trouble">{asked.error}</p>}
         <Table
@@ -99,7 +85,7 @@ export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] })
           rows={answer?.leafs ?? []}
           keyOf={({ id }) => id}
           sort={sort}
-          onSort={(name) => first(() => setSort(name))}
+          onSort={setSort}
           empty={answer === null ? "Loading …" : "No matching leaf nodes."}
         />
       </section>

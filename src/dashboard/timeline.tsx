@@ -7,7 +7,7 @@ import type { Leafz } from "../documents/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { type EventKind, eventsOf, isShown, type Shown, type TimelineEvent } from "./events.ts";
-import { useAsked, useLive } from "./hooks.ts";
+import { useAsked, useLive, usePage } from "./hooks.ts";
 import { Name, StateIcon } from "./state.tsx";
 import { Choice, Field, Pager } from "./table.tsx";
 
@@ -25,7 +25,8 @@ const SHOWN: readonly (readonly [Shown, string])[] = [
 export function TimelinePage(): JSX.Element {
   const [shown, setShown] = useState<Shown>("");
   const [filter, setFilter] = useState("");
-  const [offset, setOffset] = useState(0);
+  const page = usePage(LIMIT, shown, filter);
+  const { offset } = page;
   const gateways = useAsked<Gatewayz>(urlOf("gatewayz", { history: true }));
   const leafs = useAsked<Leafz>(urlOf("leafz", { history: true, limit: LIMIT }));
   const now = useLive().picture?.now ?? Date.now();
@@ -38,17 +39,9 @@ export function TimelinePage(): JSX.Element {
     <section class="panel" aria-label="Timeline">
       <div class="bar">
         <h2>Timeline</h2>
-        <Choice
-          label="Show"
-          value={shown}
-          choices={SHOWN}
-          onValue={(value) => {
-            setOffset(0);
-            setShown(value as Shown);
-          }}
-        />
+        <Choice label="Show" value={shown} choices={SHOWN} onValue={(value) => setShown(value as Shown)} />
         <Field label="Filter" value={filter} hint="link, account or reason" onValue={setFilter} />
-        <Pager offset={offset} limit={LIMIT} total={chosen.length} what="events" onOffset={setOffset} />
+        <Pager {...page} total={chosen.length} what="events" />
       </div>
       {error !== "" && <p class="trouble">{error}</p>}
       {chosen.length === 0 && <p class="empty">{all === null ? "Loading …" : "No matching events."}</p>}
