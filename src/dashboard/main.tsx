@@ -3,6 +3,7 @@
 import "./language.ts";
 import "uplot/dist/uPlot.min.css";
 import "./styles/base.css";
+import "./styles/state.css";
 import "./styles/parts.css";
 import "./styles/map.css";
 import { render } from "preact";
