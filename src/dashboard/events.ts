@@ -48,7 +48,8 @@ export function eventsOf(gatewayz: Gatewayz, leafz: Leafz): TimelineEvent[] {
       events.push(...modes.map((event) => modeEvent(name, "inbound", event)));
   }
   for (const remote of leafz.remotes) {
-    events.push(...connectionEvents(remote.name, remote.history));
+    const hub = `${remote.remote_cluster ?? remote.name} (${remote.account})`;
+    events.push(...connectionEvents(hub, remote.history));
   }
   const ended = [...(gatewayz.ended_lately ?? []), ...(leafz.ended_lately ?? [])];
   events.push(...ended.map(endedEvent));

@@ -3,11 +3,11 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { bytes, bytesPerSecond, duration, many, perSecond } from "../documents/format.ts";
-import { LINK_KINDS, LINK_STATES, type Link } from "../documents/links.ts";
+import { busiestOf, LINK_KINDS, LINK_STATES, type Link } from "../documents/links.ts";
 import { AccountsPanel } from "./accounts.tsx";
 import { Chart } from "./chart.tsx";
 import { clock } from "./clock.ts";
-import { hrefOf, useLive } from "./hooks.ts";
+import { hrefOf, useFirst, useLive } from "./hooks.ts";
 import { LanesPanel } from "./lanes.tsx";
 import { ServersPanel } from "./servers.tsx";
 import { Name, StateBadge } from "./state.tsx";
@@ -21,9 +21,10 @@ export function LinksPage({ path: [wanted = ""] }: { path: readonly string[] }):
     return () => live.follow(null);
   }, [live, leaf]);
   const { picture } = live;
+  const busiest = useFirst(busiestOf(picture?.links ?? [])?.key ?? null);
   if (picture === null) return <p class="empty">Loading …</p>;
   const { links, now } = picture;
-  const link = links.find(({ key }) => key === wanted) ?? (wanted === "" ? links[0] : undefined);
+  const link = links.find(({ key }) => key === (wanted || busiest)) ?? (wanted === "" ? links[0] : undefined);
   return (
     <>
       <h2 class="visually-hidden">Links</h2>

@@ -283,10 +283,11 @@ function leafLink(leaf: Leaf): Link {
   };
 }
 
-export function compressionText(leaf: Leaf): string {
-  if (leaf.compression === undefined) return "none";
-  const ratio = leaf.out_compression_ratio;
-  return ratio === undefined ? leaf.compression : `${leaf.compression}, ${ratio.toFixed(1)} : 1`;
+/** Framing makes short messages longer, so a ratio is shown only if something is saved. */
+export function compressionText({ compression, out_compression_ratio: ratio = 1 }: Leaf): string {
+  if (compression === undefined) return "none";
+  if (compression === "s2_uncompressed") return "none while the round trip is short";
+  return ratio > 1 ? `${compression}, ${ratio.toFixed(1)} : 1` : compression;
 }
 
 function facts(all: Readonly<Record<string, string | undefined>>): [string, string][] {

@@ -17,7 +17,7 @@ import {
   sentText,
   timeOf,
 } from "../../src/documents/format.ts";
-import { busiestAccount, busiestOf, type Link, linksOf } from "../../src/documents/links.ts";
+import { busiestAccount, busiestOf, compressionText, type Link, linksOf } from "../../src/documents/links.ts";
 import { routeLinks } from "../../src/documents/routes.ts";
 import type { Gatewayz } from "../../src/documents/shapes/gatewayz.ts";
 import type { Leaf, Leafz } from "../../src/documents/shapes/leafz.ts";
@@ -339,4 +339,19 @@ test("routes are links, and so are servers of the cluster that are down", () => 
     { name: "east-2", state: "up", rttMillis: 1, out: { messages: 7, bytes: 70 } },
     { name: "10.0.0.3:6222", state: "down", why: "Dial Failed; refused" },
   ]);
+});
+
+test("the timeline names a hub by its cluster and account", () => {
+  const history = [{ at: "2026-01-02T03:04:05Z", event: "connected" }];
+  const remotes = [{ name: "192.0.2.1:7422", remote_cluster: "east", account: "SHOP", history }];
+  const events = eventsOf({ inbound_gateways: {} } as Gatewayz, { remotes } as unknown as Leafz);
+  expect(events.map(({ link }) => link)).toEqual(["east (SHOP)"]);
+});
+
+test.each([
+  ["s2_uncompressed", 0.9, "none while the round trip is short"],
+  ["s2_fast", 0.9, "s2_fast"],
+  ["s2_fast", 3.14, "s2_fast, 3.1 : 1"],
+])("the compression %s with a ratio of %p is shown as %p", (compression, out_compression_ratio, text) => {
+  expect(compressionText({ compression, out_compression_ratio } as Leaf)).toBe(text);
 });

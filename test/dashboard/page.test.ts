@@ -103,6 +103,20 @@ describeInBrowser("the page", () => {
     }
   });
 
+  test("leaves five sixths of a phone's screen to the content", async () => {
+    const { page } = await open(peopled(), PHONE);
+    const { y, height } = (await page.getByRole("navigation").boundingBox())!;
+    expect(y + height).toBeLessThan(PHONE.viewport.height / 6);
+  });
+
+  test("opens the page of links on the busiest one", async () => {
+    const instance = peopled();
+    instance.feed(instance.spoke("busy"), "LMSG a 0\r\n\r\n".repeat(100));
+    const { page } = await open(instance);
+    await page.getByRole("tab", { name: "Links" }).click();
+    expect(await page.locator(".link-head h3").textContent()).toBe("busy");
+  });
+
   test("sorts tables on a phone too, where they have no head", async () => {
     const { page } = await open(peopled(), PHONE);
     await page.getByRole("tab", { name: "Clients" }).click();
