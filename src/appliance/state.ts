@@ -1,6 +1,7 @@
 // Snapshot of the server's internal state for diagnosis. SIGQUIT prints it, and bug reports include it.
 
-import { type Sliced, sortedInSlices } from "../monitoring/slices.ts";
+import { pick } from "../monitoring/pick.ts";
+import type { Sliced } from "../monitoring/slices.ts";
 import type { Core } from "../server/core.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { Appliance } from "./appliance.ts";
@@ -27,11 +28,10 @@ export function* stateOf(appliance: Appliance): Sliced<object> {
 
 function* coreState(core: Core): Sliced<object> {
   const sessions = [...core.sessions.values()];
-  const waiting = yield* sortedInSlices(
-    sessions,
-    ({ egress }) => egress.pendingBytes,
-    (a, b) => b - a,
-  );
+  const waiting = yield* pick(sessions, {
+    order: [({ egress }) => egress.pendingBytes],
+    limit: SESSIONS_MAX,
+  });
   return {
     connections: sessions.length,
     clients: core.clients.size,
@@ -50,19 +50,14 @@ function* coreState(core: Core): Sliced<object> {
       cached_answers: core.forwarder.cache.count,
       mapped_replies_lost: core.forwarder.replies.lost,
     },
-    sessions: waiting.slice(0, SESSIONS_MAX).map((session) => sessionState(session, core.now())),
+    sessions: waiting.items.map((session) => sessionState(session, core.now())),
   };
 }
 
 /** The accounts whose cache entries were invalidated most often: shows a cache that does not help. */
 function* generationsOf({ accounts, users, generations }: Core): Sliced<object> {
-  const most = yield* sortedInSlices(
-    [...users.own],
-    (account) => generations.of(account),
-    (a, b) => b - a,
-  );
-  const shown = most.slice(0, ACCOUNTS_MAX);
-  return Object.fromEntries(shown.map((account) => [accounts.text(account), generations.of(account)]));
+  const { items } = yield* pick(users.own, { order: [(id) => generations.of(id)], limit: ACCOUNTS_MAX });
+  return Object.fromEntries(items.map((account) => [accounts.text(account), generations.of(account)]));
 }
 
 function sessionState(session: Session, now: number): object {

@@ -15,14 +15,16 @@ import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
 
 const LIMIT = 100;
 
-const COLUMNS: readonly Column<Pick<SubscriptionDetail, "subject" | "qgroup">>[] = [
+type Subject = Pick<SubscriptionDetail, "subject" | "qgroup">;
+
+const COLUMNS: readonly Column<Subject>[] = [
   { title: "Subject", cell: ({ subject }) => <Name text={subject} of="subject" /> },
   { title: "Queue group", cell: ({ qgroup }) => (qgroup === undefined ? "" : <Name text={qgroup} />) },
 ];
 
 /** A page of subjects, from /gatewayz or /leafz. */
 interface Wanted {
-  readonly subjects: readonly Pick<SubscriptionDetail, "subject" | "qgroup">[];
+  readonly subjects: readonly Subject[];
   readonly total: number;
   readonly isCut: boolean;
   /** The account's interest mode on a gateway; "" for leaf nodes, which always send all their interest. */
@@ -166,7 +168,7 @@ function wantedOf(answer: Gatewayz | Leafz, gateway: string): Wanted {
 }
 
 function pageOf(
-  subjects: readonly Pick<SubscriptionDetail, "subject" | "qgroup">[],
+  subjects: readonly Subject[],
   of: { readonly subscriptions_total?: number; readonly subscriptions_truncated?: boolean } | undefined,
   mode: string,
 ): Wanted {

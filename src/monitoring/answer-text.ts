@@ -12,8 +12,8 @@ const ANSWER_BYTES_MAX = 96 * MIB;
 /** Number of characters that are encoded in one step. */
 const ENCODED_AT_ONCE = 65_536;
 
-/** Longer lists are written entry by entry. */
-const LIST_IN_ONE = 100;
+/** An object or list with more values, at any depth, is written entry by entry. */
+const VALUES_AT_ONCE = 100;
 
 export class AnswerText {
   readonly #chunks: Uint8Array[] = [];
@@ -86,9 +86,15 @@ function smallText(value: unknown, indent: string, line: string): string {
   return line === "" ? text : text.replaceAll("\n", line);
 }
 
-/** Whether this is a plain value, or a short array or object of plain values. */
 function isSmall(value: unknown): boolean {
-  if (typeof value !== "object" || value === null) return true;
+  return roomAfter(value, VALUES_AT_ONCE) >= 0;
+}
+
+/** Subtracts the number of values in `value` from `room`. Stops counting below 0. */
+function roomAfter(value: unknown, room: number): number {
+  if (typeof value !== "object" || value === null) return room;
   const values = Array.isArray(value) ? value : Object.values(value);
-  return values.length <= LIST_IN_ONE && values.every((each) => typeof each !== "object" || each === null);
+  let left = room - values.length;
+  for (let i = 0; i < values.length && left >= 0; i++) left = roomAfter(values[i], left);
+  return left;
 }

@@ -1,5 +1,6 @@
-// Support for work in slices, so that messages are forwarded in between. All monitoring answers are made this
-// way, whoever asks for them.
+// Work in slices, so that messages are forwarded in between. Fields and sums of documents are plain
+// functions. Only work that takes long with many connections or subjects pauses: choosing the entries of a
+// list (pick.ts), making their rows, walking through subjects, and writing the text (answer-text.ts).
 
 import type { Millis } from "../lib/clock.ts";
 
@@ -9,9 +10,6 @@ export type Sliced<T> = Generator<void, T>;
 
 /** Duration of one slice. */
 const SLICE_MILLIS: Millis = 2;
-
-/** Number of items that are sorted in one step. */
-const SORTED_AT_ONCE = 100;
 
 /** Number of short looks, such as at one connection or subject, in one step. */
 const ITEMS_AT_ONCE = 32;
@@ -59,42 +57,12 @@ export function* forEachInSlices<T>(items: Iterable<T>, look: (item: T) => void)
   }
 }
 
-/** Sorts like `toSorted`. The key of each item is read once, since it may change between two slices. */
-export function* sortedInSlices<T, K>(
-  items: readonly T[],
-  keyOf: (item: T) => K,
-  compare: (a: K, b: K) => number,
-): Sliced<T[]> {
-  type Keyed = { readonly key: K; readonly item: T };
-  let runs: Keyed[][] = [];
-  for (let from = 0; from < items.length; from += SORTED_AT_ONCE) {
-    const run = items.slice(from, from + SORTED_AT_ONCE).map((item) => ({ key: keyOf(item), item }));
-    runs.push(run.sort((a, b) => compare(a.key, b.key)));
+/** Like `map`, with a pause after each row. An item may have closed before its row is made. */
+export function* rowsOf<T, Row>(items: readonly T[], rowOf: (item: T) => Row): Sliced<Row[]> {
+  const rows: Row[] = [];
+  for (const item of items) {
+    rows.push(rowOf(item));
     yield;
   }
-  while (runs.length > 1) {
-    const merged: Keyed[][] = [];
-    for (let i = 0; i < runs.length; i += 2)
-      merged.push(yield* mergedInSlices(runs[i]!, runs[i + 1], compare));
-    runs = merged;
-  }
-  return (runs[0] ?? []).map(({ item }) => item);
-}
-
-function* mergedInSlices<K, T extends { readonly key: K }>(
-  left: T[],
-  right: readonly T[] | undefined,
-  compare: (a: K, b: K) => number,
-): Sliced<T[]> {
-  if (right === undefined) return left;
-  const merged: T[] = [];
-  for (let [i, j] = [0, 0]; i < left.length || j < right.length; ) {
-    const [a, b] = [left[i], right[j]];
-    const isLeft = b === undefined || (a !== undefined && compare(a.key, b.key) <= 0);
-    merged.push(isLeft ? a! : b);
-    if (isLeft) i++;
-    else j++;
-    if (merged.length % SORTED_AT_ONCE === 0) yield;
-  }
-  return merged;
+  return rows;
 }

@@ -6,9 +6,10 @@ import { jsonInSlices } from "../../src/monitoring/answer-text.ts";
 import { accstatz } from "../../src/monitoring/documents/accstatz.ts";
 import { subsz, subszOptions } from "../../src/monitoring/documents/subsz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
+import { pick } from "../../src/monitoring/pick.ts";
 import { Query } from "../../src/monitoring/query.ts";
 import { MonitorServer } from "../../src/monitoring/server.ts";
-import { runAtOnce, sortedInSlices } from "../../src/monitoring/slices.ts";
+import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
 import { type BudgetClock, TimeBudget } from "../../src/monitoring/time-budget.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
@@ -261,17 +262,24 @@ test("subscriptions that end between two slices are not listed, and neither are 
   expect(new Set(subscriptions_list.map(({ subject }) => subject)).size).toBe(subscriptions_list.length);
 });
 
-test("a list sorted in slices has the right order, also if its keys change meanwhile", () => {
-  const items = Array.from({ length: 5_000 }, (_, i) => ({ key: (i * 7_919) % 997, i }));
-  const sorted = items.toSorted((a, b) => a.key - b.key);
-  const slices = sortedInSlices(
-    items,
-    ({ key }) => key,
-    (a, b) => a - b,
-  );
-  for (let i = 0; i < 50; i++) expect(slices.next().done).toBe(false);
-  for (const item of items) item.key = 0;
-  expect(runAtOnce(slices).map(({ i }) => i)).toEqual(sorted.map(({ i }) => i));
+test.each([
+  [0, 5_000],
+  [0, 1],
+  [130, 250],
+  [3_990, 100],
+  [9_000, 10],
+])("pick gives the page at %i of up to %i, also if keys change after they were read", (offset, limit) => {
+  const items = Array.from({ length: 5_000 }, (_, i) => ({ count: (i * 7_919) % 97, name: `n${i % 3}`, i }));
+  type Item = (typeof items)[number];
+  const wanted = ({ i }: Item): boolean => i % 5 !== 0;
+  const sorted = items.filter(wanted).sort((a, b) => b.count - a.count || a.name.localeCompare(b.name));
+  const countOnce = (item: Item): number => {
+    const { count } = item;
+    item.count = 0;
+    return count;
+  };
+  const picked = runAtOnce(pick(items, { wanted, order: [countOnce, ({ name }) => name], offset, limit }));
+  expect(picked).toEqual({ items: sorted.slice(offset, offset + limit), total: 4_000 });
 });
 
 describe("JSON written in slices equals that of JSON.stringify", () => {

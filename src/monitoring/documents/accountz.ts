@@ -1,12 +1,14 @@
 // /accountz: the list of accounts, and details of one account. Source: monitoring.md.
 
-import type { Accountz } from "../../documents/shapes/clients.ts";
+import type { AccountDetail, Accountz } from "../../documents/shapes/clients.ts";
+import type { Core } from "../../server/core.ts";
+import { pick } from "../pick.ts";
 import { type Query, QueryError } from "../query.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
 import { head } from "./document.ts";
-import { isPaged, type Listing, listingOptions, pageOf, WHOLE } from "./listing.ts";
+import { isPaged, type Listing, listingOptions, selectionOf, WHOLE } from "./listing.ts";
 import { countSubscriptions, sublistStats } from "./subsz.ts";
 
 export interface AccountzOptions {
@@ -29,30 +31,31 @@ export function* accountz(
   const fields = { ...head(source), system_account: system };
   if (account === "") {
     const names = [...core.users.own].map((id) => core.accounts.text(id));
-    const { items, total } = yield* pageOf(names, listing, { name: (name) => name }, (name) => [name]);
+    const selection = selectionOf(listing, { name: (name: string) => name }, (name) => [name]);
+    const { items, total } = yield* pick(names, selection);
     return { ...fields, accounts: items, ...(items.length < total || isPaged(listing) ? { total } : {}) };
   }
+  return { ...fields, account_detail: accountDetail(core, account) };
+}
+
+/** Throws QueryError for an unknown account. */
+export function accountDetail(core: Core, account: string): AccountDetail {
   const id = core.accounts.idOf(account);
   if (!core.hasAccount(id)) throw new QueryError(`Account ${account} does not exist`);
   let clients = 0;
-  yield* forEachInSlices(core.clients, (client) => {
-    if (client.account === id) clients++;
-  });
+  for (const client of core.clients) if (client.account === id) clients++;
   const subscriptions = countSubscriptions(core, account);
   return {
-    ...fields,
-    account_detail: {
-      account_name: account,
-      ...(account === system ? { is_system: true } : {}),
-      expired: false,
-      complete: true,
-      jetstream_enabled: false,
-      leafnode_connections: core.leafsOf(id).length,
-      client_connections: clients,
-      subscriptions,
-      name_tag: nameTag(core, account),
-      ...accountFields(core, account),
-      sublist_stats: sublistStats(subscriptions),
-    },
+    account_name: account,
+    ...(id === core.users.system ? { is_system: true } : {}),
+    expired: false,
+    complete: true,
+    jetstream_enabled: false,
+    leafnode_connections: core.leafsOf(id).length,
+    client_connections: clients,
+    subscriptions,
+    name_tag: nameTag(core, account),
+    ...accountFields(core, account),
+    sublist_stats: sublistStats(subscriptions),
   };
 }

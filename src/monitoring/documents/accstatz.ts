@@ -5,12 +5,13 @@ import type { Core } from "../../server/core.ts";
 import { type AccountFlows, type Direction, Flows, noFlows } from "../../server/flows.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { pick } from "../pick.ts";
 import type { Query } from "../query.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import { forEachInSlices, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { head } from "./document.ts";
-import { isPaged, type Listing, listingOptions, pageOf, WHOLE } from "./listing.ts";
+import { isPaged, type Listing, listingOptions, selectionOf, WHOLE } from "./listing.ts";
 
 export interface AccstatzOptions {
   /** Includes accounts without connections. */
@@ -33,19 +34,17 @@ export function* accstatz(
   const used = [...connected]
     .filter(([, { clients, leafs }]) => unused || clients + leafs > 0)
     .map(([id, counts]): Named => [core.accounts.text(id), id, counts]);
-  const { items, total } = yield* pageOf(used, listing, ORDERS, ([name]) => [name]);
-  const account_statz: AccountStat[] = [];
-  yield* forEachInSlices(items, ([name, id, { clients, leafs, subscriptions }]) => {
-    account_statz.push({
-      acc: name,
-      name,
-      conns: clients,
-      leafnodes: leafs,
-      total_conns: clients + leafs,
-      num_subscriptions: subscriptions,
-      ...trafficFields(traffic.get(id) ?? noFlows()),
-    });
-  });
+  const selection = selectionOf(listing, ORDERS, ([name]) => [name]);
+  const { items, total } = yield* pick(used, selection);
+  const account_statz = yield* rowsOf(items, ([name, id, { clients, leafs, subscriptions }]) => ({
+    acc: name,
+    name,
+    conns: clients,
+    leafnodes: leafs,
+    total_conns: clients + leafs,
+    num_subscriptions: subscriptions,
+    ...trafficFields(traffic.get(id) ?? noFlows()),
+  }));
   return { ...head(source), account_statz, ...(items.length < total || isPaged(listing) ? { total } : {}) };
 }
 

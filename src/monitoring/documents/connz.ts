@@ -15,15 +15,16 @@ import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import { pick } from "../pick.ts";
 import { type Query, QueryError, type Subs } from "../query.ts";
-import { forEachInSlices, Pace, type Sliced, sortedInSlices } from "../slices.ts";
+import { forEachInSlices, Pace, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
 import { connectionFields, inAccount, linkedLeafs, tlsFields } from "./connection.ts";
 import { Budget, head, omitEmpty, page } from "./document.ts";
 import { timeText } from "./format.ts";
 import { peerSubjects } from "./peer-subjects.ts";
-import { EVERY_SUBJECT, listFields, subscriptionLists, subscriptionsIn } from "./subject-list.ts";
+import { EVERY_SUBJECT, subscriptionLists, subscriptionsIn } from "./subject-list.ts";
 
 export interface ConnzOptions {
   readonly sort: SortName;
@@ -83,52 +84,50 @@ export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Con
   const now = core.now();
   const { offset, limit } = page(options.offset, options.cid > 0 ? 1 : options.limit);
   const ofAccount = inAccount(core, options.account);
-  const isListed = (session: Listed["session"]): boolean =>
+  const isListed = ({ session }: Listed): boolean =>
     (options.kind === null || session.kind === options.kind) && ofAccount(session);
   const open = options.state === "closed" ? [] : yield* openEntries(core, isListed);
-  const over = options.state === "open" ? [] : closedEntries(core).filter(({ session }) => isListed(session));
-  const chosen = yield* selected(core, options, open, over);
-  const shown = (yield* sorted(chosen, options.sort, now)).slice(offset, offset + limit);
-  const budget = new Budget();
-  const leafs = shown.map(({ session }) => session).filter((session) => session instanceof LeafSession);
-  const lists = options.subs === "none" ? null : yield* peerSubjects(core, leafs, EVERY_SUBJECT, budget);
-  const subjectsOf = function* ({ session }: Listed): Sliced<SubjectFields> {
-    if (session instanceof EndedSession) return {};
-    if (session instanceof LeafSession)
-      return leafLists(session, lists?.get(session.id)?.subjects ?? [], options.subs);
-    return yield* subscriptionLists(core, subscriptionsIn(session), options.subs, budget);
-  };
-  const connections: Client[] = [];
-  for (const entry of shown) {
-    yield;
-    connections.push({ ...entryFields(source, entry, options, now), ...(yield* subjectsOf(entry)) });
-  }
+  const closed = options.state === "open" ? [] : closedEntries(core).filter(isListed);
+  const { cid, user, mqttClient, filterSubject, sort, subs } = options;
+  // As in nats-server, the subject filters open connections only.
+  const interested = filterSubject === "" ? open : yield* interestedIn(core, open, filterSubject);
+  const { items: shown } = yield* pick([...interested, ...closed], {
+    // There is no MQTT listener, so no client has an MQTT id.
+    wanted: ({ session }) =>
+      mqttClient === "" && (cid === 0 || session.id === cid) && (user === "" || userOf(session) === user),
+    order: [(entry) => ORDERS[sort](entry, now), ORDERS.cid],
+    offset,
+    limit,
+  });
+  const subjects = subs === "none" ? null : yield* subjectsOf(core, shown, subs);
+  const connections = yield* rowsOf(shown, (entry) => ({
+    ...entryFields(source, entry, options, now),
+    ...subjects?.get(entry.session.id),
+  }));
   return {
     ...head(source),
     num_connections: shown.length,
-    total: open.length + over.length,
+    total: open.length + closed.length,
     offset,
     limit,
     connections,
   };
 }
 
-function* selected(
-  core: Core,
-  options: ConnzOptions,
-  open: readonly Listed[],
-  over: readonly Listed[],
-): Sliced<Listed[]> {
-  const { cid, user, mqttClient, filterSubject } = options;
-  if (mqttClient !== "") return []; // There is no MQTT listener, so no client matches.
-  const wanted = ({ session }: Listed): boolean =>
-    (cid === 0 || session.id === cid) && (user === "" || userOf(session) === user);
-  const opened = open.filter(wanted);
-  // As in nats-server, the subject filters open connections only.
-  return [
-    ...(filterSubject === "" ? opened : yield* interestedIn(core, opened, filterSubject)),
-    ...over.filter(wanted),
-  ];
+/** The subjects of the open connections among these, by id. */
+function* subjectsOf(core: Core, entries: readonly Listed[], subs: Subs): Sliced<Map<number, SubjectFields>> {
+  const budget = new Budget();
+  const leafs = entries.map(({ session }) => session).filter((session) => session instanceof LeafSession);
+  const ofLeafs = yield* peerSubjects(core, leafs, EVERY_SUBJECT, budget);
+  const lists = new Map<number, SubjectFields>();
+  for (const { session } of entries) {
+    const { id } = session;
+    if (session instanceof LeafSession) lists.set(id, ofLeafs.get(id)!.fields(session.rows.count, subs));
+    if (session instanceof ClientSession)
+      lists.set(id, yield* subscriptionLists(core, session, subs, budget));
+    yield;
+  }
+  return lists;
 }
 
 function* interestedIn(core: Core, entries: readonly Listed[], filter: string): Sliced<Listed[]> {
@@ -185,21 +184,12 @@ function identityOf(session: Listed["session"]): ShownIdentity | null {
   return "identity" in session && !(session instanceof LeafSolicited) ? session.identity : null;
 }
 
-/** The subjects of a leaf node, either as plain text or in the shape of a client's subscriptions. */
-function leafLists({ id, rows }: LeafSession, subjects: readonly string[], subs: Subs): SubjectFields {
-  if (subs === "none" || rows.count === 0) return {};
-  const lines =
-    subs === "list" ? subjects : subjects.map((subject) => ({ subject, sid: subject, msgs: 0, cid: id }));
-  return listFields(lines, subs, subjects.length < rows.count);
-}
-
-function* openEntries(core: Core, isListed: (session: Listed["session"]) => boolean): Sliced<Listed[]> {
+function* openEntries(core: Core, isListed: (entry: Listed) => boolean): Sliced<Listed[]> {
   const entries: Listed[] = [];
-  for (const sessions of [core.clients, linkedLeafs(core)]) {
-    yield* forEachInSlices<ClientSession | LeafSession>(sessions, (session) => {
-      if (isListed(session)) entries.push({ session, stop: null, reason: "" });
-    });
-  }
+  yield* forEachInSlices([...core.clients, ...linkedLeafs(core)], (session) => {
+    const entry = { session, stop: null, reason: "" };
+    if (isListed(entry)) entries.push(entry);
+  });
   return entries;
 }
 
@@ -223,52 +213,33 @@ export function subscriptionCount(session: Listed["session"]): number {
   return session instanceof LeafSession ? session.rows.count : session.subscriptions.size;
 }
 
-type Figure = (entry: Listed, now: Millis) => number;
+type Figure = (entry: Listed, now: Millis) => number | string;
 
 const counter =
   (index: number): Figure =>
   ({ session }) =>
     session.counters[index]!;
 
-/** The direction and the value to compare. */
+/** Sort keys: the largest number comes first. */
 const ORDERS = {
-  cid: [1, ({ session }) => session.id],
-  start: [1, ({ session }) => session.id],
-  subs: [-1, ({ session }) => subscriptionCount(session)],
-  pending: [-1, ({ session }) => session.egress.pendingBytes],
-  msgs_to: [-1, counter(Count.OutMessages)],
-  msgs_from: [-1, counter(Count.InMessages)],
-  bytes_to: [-1, counter(Count.OutBytes)],
-  bytes_from: [-1, counter(Count.InBytes)],
-  last: [-1, ({ session }) => session.lastActivity],
-  idle: [-1, ({ session }, now) => now - session.lastActivity],
-  uptime: [1, ({ session, stop }, now) => (stop ?? now) - session.startedAt],
-  stop: [-1, ({ stop }) => stop ?? 0],
-  reason: [1, () => 0],
-  rtt: [-1, ({ session }) => session.heartbeat.rttMillis],
-} as const satisfies Record<string, readonly [1 | -1, Figure]>;
+  cid: ({ session }) => -session.id,
+  start: ({ session }) => -session.id,
+  subs: ({ session }) => subscriptionCount(session),
+  pending: ({ session }) => session.egress.pendingBytes,
+  msgs_to: counter(Count.OutMessages),
+  msgs_from: counter(Count.InMessages),
+  bytes_to: counter(Count.OutBytes),
+  bytes_from: counter(Count.InBytes),
+  last: ({ session }) => session.lastActivity,
+  idle: ({ session }, now) => now - session.lastActivity,
+  uptime: ({ session, stop }, now) => session.startedAt - (stop ?? now),
+  stop: ({ stop }) => stop ?? 0,
+  reason: ({ reason }) => reason,
+  rtt: ({ session }) => session.heartbeat.rttMillis,
+} as const satisfies Record<string, Figure>;
 
 export type SortName = keyof typeof ORDERS;
 
 function isSortName(name: string): name is SortName {
   return Object.hasOwn(ORDERS, name);
-}
-
-/** Equal entries are sorted by id. */
-function sorted(entries: readonly Listed[], name: SortName, now: Millis): Sliced<Listed[]> {
-  const [direction, figure]: readonly [1 | -1, Figure] = ORDERS[name];
-  const keyOf = (entry: Listed) => ({
-    figure: direction * figure(entry, now),
-    text: name === "reason" ? entry.reason : "",
-    id: entry.session.id,
-  });
-  return sortedInSlices(
-    entries,
-    keyOf,
-    (a, b) => a.figure - b.figure || compare(a.text, b.text) || a.id - b.id,
-  );
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -16,11 +16,12 @@ import { changesOf } from "../../sessions/gateway/mode-history.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundAccount, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { OutboundAccounts } from "../../sessions/gateway/outbound-accounts.ts";
+import { pick } from "../pick.ts";
 import type { Subs } from "../query.ts";
-import { forEachInSlices, Pace, type Sliced, sortedInSlices } from "../slices.ts";
+import { Pace, type Sliced } from "../slices.ts";
 import { type Budget, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
-import { isPaged, type Listing, type Orders, pageOf, WHOLE } from "./listing.ts";
+import { isPaged, type Listing, type Orders, selectionOf, WHOLE } from "./listing.ts";
 import { EVERY_SUBJECT, type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
 
@@ -57,12 +58,12 @@ export function* accountFields(
   budget: Budget,
 ): Sliced<GatewayAccounts> {
   const { listing = WHOLE } = options;
-  const { items, total } = yield* pageOf(
-    yield* chosen(core, session.accounts, options.account),
-    listing,
-    ORDERS,
-    ([name]) => [name],
-  );
+  const selection = selectionOf(listing, ORDERS, ([name]) => [name]);
+  const order = [...selection.order, ORDERS.name];
+  const { items, total } = yield* pick(chosen(core, session.accounts, options.account), {
+    ...selection,
+    order,
+  });
   const accounts: GatewayAccountInfo[] = [];
   for (const [name, state] of items) {
     yield;
@@ -112,20 +113,12 @@ function refusedFields({ ruleHits }: State): Partial<GatewayAccountInfo> {
   return { ...omitEmpty({ refused: total, refused_by: last }), ...rules };
 }
 
-function* chosen(core: Core, accounts: Accounts, only: string): Sliced<Named[]> {
-  if (only !== "") {
-    const state = accounts.get(core.accounts.idOf(only));
-    return state === undefined ? [] : [[only, state]];
-  }
-  const named: Named[] = [];
-  yield* forEachInSlices<[number, State]>(accounts, ([id, state]) => {
-    named.push([core.accounts.text(id), state]);
-  });
-  return yield* sortedInSlices(
-    named,
-    ([name]) => name,
-    (a, b) => (a < b ? -1 : 1),
-  );
+/** Reads the accounts one by one, since a region may name very many. */
+function chosen(core: Core, accounts: Accounts, only: string): Iterable<Named> {
+  if (only === "")
+    return Iterator.from<[number, State]>(accounts).map(([id, state]) => [core.accounts.text(id), state]);
+  const state = accounts.get(core.accounts.idOf(only));
+  return state === undefined ? [] : [[only, state]];
 }
 
 function modeFields(core: Core, name: string, state: State): ModeFields {

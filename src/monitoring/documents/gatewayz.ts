@@ -21,7 +21,7 @@ import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { Remote } from "../../sessions/gateway/remotes.ts";
 import type { Query, Subs } from "../query.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { connectionFields, noConnection, pendingFields, tlsFields } from "./connection.ts";
 import { Budget, head, omitEmpty } from "./document.ts";
@@ -102,7 +102,10 @@ class GatewayView {
     if (name !== "" && shown.length === 0) return null;
     shown.sort((a, b) => (a.name < b.name ? -1 : 1));
     const byName: [string, OutboundGateway][] = [];
-    for (const remote of shown) byName.push([remote.name, yield* this.#outbound(remote)]);
+    for (const remote of shown) {
+      const connected = remote.session?.confirmed ? remote.session : null;
+      byName.push([remote.name, this.#outbound(remote, connected, yield* this.#accountsOf(connected))]);
+    }
     return Object.fromEntries(byName);
   }
 
@@ -116,7 +119,7 @@ class GatewayView {
         (this.options.name !== "" && gateway !== this.options.name)
       )
         continue;
-      const document = yield* this.#inbound(session);
+      const document = this.#inbound(session, yield* this.#accountsOf(session));
       const list = byName.get(gateway);
       if (list === undefined) byName.set(gateway, [document]);
       else list.push(document);
@@ -124,21 +127,16 @@ class GatewayView {
     return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  *#outbound(remote: Remote): Sliced<OutboundGateway> {
-    yield;
-    const { session } = remote;
-    const connected = session?.confirmed ? session : null;
+  #outbound(remote: Remote, connected: GatewayOutbound | null, accounts: GatewayAccounts): OutboundGateway {
     return {
       configured: remote.explicit,
       ...omitEmpty({ resumptions: remote.resumptions }),
       connection:
-        connected === null
-          ? { ...noConnection(), dropped: 0, suppressed: 0 }
-          : yield* this.#dialed(connected),
+        connected === null ? { ...noConnection(), dropped: 0, suppressed: 0 } : this.#dialed(connected),
       ...(connected === null ? {} : peerFields(connected)),
       ...(connected === null ? {} : this.#lanesOf(connected)),
       ...remoteFields(this.#core.world.clock, remote, remote.urls.all.map(urlKey)),
-      ...(connected === null ? {} : yield* this.#accountsOf(connected)),
+      ...accounts,
       ...usageFields(this.#core, remote.name, "", this.options.history),
       ...(this.options.history ? { history: remoteHistory(this.#core.world.clock, remote) } : {}),
       ...(connected === null ? {} : this.#modesOf(connected)),
@@ -150,8 +148,9 @@ class GatewayView {
     return laneFields(session, lossesOf(before, [session]));
   }
 
-  *#accountsOf(session: GatewayOutbound | GatewayInbound): Sliced<GatewayAccounts> {
-    if (!this.options.accounts) return {};
+  *#accountsOf(session: GatewayOutbound | GatewayInbound | null): Sliced<GatewayAccounts> {
+    yield;
+    if (session === null || !this.options.accounts) return {};
     return yield* accountFields(this.#core, session, this.options, this.#budget);
   }
 
@@ -159,28 +158,23 @@ class GatewayView {
     return this.options.history && modes.recent.length > 0 ? { modes: modeEvents(this.#core, modes) } : {};
   }
 
-  *#inbound(session: GatewayInbound): Sliced<GatewayInfo> {
-    yield;
+  #inbound(session: GatewayInbound, accounts: GatewayAccounts): GatewayInfo {
     let unwanted = 0;
-    yield* forEachInSlices(session.accounts.values(), (state) => {
-      unwanted += state.undelivered;
-    });
+    for (const state of session.accounts.values()) unwanted += state.undelivered;
     return {
       configured: false,
       connection: { ...this.#connection(session, session.serverId, 0), unwanted },
       ...peerFields(session),
-      ...(yield* this.#accountsOf(session)),
+      ...accounts,
       ...this.#modesOf(session),
     };
   }
 
-  *#dialed(session: GatewayOutbound): Sliced<GatewayConnection> {
+  #dialed(session: GatewayOutbound): GatewayConnection {
     let suppressed = 0;
-    yield* forEachInSlices(session.accounts.kept.values(), (state) => {
-      suppressed += state.suppressed;
-    });
+    for (const state of session.accounts.kept.values()) suppressed += state.suppressed;
     const connection = { ...this.#connection(session, session.serverId, session.interestCount), suppressed };
-    // Nobody is connected, but messages wait, and the counters go on.
+    // While the connection is lost, messages wait and the counters go on.
     return session.awaySince === NEVER ? connection : { ...connection, cid: 0 };
   }
 

@@ -13,14 +13,15 @@ import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import { pick } from "../pick.ts";
 import type { Query } from "../query.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import { rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
-import { linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";
+import { inAccount, linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";
 import { Budget, head, omitEmpty } from "./document.ts";
 import { rttText, timeText, uptimeText } from "./format.ts";
 import { laneFields } from "./lanes.ts";
-import { isPaged, type Listing, listingOptions, type Orders, pageOf, WHOLE } from "./listing.ts";
+import { isPaged, type Listing, listingOptions, type Orders, selectionOf, WHOLE } from "./listing.ts";
 import { pairFields } from "./pair.ts";
 import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
 import { recentlyClosed } from "./recently-closed.ts";
@@ -81,12 +82,9 @@ export function leafzOptions(query: Query): LeafzOptions {
 export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Leafz> {
   const { core } = source;
   const { account, listing = WHOLE, subjects = EVERY_SUBJECT } = options;
-  const links = yield* chosenLinks(core, options);
-  const page = yield* pageOf(links, listing, ORDERS, ({ link, account: name }) => [
-    link.remoteName,
-    name,
-    link.cluster,
-  ]);
+  const links = chosenLinks(core, options);
+  const namesOf = ({ link, account: name }: Named): string[] => [link.remoteName, name, link.cluster];
+  const page = yield* pick(links, selectionOf(listing, ORDERS, namesOf));
   const shown = page.items.map(({ link }) => link);
   const lists = options.subs ? yield* peerSubjects(core, shown, subjects, new Budget()) : null;
   const loops = loopsByPeer(core);
@@ -96,12 +94,10 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Lea
     all.map(({ session, options }) => [session, options.index]),
   );
   const paged = isPaged(listing);
-  const leafs: Leaf[] = [];
-  for (const link of shown) {
+  const leafs = yield* rowsOf(shown, (link) => {
     const looped = loops.get(peerKey(link.account, link.remoteName)) ?? 0;
-    leafs.push(leafRow(source, link, lists?.get(link.id) ?? null, indexes.get(link), looped));
-    yield;
-  }
+    return leafRow(source, link, lists?.get(link.id) ?? null, indexes.get(link), looped);
+  });
   return {
     ...head(source),
     leafnodes: links.length,
@@ -114,16 +110,11 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Lea
   };
 }
 
-function* chosenLinks(core: Core, options: LeafzOptions): Sliced<Named[]> {
-  const { account, id = 0, solicited = null } = options;
-  const chosen: Named[] = [];
-  yield* forEachInSlices(linkedLeafs(core), (link) => {
-    const name = nameOf(core, link);
-    const isOfAccount = account === "" || name === account;
-    const isOfKind = solicited === null || link.solicited === solicited;
-    if (isOfAccount && isOfKind && (id === 0 || link.id === id)) chosen.push({ link, account: name });
-  });
-  return chosen;
+function chosenLinks(core: Core, { account, id = 0, solicited = null }: LeafzOptions): Named[] {
+  return linkedLeafs(core)
+    .filter(inAccount(core, account))
+    .filter((link) => (solicited === null || link.solicited === solicited) && (id === 0 || link.id === id))
+    .map((link) => ({ link, account: nameOf(core, link) }));
 }
 
 /** Remotes that are not connected come first, otherwise the order of the configuration. */
@@ -158,7 +149,7 @@ function leafRow(
     rtt: rttText(link.heartbeat.rttMillis),
     ...trafficFields(counters),
     subscriptions: rows.count,
-    ...(subjects === null || rows.count === 0 ? {} : subjects.fields(rows.count)),
+    ...subjects?.fields(rows.count, "list"),
     ...omitEmpty({ compression: link.compression, websocket: link.transport.webSocket }),
     ...peerFields(link, index),
     ...tlsFields(source, link),

@@ -6,6 +6,7 @@ import type { Core } from "../../server/core.ts";
 import { InterestKind, Kind } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import type { Subs } from "../query.ts";
 import { Pace, type Sliced } from "../slices.ts";
 import type { Budget } from "./document.ts";
 import { type SubjectOptions, SubjectPage } from "./subject-list.ts";
@@ -16,7 +17,10 @@ export class PeerSubjects {
   readonly #page: SubjectPage;
   #count = 0;
 
-  constructor(options: SubjectOptions) {
+  constructor(
+    private readonly id: number,
+    options: SubjectOptions,
+  ) {
     this.#page = new SubjectPage(options);
   }
 
@@ -30,13 +34,12 @@ export class PeerSubjects {
     return true;
   }
 
-  get subjects(): readonly string[] {
-    return this.#lines;
-  }
-
-  /** `wanted`: number of subjects that the peer wants. */
-  fields(wanted: number): SubjectFields {
-    return this.#page.fields(this.#lines, "list", this.#count < wanted);
+  /** As text, or in the shape of a client's subscriptions. `wanted`: how many subjects the peer wants. */
+  fields(wanted: number, subs: Subs): SubjectFields {
+    if (wanted === 0) return {};
+    const detailOf = (subject: string) => ({ subject, sid: subject, msgs: 0, cid: this.id });
+    const lines = subs === "list" ? this.#lines : this.#lines.map(detailOf);
+    return this.#page.fields(lines, subs, this.#count < wanted);
   }
 }
 
@@ -47,7 +50,7 @@ export function* peerSubjects(
   options: SubjectOptions,
   budget: Budget,
 ): Sliced<ReadonlyMap<number, PeerSubjects>> {
-  const lists = new Map(links.map(({ id }) => [id, new PeerSubjects(options)]));
+  const lists = new Map(links.map(({ id }) => [id, new PeerSubjects(id, options)]));
   // Bounds the scan for all connections together, since each account is scanned once.
   const page = new SubjectPage(options);
   for (const [account, wanted] of rowsByAccount(links)) {

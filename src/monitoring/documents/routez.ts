@@ -1,7 +1,6 @@
 // /routez: nats-server's fields of the routes to the other servers of this cluster, plus the servers that
 // this one dials. Source: monitoring.md, nats-server 2.15.
 
-import type { SubjectFields } from "../../documents/shapes/parts.ts";
 import type { RouteConnection, RouteRemoteInfo, Routez } from "../../documents/shapes/routez.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
@@ -15,7 +14,7 @@ import { tlsFields, trafficFields, wireFields } from "./connection.ts";
 import { Budget, head, omitEmpty } from "./document.ts";
 import { rttText, timeText, uptimeText } from "./format.ts";
 import { peerSubjects } from "./peer-subjects.ts";
-import { EVERY_SUBJECT, listFields } from "./subject-list.ts";
+import { EVERY_SUBJECT } from "./subject-list.ts";
 
 export function* routez(source: MonitorSource, subs: Subs = "none"): Sliced<Routez> {
   const { core } = source;
@@ -29,7 +28,7 @@ export function* routez(source: MonitorSource, subs: Subs = "none"): Sliced<Rout
     num_routes: ready.length,
     routes: ready.map((session) => ({
       ...routeFields(source, session, core.now()),
-      ...(lists === null ? {} : subjectLists(session, lists.get(session.id)?.subjects ?? [], subs)),
+      ...lists?.get(session.id)?.fields(session.interest.count, subs),
     })),
     ...omitEmpty({ remotes: [...remotes.all.values()].map((remote) => remoteFields(core, remote)) }),
   };
@@ -63,14 +62,6 @@ function routeFields(source: MonitorSource, session: RouteSession, now: Millis):
     }),
     ...tlsFields(source, session),
   };
-}
-
-/** The subjects as plain text or in the shape of a client's subscriptions. */
-function subjectLists(session: RouteSession, subjects: readonly string[], subs: Subs): SubjectFields {
-  const { count } = session.interest;
-  if (count === 0) return {};
-  const details = () => subjects.map((subject) => ({ subject, sid: subject, msgs: 0, cid: session.id }));
-  return listFields(subs === "list" ? subjects : details(), subs, subjects.length < count);
 }
 
 /** A server that this one dials, configured or learned. */

@@ -2,13 +2,14 @@
 // nats-server has no such endpoint.
 
 import type { KnownServer, Serversz } from "../../documents/shapes/servers.ts";
+import { pick } from "../pick.ts";
 import type { Query } from "../query.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import { forEachInSlices, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import type { OtherServer } from "../system-account/other-servers.ts";
 import { head, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
-import { type Listing, listingOptions, type Orders, pageOf } from "./listing.ts";
+import { type Listing, listingOptions, type Orders, selectionOf } from "./listing.ts";
 
 const ORDERS = {
   // A single server may have no cluster.
@@ -29,20 +30,18 @@ export function* serversz(source: MonitorSource, listing: Listing<ServerOrder>):
   const now = core.now();
   known.look(now);
   const isSilent = (server: OtherServer): boolean => known.isSilent(server, now);
+  const all = [...known.all];
   const present = new Set<string>();
-  yield* forEachInSlices(known.all, (server) => {
+  yield* forEachInSlices(all, (server) => {
     if (!isSilent(server)) present.add(ORDERS.cluster(server));
   });
   // A server that was restarted has another id.
-  const listed: OtherServer[] = [];
-  yield* forEachInSlices(known.all, (server) => {
-    if (!isSilent(server) || !present.has(ORDERS.cluster(server))) listed.push(server);
-  });
-  const { items, total } = yield* pageOf(listed, listing, ORDERS, ({ name, cluster }) => [name, cluster]);
-  const servers: KnownServer[] = [];
-  yield* forEachInSlices(items, (server) => {
+  const listed = all.filter((server) => !isSilent(server) || !present.has(ORDERS.cluster(server)));
+  const selection = selectionOf(listing, ORDERS, ({ name, cluster }) => [name, cluster]);
+  const { items, total } = yield* pick(listed, selection);
+  const servers = yield* rowsOf(items, (server) => {
     const state = isSilent(server) ? "silent" : server.isLame ? "lame duck" : "running";
-    servers.push(fieldsOf(server, state, timeText(core.world.clock, server.heardAt)));
+    return fieldsOf(server, state, timeText(core.world.clock, server.heardAt));
   });
   return { ...head(source), total, servers };
 }

@@ -107,15 +107,14 @@ export function* subscriptionsIn(client: ClientSession): Generator<Subscription>
  *  without subscriptions. */
 export function* subscriptionLists(
   core: Core,
-  subscriptions: Iterable<Subscription>,
+  client: ClientSession,
   subs: Subs,
   budget: Budget,
 ): Sliced<SubjectFields> {
-  if (subs === "none") return {};
   const lines: SubjectLine[] = [];
   const pace = new Pace();
   let cut = false;
-  for (const subscription of subscriptions) {
+  for (const subscription of subscriptionsIn(client)) {
     cut = !budget.line();
     if (cut) break;
     lines.push(
@@ -129,7 +128,7 @@ export function* subscriptionLists(
   return listFields(lines, subs, cut);
 }
 
-export function listFields(lines: readonly SubjectLine[], subs: Subs, cut: boolean): SubjectFields {
+function listFields(lines: readonly SubjectLine[], subs: Subs, cut: boolean): SubjectFields {
   const name: keyof SubjectFields = subs === "list" ? "subscriptions_list" : "subscriptions_list_detail";
   return { [name]: lines, ...(cut ? { subscriptions_truncated: true } : {}) };
 }

@@ -17,7 +17,8 @@ import {
 import type { InboundMode } from "../../sessions/gateway/inbound-account.ts";
 import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
 import type { OutboundMode } from "../../sessions/gateway/outbound-account.ts";
-import { forEachInSlices, type Sliced, sortedInSlices } from "../slices.ts";
+import { pick } from "../pick.ts";
+import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { type GatewayLink, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
@@ -58,13 +59,15 @@ export function* scrapeAccounts(
   const crossings = yield* seriesOf(past, links);
   const { own } = core.users;
   const rank = ({ account }: AccountSeries): number => (own.has(account) ? 0 : ACCOUNT_COUNT_MAX) + account;
-  const sorted = yield* sortedInSlices(crossings, rank, (a, b) => a - b);
-  const shown = sorted.slice(0, ACCOUNT_SERIES_MAX);
+  const { items: shown, total } = yield* pick(crossings, {
+    order: [(series) => -rank(series)],
+    limit: ACCOUNT_SERIES_MAX,
+  });
   for (const crossing of shown) {
     scrapeSeries(scrape, core, past, crossing);
     yield;
   }
-  scrape.add("isthmus_metrics_left_out", labelsOf({ what: "accounts" }), sorted.length - shown.length);
+  scrape.add("isthmus_metrics_left_out", labelsOf({ what: "accounts" }), total - shown.length);
 }
 
 function* seriesOf(past: PastTraffic, links: readonly GatewayLink[]): Sliced<AccountSeries[]> {

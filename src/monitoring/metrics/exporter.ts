@@ -13,7 +13,7 @@ import { WHOLE } from "../documents/listing.ts";
 import { routez } from "../documents/routez.ts";
 import { subsz } from "../documents/subsz.ts";
 import { varz } from "../documents/varz.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import type { Sliced } from "../slices.ts";
 import type { MonitorListener, MonitorSource } from "../source.ts";
 import { ACCOUNT_SERIES_MAX } from "./accounts.ts";
 import type { GatewayLink } from "./gateways.ts";
@@ -62,10 +62,12 @@ export class ExporterScrape {
   *scrape(links: readonly GatewayLink[]): Sliced<void> {
     const { source } = this;
     this.#flatten("gnatsd_varz", varz(source, this.listener));
+    yield;
     const all = { subs: false, offset: 0, limit: 0, account: "", test: "" };
     this.#flatten("gnatsd_subsz", yield* subsz(source, all));
     this.#flatten("gnatsd_routez", yield* routez(source));
-    yield* this.#connz();
+    yield;
+    this.#connz();
     yield* this.#gateways(links);
     yield* this.#leafs();
     yield* this.#accounts();
@@ -103,16 +105,16 @@ export class ExporterScrape {
   }
 
   /** Sums over all connections in /connz. */
-  *#connz(): Sliced<void> {
+  #connz(): void {
     const { core } = this.source;
     const clients = [...core.clients, ...linkedLeafs(core)];
     const sum = makeCounters();
     let [subscriptions, pending] = [0, 0];
-    yield* forEachInSlices(clients, (session) => {
+    for (const session of clients) {
       subscriptions += subscriptionCount(session);
       pending += session.egress.pendingBytes;
       addCounters(sum, session.counters);
-    });
+    }
     const figures = {
       num_connections: clients.length,
       total: clients.length,

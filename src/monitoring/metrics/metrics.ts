@@ -47,6 +47,7 @@ export function* metrics(
   if (only === "" || only === "isthmus") {
     const own = new OwnMetricsWriter(text);
     scrapeProcess(own, source, listener, removedRemotes);
+    yield;
     yield* scrapeAccounts(own, core, removedRemotes, yield* scrapeGateways(own, core, removedRemotes));
     yield* scrapeLeafs(own, core, removedRemotes);
     scrapeRoutes(own, core, removedRemotes);

@@ -68,24 +68,16 @@ export function* countSubscribers(core: Core, payload: Uint8Array): Sliced<numbe
   const account = core.accounts.idOf(acc);
   const bytes = bytesOf(subject);
   if (!core.hasAccount(account) || !isValidSubject(bytes, 0, bytes.length)) return null;
-  if (core.leafsOf(account).length === 0 && !(yield* isConnected(core, account))) return null;
+  const hasClients = core.clients.values().some((client) => client.account === account);
+  if (!hasClients && core.leafsOf(account).length === 0) return null;
   const group = typeof queue === "string" ? Buffer.from(queue, "base64").toString("utf8") : null;
   const fits = isLiteral(bytes, 0, bytes.length)
     ? (pattern: Uint8Array) => matches(pattern, 0, pattern.length, bytes, 0, bytes.length)
     : (pattern: Uint8Array) => covers(bytes, 0, bytes.length, pattern, 0, pattern.length);
-  return yield* rowsOf(core, account, group, fits);
+  return yield* countRows(core, account, group, fits);
 }
 
-function* isConnected(core: Core, account: number): Sliced<boolean> {
-  const pace = new Pace();
-  for (const client of core.clients) {
-    if (client.account === account) return true;
-    if (pace.isOver()) yield;
-  }
-  return false;
-}
-
-function* rowsOf(
+function* countRows(
   core: Core,
   account: number,
   group: string | null,

@@ -1,7 +1,7 @@
 // Table of requests in the system account: the document of each, and its options. Source: nats-server 2.15,
 // events.go.
 
-import { accountz, accountzOptions } from "../documents/accountz.ts";
+import { accountDetail, accountz, accountzOptions } from "../documents/accountz.ts";
 import { accstatz, accstatzOptions } from "../documents/accstatz.ts";
 import { connz, connzOptions } from "../documents/connz.ts";
 import type { Document } from "../documents/document.ts";
@@ -160,9 +160,7 @@ export const ACCOUNT_VIEWS: Readonly<Record<string, AccountView>> = {
   }),
   INFO: {
     shape: NONE,
-    *show(source, _values, account) {
-      return (yield* accountz(source, { account })).account_detail!;
-    },
+    show: ({ core }, _values, account) => inOneStep(() => accountDetail(core, account)),
   },
   STATZ: {
     shape: ACCSTATZ,
