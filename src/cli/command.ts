@@ -1,6 +1,6 @@
 // What a command of the command line declares, and what it is given when it runs.
 
-import type { Environment } from "../config/schema/yaml.ts";
+import type { Environment } from "../config/schema/written.ts";
 import type { Out } from "./output.ts";
 
 export interface Flag {

@@ -67,6 +67,8 @@ export const CHAPTERS: Readonly<Record<string, Keys>> = {
   "The process": PROCESS,
 };
 
+const SYSLOG = { what: "syslog", advice: "log to standard error and let the service manager collect it" };
+
 export const SETTINGS = block(
   {
     ...IDENTITY,
@@ -81,7 +83,7 @@ export const SETTINGS = block(
   {
     ocsp: OCSP,
     ocsp_cache: OCSP,
-    mqtt: { what: "MQTT" },
+    mqtt: { what: "MQTT", advice: "keep MQTT on a nats-server behind this server" },
     jetstream: JETSTREAM,
     store_dir: JETSTREAM,
     storedir: JETSTREAM,
@@ -96,8 +98,8 @@ export const SETTINGS = block(
     trace_headers: { what: "tracing only headers", off: OFF },
     max_traced_msg_len: { what: "a size limit for traced messages" },
     logtime_utc: { what: "log times in UTC", off: OFF },
-    syslog: { what: "syslog", off: OFF },
-    remote_syslog: { what: "syslog" },
+    syslog: { ...SYSLOG, off: OFF },
+    remote_syslog: SYSLOG,
     prof_port: { what: "profiling over HTTP" },
     prof_block_rate: { what: "profiling over HTTP" },
     proxy_protocol: { what: "the PROXY protocol", off: OFF },

@@ -92,9 +92,7 @@ export interface Spot {
   readonly key: Place;
   readonly value: Place;
   /** The environment variable, as $NAME, or the file that the value came from; null: neither. */
-  readonly variable: string | null;
-  /** The text of a scalar as written; null for other values. */
-  readonly source: string | null;
+  readonly origin: string | null;
 }
 
 /** Maximum number of findings; a final one counts the omitted ones. */
@@ -139,12 +137,12 @@ export class Places {
   onValue(path: Path, message: string, severity: Severity = "error", details: Details = {}): void {
     const spot = this.#nearest(path);
     const exact = spot !== null && spot === this.get(path);
-    this.at(exact ? spot.value : (spot?.key ?? this.#nowhere()), path, message, severity, details);
+    this.at(exact ? spot.value : (spot?.key ?? this.nowhere), path, message, severity, details);
   }
 
   /** Records a finding about a key, independent of its value. */
   onKey(path: Path, message: string, severity: Severity = "error"): void {
-    this.at(this.#nearest(path)?.key ?? this.#nowhere(), path, message, severity);
+    this.at(this.#nearest(path)?.key ?? this.nowhere, path, message, severity);
   }
 
   /** Records a warning about a valid but dangerous setting, at the value or where the key belongs. */
@@ -172,13 +170,16 @@ export class Places {
     this.#findings.push({ ...place, path: formatPath(path), message, severity, ...details });
   }
 
-  /** Returns all findings in the order of the text. */
+  /** Returns all findings in the order of the text, those of included files last. */
   findings(): Finding[] {
-    const findings = [...this.#findings].sort((a, b) => a.line - b.line || a.column - b.column);
+    const included = ({ file, line }: Finding): string => (file === this.file || line === 0 ? "" : file);
+    const findings = this.#findings.toSorted(
+      (a, b) => included(a).localeCompare(included(b)) || a.line - b.line || a.column - b.column,
+    );
     if (this.#leftOut > 0) {
       const message = `${this.#leftOut} more findings are not shown`;
       const severity = this.#leftOutErrors > 0 ? "error" : "warning";
-      findings.push({ ...this.#nowhere(), path: "", message, severity });
+      findings.push({ ...this.nowhere, path: "", message, severity });
     }
     return findings;
   }
@@ -192,15 +193,16 @@ export class Places {
     return this.#leftOutErrors > 0 || this.#findings.some((finding) => finding.severity === "error");
   }
 
+  /** The place of findings about the file as a whole. */
+  get nowhere(): Place {
+    return { file: this.file, line: 0, column: 0 };
+  }
+
   #nearest(path: Path): Spot | null {
     for (let length = path.length; length >= 0; length--) {
       const spot = this.get(path.slice(0, length));
       if (spot !== null) return spot;
     }
     return null;
-  }
-
-  #nowhere(): Place {
-    return { file: this.file, line: 0, column: 0 };
   }
 }

@@ -4,13 +4,13 @@ import { createHash } from "node:crypto";
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { ConfigurationError } from "./finding.ts";
-import { type Imported, importNatsConf, readNatsConf } from "./nats-conf/import.ts";
+import { type Imported, importNatsConf } from "./nats-conf/import.ts";
 import { parseNatsConf } from "./nats-conf/reader.ts";
 import { planSidecar, type SidecarPlan } from "./nats-conf/sidecar.ts";
-import type { FileText } from "./nats-conf/tree.ts";
+import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./overrides.ts";
 import { type Loaded, readConfiguration, type Source } from "./read.ts";
-import type { Environment } from "./schema/yaml.ts";
+import type { Environment, FileText } from "./schema/written.ts";
 
 /** Maximum size of a configuration file, enough for about ten thousand accounts with users. Unit: bytes. */
 export const FILE_BYTES_MAX = 16 * 1024 * 1024;

@@ -44,7 +44,7 @@ export function override(settings: Settings, overrides: Overrides, places: Place
   }
   const place = { file: "command line", line: 0, column: 0 };
   for (const key of Object.keys(replaced)) {
-    places.set([key], { key: place, value: place, variable: null, source: null });
+    places.set([key], { key: place, value: place, origin: null });
   }
   return { ...settings, ...replaced };
 }

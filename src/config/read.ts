@@ -7,11 +7,11 @@ import { checkOperator } from "./blocks/operator.ts";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "./config.ts";
 import { ConfigurationError, type Finding, type Path, Places } from "./finding.ts";
 import { lint } from "./lint/lint.ts";
-import type { FileText } from "./nats-conf/tree.ts";
 import { type Overrides, override } from "./overrides.ts";
-import { check } from "./schema/check.ts";
 import { effectiveOf } from "./schema/effective.ts";
-import { type Environment, locate } from "./schema/yaml.ts";
+import { SettingsReader } from "./schema/reader.ts";
+import type { Environment, FileText, WrittenValue } from "./schema/written.ts";
+import { writtenYaml } from "./schema/yaml.ts";
 
 /** A valid configuration. */
 export interface Loaded {
@@ -20,7 +20,10 @@ export interface Loaded {
   readonly warnings: readonly Finding[];
   /** Returns the configuration for display, with defaults and flags and without secrets. */
   effective(): object;
-  /** `sha256:...` of the file's values; independent of layout and comments. */
+  /**
+   * `sha256:...` of the file's settings, independent of syntax, layout and comments. Secrets are left out:
+   * /varz shows the digest, and a reader could test guessed passwords against it.
+   */
   readonly digest: string;
   /** What each file held that the configuration names or includes, as a digest. */
   readonly files: ReadonlyMap<string, string>;
@@ -47,17 +50,20 @@ export interface Source {
   readonly readFile?: (file: string) => FileText;
 }
 
-/** Reads a configuration. Throws ConfigurationError with all findings if one of them is an error. */
+/** Reads YAML. Throws ConfigurationError with all findings if one of them is an error. */
 export function readConfiguration(text: string, source: Source): Loaded {
+  return readWritten((places) => writtenYaml(text, places, source.environment), source);
+}
+
+/** The same for any syntax. `parse` returns null after it has recorded why the text cannot be read. */
+export function readWritten(parse: (places: Places) => WrittenValue | null, source: Source): Loaded {
+  const { readFile = noFile, environment, overrides = {} } = source;
   const places = new Places(source.file);
-  const { readFile = noFile } = source;
-  const secretFiles = new Set<string>();
-  const plain = locate(text, SETTINGS, places, source.environment, (file) => {
-    secretFiles.add(file);
-    return readFile(file);
-  });
-  if (plain === null) throw new ConfigurationError(places.findings());
-  const settings = override(check(plain, places), source.overrides ?? {}, places);
+  const written = parse(places);
+  if (written === null) throw new ConfigurationError(places.findings());
+  const reader = new SettingsReader(places, environment, readFile);
+  const ofFile = reader.read(SETTINGS, written);
+  const settings = override(ofFile, overrides, places);
   checkRules(settings, places);
   const operator = checkOperator(settings, places, readFile);
   for (const { path, file } of namedFiles(settings)) {
@@ -71,9 +77,9 @@ export function readConfiguration(text: string, source: Source): Loaded {
   return {
     configuration: build(settings, operator),
     warnings: findings,
-    digest: digestOf(plain),
+    digest: digestOf(effectiveOf(ofFile)),
     files: new Map(),
-    secretFiles: [...secretFiles],
+    secretFiles: [...reader.secretFiles],
     effective: () => effectiveOf(settings),
   };
 }

@@ -58,8 +58,8 @@ describe("a configuration", () => {
     ]);
     expect(exitCode).toBe(0);
     expect(lines).toEqual([
-      expect.stringMatching(/^notes\.conf:2:3 jetstream: not converted: no support for JetStream; /),
-      expect.stringMatching(/^notes\.conf:3:1 mqtt: not converted: no support for MQTT; /),
+      expect.stringMatching(/^notes\.conf:2:3 jetstream: not supported yet: JetStream; /),
+      expect.stringMatching(/^notes\.conf:3:1 mqtt: not supported yet: MQTT; /),
       "isthmus: notes.conf was converted except for 2 lines",
     ]);
   });
@@ -73,7 +73,7 @@ describe("a configuration", () => {
     ]);
     expect(exitCode).toBe(1);
     expect(lines).toEqual([
-      "wrong.conf:2:1 port: a port must be between 1 and 65535, or -1 for a free port, not 70000",
+      "wrong.conf:2:7 port: a port must be between 1 and 65535, or -1 for a free port, not 70000",
       "isthmus: the server cannot start with the result: fix 1 error first",
     ]);
     expect(readFileSync(output, "utf8")).toContain("port: 70000");
@@ -126,9 +126,9 @@ describe("-c with a file that ends in .conf", () => {
     expect(await check(write("cannot.conf", text))).toEqual({
       exitCode: 1,
       lines: [
-        expect.stringMatching(/^cannot\.conf:2:1 jetstream: not converted: no support for JetStream; /),
-        "cannot.conf:3:40 leafnodes.tls.cert_file: no.pem: no such file",
-        "cannot.conf:3:59 leafnodes.tls.key_file: no.pem: no such file",
+        expect.stringMatching(/^cannot\.conf:2:1 jetstream: not supported yet: JetStream; /),
+        "cannot.conf:3:51 leafnodes.tls.cert_file: no.pem: no such file",
+        "cannot.conf:3:69 leafnodes.tls.key_file: no.pem: no such file",
         "isthmus: 3 errors in the configuration",
       ],
     });

@@ -11,8 +11,16 @@ describe("keys", () => {
     ["zzzzzzzz: 1", ["isthmus.yaml:1:1 zzzzzzzz: unknown key"]],
     ["leafnode: {}", ["isthmus.yaml:1:1 leafnode: unknown key; did you mean leafnodes?"]],
     ["websockets: {}", ["isthmus.yaml:1:1 websockets: unknown key; did you mean websocket?"]],
-    ["mqtt: {port: 1883}", ["isthmus.yaml:1:1 mqtt: not supported yet: MQTT"]],
-    ["jetstream: true", ["isthmus.yaml:1:1 jetstream: not supported yet: JetStream"]],
+    [
+      "mqtt: {port: 1883}",
+      ["isthmus.yaml:1:1 mqtt: not supported yet: MQTT; keep MQTT on a nats-server behind this server"],
+    ],
+    [
+      "jetstream: true",
+      [
+        "isthmus.yaml:1:1 jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server",
+      ],
+    ],
     [
       "cluster: {write_timeout: close}",
       ["isthmus.yaml:1:11 cluster.write_timeout: not supported yet: other behaviour on slow writes"],
@@ -28,7 +36,14 @@ describe("keys", () => {
     ["port: 1\nhost: h\nport: 2", ["isthmus.yaml:3:1 port: duplicate key: line 1 already has it as port"]],
     ["host: h\nNet: g", ["isthmus.yaml:2:1 host: duplicate key: line 1 already has it as host"]],
     ["? [a]\n: 1", ["isthmus.yaml:1:3: a key must be a plain name"]],
-    ["__proto__: {}", ["isthmus.yaml:1:1: a key must be a plain name"]],
+    ["__proto__: {}", ["isthmus.yaml:1:1 __proto__: unknown key"]],
+    ["accounts: {__proto__: {}}", ["isthmus.yaml:1:12 accounts: a key must be a plain name"]],
+    [
+      "gateway: {name: a, host: h, link: {weights: {$G: }}}",
+      [
+        "isthmus.yaml:1:46 gateway.link.weights.$G: expected a whole number of shares, got nothing; write 1000",
+      ],
+    ],
     ["constructor: {}", ["isthmus.yaml:1:1 constructor: unknown key"]],
   ];
   test.each(CASES)("%p", (text, expected) => expect(findings(text)).toEqual(expected));

@@ -151,7 +151,7 @@ describe("a region of a super-cluster", () => {
 
   test("reports only JetStream", () => {
     const notes = result.notes.map((note) => note.split(":").slice(0, 4).join(":"));
-    expect(notes).toEqual(["nats.conf:16:1 jetstream: not converted"]);
+    expect(notes).toEqual(["nats.conf:16:1 jetstream: not supported yet"]);
   });
 
   test("keeps environment variables instead of their secret values", () => {

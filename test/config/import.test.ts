@@ -71,9 +71,6 @@ describe("values", () => {
     const { yaml, notes } = imported("port: 0\nmax_payload: 0");
     expect(bareYaml(yaml)).toEqual([EVERYWHERE]);
     expect(notes).toEqual([]);
-    expect(yaml).toContain(
-      "# port (nats.conf:1:1): omitted: nats-server uses the default for an empty value",
-    );
   });
 
   test("that YAML would read as another type are quoted", () => {
@@ -161,6 +158,7 @@ describe("addresses", () => {
     expect(listens("listen: 5222")).toEqual(["listen: 0.0.0.0:5222"]);
     expect(listens('listen: ":5222"')).toEqual(["listen: 0.0.0.0:5222"]);
     expect(listens("gateway { name: A }")).toEqual([EVERYWHERE, "gateway:", `  ${EVERYWHERE}`, "  name: A"]);
+    expect(listens("cluster { listen: 6222 }")).toEqual(["cluster:", "  listen: 0.0.0.0:6222", EVERYWHERE]);
     expect(listens("leaf { port: 7422 }")).toEqual([
       EVERYWHERE,
       "leafnodes:",
@@ -214,7 +212,7 @@ describe("comments", () => {
     ]);
   });
 
-  test("name an included file above its keys", () => {
+  test("of an include and of the included file stand above its keys", () => {
     const files = { "auth.conf": "# who\naccounts { A {} }\nno_auth_user: a", "rest.conf": "name: A" };
     const text = "port: 4222\n# users\ninclude 'auth.conf'\ngateway { include rest.conf }\ndebug: true";
     expect(
@@ -223,11 +221,8 @@ describe("comments", () => {
         .filter((line) => /^ *#/.test(line))
         .slice(2),
     ).toEqual([
-      ...["# From auth.conf:", "# users", "# who"],
-      ...[
-        "  # nats-server listens on all addresses by default; here this must be configured.",
-        "  # From rest.conf:",
-      ],
+      ...["# users", "# who"],
+      ...["  # nats-server listens on all addresses by default; here this must be configured."],
     ]);
   });
 });
@@ -237,33 +232,26 @@ describe("settings that cannot be imported", () => {
     const text =
       "# streams\njetstream: enabled\nport: 4222\ncluster {\n  name: A\n  write_timeout: close\n}\nprot: 1\n";
     const { yaml, notes, isUsable } = imported(text);
-    const writes =
-      "no support for other behaviour on slow writes; there is no replacement; make sure that nothing needs it";
-    const said = {
-      jetstream:
-        "not converted: no support for JetStream; keep JetStream on the nats-servers behind this server",
-      writes: `not converted: ${writes}`,
-      prot: "not converted: unknown key; did you mean port?",
-    };
     expect(notes).toEqual([
-      `nats.conf:2:1 jetstream: ${said.jetstream}`,
-      `nats.conf:6:3 cluster.write_timeout: ${said.writes}`,
-      `nats.conf:8:1 prot: ${said.prot}`,
+      "nats.conf:2:1 jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server",
+      "nats.conf:6:3 cluster.write_timeout: not supported yet: other behaviour on slow writes",
+      "nats.conf:8:1 prot: unknown key; did you mean port?",
     ]);
     expect(isUsable).toBe(true);
-    const rows = yaml.split("\n");
-    expect(rows).toContain(`# jetstream (nats.conf:2:1): ${said.jetstream}`);
-    expect(rows[rows.indexOf("port: 4222") - 1]).toStartWith("host");
-    expect(rows[rows.indexOf("  name: A") + 1]).toBe(`  # write_timeout (nats.conf:6:3): ${said.writes}`);
-    expect(rows.at(-2)).toBe(`# prot (nats.conf:8:1): ${said.prot}`);
+    expect(bareYaml(yaml)).toEqual(["cluster:", "  name: A", EVERYWHERE, "port: 4222"]);
+    expect(yaml).toEndWith(notes.map((note) => `# ${note}\n`).join(""));
   });
 
-  test("leave no empty block, and are not reported if they are off in any case", () => {
-    const { yaml, notes } = imported("jetstream: disabled\ncluster { write_timeout: close }");
-    expect(bareYaml(yaml)).toEqual([EVERYWHERE]);
-    expect(notes).toHaveLength(1);
-    expect(yaml).toContain("# write_timeout (nats.conf:2:11): not converted");
-    expect(yaml).toContain("# jetstream (nats.conf:1:1): omitted: this is the behaviour here");
+  test("are not reported if they are off in any case", () => {
+    const { yaml, notes } = imported("jetstream: disabled");
+    expect([bareYaml(yaml), notes]).toEqual([[EVERYWHERE], []]);
+  });
+
+  test("leave their block, so that a listener does not lose its TLS", () => {
+    const text = "host: h\ntls { certs: [{cert_file: c, key_file: k}] }";
+    const { yaml, isUsable } = imported(text);
+    expect([bareYaml(yaml), isUsable]).toEqual([["host: h", "tls: {}"], false]);
+    expect(direct(text)).toContain("nats.conf:2:7 tls.certs: not supported yet: several certificates");
   });
 
   test("are kept, so that the server does not start, if they may restrict access", () => {
@@ -272,7 +260,8 @@ describe("settings that cannot be imported", () => {
     const { yaml, notes, findings, isUsable } = imported(text);
     expect(bareYaml(yaml)).toContain("    ocsp_peer: true");
     expect(notes).toEqual([
-      "nats.conf:3:35 leafnodes.tls.ocsp_peer: not converted: no support for OCSP; it may restrict access, so the line is kept and the server does not start with it: remove it if nothing needs it",
+      "nats.conf:3:35 leafnodes.tls.ocsp_peer: not supported yet: OCSP",
+      "nats.conf:3:35 leafnodes.tls.ocsp_peer: warning: it may restrict access, so the line is kept and the server does not start with it; remove it if nothing needs it",
     ]);
     expect(findings).toEqual([]);
     expect(isUsable).toBe(false);
@@ -282,9 +271,8 @@ describe("settings that cannot be imported", () => {
     const text = 'host: h\naccounts { A { users: [ {user: a, password: p, permissions: {pubish: "x"}} ] } }';
     const { notes, isUsable, yaml } = imported(text);
     expect(notes).toEqual([
-      expect.stringContaining(
-        "nats.conf:2:62 accounts.A.users[0].permissions.pubish: not converted: unknown key; did you mean publish? it may",
-      ),
+      "nats.conf:2:62 accounts.A.users[0].permissions.pubish: unknown key; did you mean publish?",
+      expect.stringContaining("pubish: warning: it may restrict access"),
     ]);
     expect(yaml).toContain("pubish: x");
     expect(isUsable).toBe(false);
@@ -300,7 +288,7 @@ describe("settings that cannot be imported", () => {
   test("are reported at most 200 times", () => {
     const { notes } = imported(Array.from({ length: 300 }, (_, at) => `key${at}: 1`).join("\n"));
     expect(notes).toHaveLength(201);
-    expect(notes).toContain("nats.conf: 100 more notes are not shown; the YAML has all of them");
+    expect(notes).toContain("nats.conf: 100 more findings are not shown");
   });
 });
 
@@ -314,11 +302,11 @@ describe("findings about the resulting YAML", () => {
       files,
     });
     expect(findings).toEqual([
-      "nats.conf:2:1 port: a port must be between 1 and 65535, or -1 for a free port, not 70000",
+      "nats.conf:2:7 port: a port must be between 1 and 65535, or -1 for a free port, not 70000",
       "nats.conf:4:1 gateway.name: the gateway has no name; write name: region-a",
       'users.conf:3:3 authorization.users[0].password: a user without a password; write password: "..."',
       expect.stringMatching(
-        /^users\.conf:4:39 authorization\.users\[1\]\.permissions\.publish: not a subject/,
+        /^users\.conf:4:48 authorization\.users\[1\]\.permissions\.publish: not a subject/,
       ),
     ]);
     expect(isUsable).toBe(false);
@@ -343,10 +331,16 @@ describe("a nats-server configuration used directly", () => {
 
   test("is refused if it has settings that cannot be imported; all findings are reported", () => {
     expect(direct("port: 70000\njetstream {}\nmax_payload: 1\nmax_payload: 2")).toEqual([
-      expect.stringContaining("nats.conf:2:1 jetstream: not converted: no support for"),
+      expect.stringContaining("nats.conf:1:7 port: a port must be between 1"),
+      expect.stringContaining("nats.conf:2:1 jetstream: not supported yet: JetStream"),
       expect.stringContaining("nats.conf:3:1 max_payload: warning: given again at nats.conf:4:1, and that"),
-      expect.stringContaining("nats.conf:1:1 port: a port must be between 1"),
     ]);
+  });
+
+  test("may name the file of a password, like YAML", () => {
+    const [text, world] = ["authorization { user: a, password_file: pw }", { files: { pw: "s3cret\n" } }];
+    expect(direct(text, world)).toMatchObject({ secretFiles: ["pw"] });
+    expect(bareYaml(imported(text, world).yaml)).toContain("  password_file: pw");
   });
 
   test("is accepted with warnings", () => {

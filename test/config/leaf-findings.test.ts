@@ -83,7 +83,12 @@ describe("keys of leaf nodes", () => {
   test.each<Case>([
     ["ping_interval: 5s", ["1 leafnodes.ping_interval: unknown key"]],
     ["isolated: true", ["1 leafnodes.isolated: unknown key; did you mean isolate?"]],
-    ["jetstream: true", ["1 leafnodes.jetstream: not supported yet: JetStream"]],
+    [
+      "jetstream: true",
+      [
+        "1 leafnodes.jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server",
+      ],
+    ],
     [
       "write_timeout: retry",
       ["1 leafnodes.write_timeout: not supported yet: other behaviour on slow writes"],

@@ -3,14 +3,14 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { createUser } from "@nats-io/nkeys";
-import { isScalar, parseDocument, visit } from "yaml";
+import { isScalar, parse, parseDocument, visit } from "yaml";
 import { SETTINGS } from "../../src/config/config.ts";
 import { formatFinding, type Path, Places } from "../../src/config/finding.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
-import { check } from "../../src/config/schema/check.ts";
 import { toJsonSchema } from "../../src/config/schema/json-schema.ts";
+import { SettingsReader } from "../../src/config/schema/reader.ts";
 import { alternative, type Key, type Kind } from "../../src/config/schema/schema.ts";
-import { locate } from "../../src/config/schema/yaml.ts";
+import { writtenYaml } from "../../src/config/schema/yaml.ts";
 
 const FILE = `${import.meta.dir}/../../appliance.yaml`;
 const TEXT = readFileSync(FILE, "utf8");
@@ -51,9 +51,7 @@ function valuesOf(value: unknown, path: readonly string[] = [], into = new Map<s
 
 const LEAF_SEED = new TextDecoder().decode(createUser().getSeed());
 const ENVIRONMENT = { ALICE_PASSWORD: "a", ADMIN_PASSWORD: "b", LEAF_SEED };
-const places = new Places("appliance.yaml");
-const plain = locate(ALL_ON, SETTINGS, places, ENVIRONMENT, () => ({ problem: "no such file" }));
-const values = valuesOf(plain);
+const values = valuesOf(parse(ALL_ON));
 const KEYS = keysOf(SETTINGS);
 
 test("the shipped file has no findings and opens its three listeners on loopback", () => {
@@ -68,7 +66,9 @@ test("the shipped file has no findings and opens its three listeners on loopback
 });
 
 test("the file with every key on has no findings", () => {
-  check(plain, places);
+  const places = new Places("appliance.yaml");
+  const reader = new SettingsReader(places, ENVIRONMENT, () => ({ problem: "no such file" }));
+  reader.read(SETTINGS, writtenYaml(ALL_ON, places, ENVIRONMENT)!);
   expect(places.findings().map(formatFinding)).toEqual([]);
 });
 

@@ -92,3 +92,11 @@ test("the digest depends on the values, not on the format", () => {
   expect(same).toBe(one);
   expect(other).not.toBe(one);
 });
+
+test.each([
+  "authorization: {user: a, password: SECRET}",
+  "authorization: {token: SECRET}",
+  "leafnodes: {remotes: [{urls: [nats://a:SECRET@hub]}]}",
+])("the digest reveals nothing of the secret in %p", (text) => {
+  expect(read(text.replace("SECRET", "one")).digest).toBe(read(text.replace("SECRET", "two")).digest);
+});

@@ -8,10 +8,10 @@ import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../accou
 import { isPublicKey } from "../../accounts/nkey.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import type { FileText } from "../nats-conf/tree.ts";
 import type { Parsed } from "../schema/address.ts";
 import { text } from "../schema/kinds.ts";
 import { choice, key, list, scalar, table } from "../schema/schema.ts";
+import type { FileText } from "../schema/written.ts";
 import {
   type CallerTlsConfiguration,
   type DirectoryConfiguration,

@@ -147,7 +147,7 @@ export function lintPlainPasswords(linted: Linted): void {
   const plain: Path[] = [];
   const take = (password: string | undefined, path: Path): void => {
     // A password from an environment variable is not in the file.
-    if (password === undefined || HASHED.test(password) || places.get(path)?.variable) return;
+    if (password === undefined || HASHED.test(password) || places.get(path)?.origin) return;
     plain.push(path);
   };
   if (areUsersReachable(linted)) {

@@ -1,165 +1,209 @@
-// Imports a nats-server configuration, as YAML text or as a loaded configuration. Findings of the YAML reader
-// are reported at the corresponding place in the original file.
+// Prints a nats-server configuration as YAML, with its comments and under the schema's names. Keys that
+// Isthmus does not have are omitted and reported, unless they may restrict access.
 
-import { Document } from "yaml";
-import { GATEWAY } from "../blocks/gateway.ts";
-import { LEAFNODES } from "../blocks/leafnodes.ts";
-import { WEBSOCKET } from "../blocks/websocket.ts";
+import { Document, type Node, Pair, Scalar, YAMLMap, YAMLSeq } from "yaml";
 import { SETTINGS } from "../config.ts";
-import { ConfigurationError, type Finding, type Place } from "../finding.ts";
-import { type Loaded, readConfiguration, type Source } from "../read.ts";
-import type { Block } from "../schema/schema.ts";
-import { Converter, commentText } from "./convert.ts";
+import {
+  ConfigurationError,
+  type Finding,
+  formatFinding,
+  formatPath,
+  type Path,
+  Places,
+} from "../finding.ts";
+import { readWritten } from "../read.ts";
+import { knownKey, reportOtherKey, unsupportedKey } from "../schema/key-names.ts";
+import { alternative, type Block, type Kind, readScalar, scalar } from "../schema/schema.ts";
+import type { Environment } from "../schema/written.ts";
+import { valueOfVariable } from "../schema/yaml.ts";
+import { restrictsAccess } from "./guards.ts";
 import { parseNatsConf } from "./reader.ts";
-import type { ConfEntry, ConfMap, ConfValue, FileText } from "./tree.ts";
-
-/** `file` is the name of the original; `readFile` reads the files it includes. */
-interface ConfOrigin extends Source {
-  readonly readFile: (file: string) => FileText;
-}
+import type { Commented, ConfEntry, ConfList, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
+import { entriesOf, plainOf, writtenConf } from "./written.ts";
 
 export interface Imported {
   readonly yaml: string;
-  /** Errors: keys that could not be converted. Warnings: keys that were converted to something different. */
+  /** Errors: keys that could not be converted. Warnings: other differences from the original. */
   readonly notes: readonly Finding[];
-  /** Findings of the YAML reader, at places in the original. */
+  /** Findings about the converted keys, at their places in the original. */
   readonly findings: readonly Finding[];
   /** Whether the server starts with the YAML. */
   readonly isUsable: boolean;
 }
 
 /** Converts the text to YAML. Throws ConfigurationError if the original cannot be parsed. */
-export function importNatsConf(text: string, origin: ConfOrigin): Imported {
-  const { yaml, notes, translate } = converted(text, origin);
-  const { loaded, findings } = readOrFindings(yaml, origin);
-  return { yaml, notes, findings: translate(findings), isUsable: loaded !== null };
+export function importNatsConf(text: string, source: ConfSource): Imported {
+  const { root, head } = parseNatsConf(text, source);
+  const printer = new YamlPrinter(new Places(source.file), source.environment);
+  const document = new Document(printer.root(root));
+  const notes = printer.notes.findings();
+  const first = ` Written by isthmus import from ${source.file}.`;
+  document.commentBefore = commentText(head.length > 0 ? [first, "", ...head] : [first]);
+  document.comment = commentText(notes.map((note) => ` ${formatFinding(note)}`));
+  const yaml = document.toString({ lineWidth: 0, flowCollectionPadding: false });
+  const converted = (_map: ConfMap, _kind: Kind, path: Path) => printer.converted.get(formatPath(path))!;
+  try {
+    const { warnings } = readWritten((places) => writtenConf(root, places, converted), source);
+    return { yaml, notes, findings: warnings, isUsable: !printer.hasGuard };
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error;
+    return { yaml, notes, findings: error.findings, isUsable: false };
+  }
+}
+
+/** Maximum length of a list written on one line. Unit: characters. */
+const LINE_LIST_MAX = 90;
+
+/** The kind of values that the schema does not describe. */
+const ANY = scalar(["string", "number", "boolean"], { wants: "a value", example: "1" }, (value) => ({
+  value,
+}));
+
+const KEPT =
+  "it may restrict access, so the line is kept and the server does not start with it; remove it if nothing needs it";
+
+class YamlPrinter {
+  /** The entries of each map that Isthmus understands, by the path of the map. */
+  readonly converted = new Map<string, readonly ConfEntry[]>();
+  /** Whether the YAML has a key that Isthmus refuses. */
+  hasGuard = false;
+
+  constructor(
+    readonly notes: Places,
+    private readonly environment: Environment,
+  ) {}
+
+  /** The top level is in the order of the schema. */
+  root(root: ConfMap): YAMLMap {
+    const order: readonly unknown[] = Object.keys(SETTINGS.keys);
+    const map = this.#map(root, SETTINGS, []);
+    map.items.sort((a, b) => order.indexOf(a.key.value) - order.indexOf(b.key.value));
+    spread(map);
+    return map;
+  }
+
+  #node(value: ConfValue, kind: Kind, path: Path): Node {
+    const isScalar = value.is !== "map" && value.is !== "list";
+    const variable = isScalar ? variableNode(value, kind, this.environment) : null;
+    if (variable !== null) return variable;
+    if (value.variable !== null) {
+      const message = `YAML would interpret $${value.variable} differently, so its current value is written`;
+      this.notes.at(value.place, path, message, "warning");
+    }
+    if (value.is === "map") return this.#map(value, alternative(kind, "map"), path);
+    if (value.is === "list") return this.#list(value, alternative(kind, "list"), path);
+    return scalarNode(value, alternative(kind, "scalar"));
+  }
+
+  /** A block stays even if all its keys are omitted: without `tls`, a listener would accept clear text. */
+  #map(value: ConfMap, kind: Kind, path: Path): YAMLMap<Scalar, Node> {
+    const map = new YAMLMap<Scalar, Node>();
+    const converted: ConfEntry[] = [];
+    this.converted.set(formatPath(path), converted);
+    for (const entry of entriesOf(value, kind, path, this.notes)) {
+      const known = kind.is === "block" ? knownKey(kind, entry.key) : null;
+      if (kind.is !== "block" || known !== null) converted.push(entry);
+      else if (!this.#keepsOtherKey(kind, entry, path)) continue;
+      const inner = known?.kind ?? (kind.is === "table" ? kind.entry : ANY);
+      const node = this.#node(entry.value, inner, [...path, known?.name ?? entry.key]);
+      const key = new Scalar(known === null || known.isInFile ? entry.key : known.name);
+      if (BOOLEAN_WORD.test(key.value)) key.type = "QUOTE_DOUBLE";
+      addComments(entry, key, node);
+      map.items.push(new Pair(key, node));
+    }
+    return map;
+  }
+
+  /** Reports a key that the block does not have, and returns whether the YAML must keep it. */
+  #keepsOtherKey(block: Block, { key, place, value }: ConfEntry, path: Path): boolean {
+    const entry = { key, place, value: writtenConf(value, this.notes) };
+    const isError = reportOtherKey(block, entry, path, this.notes);
+    if (!isError || !restrictsAccess(key, path, unsupportedKey(block, key) === null)) return false;
+    this.notes.at(place, [...path, key], KEPT, "warning");
+    this.hasGuard = true;
+    return true;
+  }
+
+  #list({ items }: ConfList, kind: Kind, path: Path): YAMLSeq {
+    const list = new YAMLSeq<Node>();
+    let length = 0;
+    for (const [at, item] of items.entries()) {
+      const node = this.#node(item.value, kind.is === "list" ? kind.entry : ANY, [...path, at]);
+      addComments(item, node, node);
+      const isPlain = node instanceof Scalar && !node.commentBefore && !node.comment;
+      length += isPlain ? String(node.value).length + 4 : LINE_LIST_MAX;
+      list.items.push(node);
+    }
+    list.flow = length < LINE_LIST_MAX;
+    return list;
+  }
+}
+
+/** `first` begins the line. The comment after a value of several lines moves above it. */
+function addComments({ comments, trailing }: Commented, first: Node, value: Node): void {
+  const after = trailing === null ? [] : [trailing];
+  first.commentBefore = commentText(isOneLine(value) ? comments : [...comments, ...after]);
+  if (isOneLine(value)) value.comment = commentText(after);
+}
+
+function isOneLine(node: unknown): boolean {
+  return node instanceof Scalar || (node instanceof YAMLSeq && node.flow === true);
 }
 
 /**
- * Loads a nats-server configuration directly. Throws ConfigurationError also for keys that could not be
- * converted.
+ * Formats lines for the YAML writer, null for none. Blank lines become a space, because an empty line would
+ * end the comment.
  */
-export function readNatsConf(text: string, origin: ConfOrigin): Loaded {
-  const { yaml, notes, translate } = converted(text, origin);
-  const { loaded, findings } = readOrFindings(yaml, origin);
-  const all = [...notes, ...translate(findings)];
-  if (loaded === null || notes.some(({ severity }) => severity === "error"))
-    throw new ConfigurationError(all);
-  return { ...loaded, warnings: all };
+function commentText(lines: readonly string[]): string | null {
+  if (lines.length === 0) return null;
+  return lines.map((line) => line.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " ") || " ").join("\n");
 }
 
-function readOrFindings(
-  yaml: string,
-  origin: ConfOrigin,
-): { readonly loaded: Loaded | null; readonly findings: readonly Finding[] } {
-  try {
-    const loaded = readConfiguration(yaml, origin);
-    return { loaded, findings: loaded.warnings };
-  } catch (error) {
-    if (!(error instanceof ConfigurationError)) throw error;
-    return { loaded: null, findings: error.findings };
+/** Adds blank lines around blocks and above comments. */
+function spread(map: YAMLMap): void {
+  let wasBlock = true;
+  for (const [at, { key, value }] of map.items.entries()) {
+    const isBlock = !isOneLine(value);
+    if (key instanceof Scalar && at > 0) key.spaceBefore = isBlock || wasBlock || Boolean(key.commentBefore);
+    wasBlock = isBlock;
   }
 }
 
-function converted(text: string, origin: ConfOrigin) {
-  const { root, head } = parseNatsConf(text, origin);
-  const converter = new Converter(origin.environment);
-  const { map, after } = converter.convert(withAddresses(root), SETTINGS);
-  const document = new Document(map);
-  const first = ` Written by isthmus import from ${origin.file}.`;
-  document.commentBefore = commentText(head.length > 0 ? [first, "", ...head] : [first]);
-  document.comment = commentText(after);
-  return {
-    yaml: document.toString({ lineWidth: 0, flowCollectionPadding: false }),
-    notes: inOrder(converter.notes, origin.file),
-    translate,
-  };
-
-  /** Moves findings from the YAML to the original, without those that already have a note. */
-  function translate(findings: readonly Finding[]): Finding[] {
-    const own = findings.filter(({ path }) => !converter.guards.has(path));
-    const placed = own.map((finding) => {
-      return finding.file === origin.file ? { ...finding, ...placeOf(finding.path) } : finding;
-    });
-    return inOrder(placed, origin.file);
-  }
-
-  /** Returns the place of the key, or of its nearest enclosing block. */
-  function placeOf(path: string): Place {
-    for (let at = path; at !== ""; at = at.slice(0, Math.max(0, at.lastIndexOf("."), at.lastIndexOf("[")))) {
-      const place = converter.origins.get(at);
-      if (place !== undefined) return place;
-    }
-    return { file: origin.file, line: 0, column: 0 };
-  }
+function scalarNode(value: ConfScalar, kind: Kind): Scalar {
+  const plain = plainOf(value);
+  const isSuffixed = value.is === "integer" && /[a-z]$/i.test(value.source);
+  if (isSuffixed && readsAlike(kind, value.source, plain)) return bare(value.source);
+  const node = new Scalar(plain);
+  if (typeof plain === "string" && needsQuotes(plain, kind)) node.type = "QUOTE_DOUBLE";
+  return node;
 }
 
-/** Sorts findings by file and position, the main file first. */
-function inOrder(findings: readonly Finding[], main: string): Finding[] {
-  const rank = ({ file }: Finding): string => (file === main ? "" : file);
-  return [...findings].sort((a, b) => {
-    if (a.file !== b.file) return rank(a) < rank(b) ? -1 : 1;
-    return a.line - b.line || a.column - b.column;
-  });
+/** Returns `$NAME` instead of the value, or null if YAML would read the variable as another value. */
+function variableNode(value: ConfScalar, kind: Kind, environment: Environment): Scalar | null {
+  const name = value.variable;
+  if (name === null || !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) return null;
+  const found = valueOfVariable(name, kind, environment);
+  if (found === null || !readsAlike(kind, found.value, plainOf(value))) return null;
+  return bare(`$${name}`);
 }
 
-/** nats-server's DEFAULT_HOST. */
-const EVERYWHERE = "0.0.0.0";
-
-const REMARK = [" nats-server listens on all addresses by default; here this must be configured."];
-
-/** Blocks with a listener; with `onlyWithPort`, the listener is disabled unless a port is given. */
-const LISTENERS = [
-  { name: "gateway", kind: GATEWAY, onlyWithPort: false },
-  { name: "leafnodes", kind: LEAFNODES, onlyWithPort: true },
-  { name: "websocket", kind: WEBSOCKET, onlyWithPort: true },
-];
-
-/** Returns the configuration with nats-server's default addresses written out. */
-function withAddresses(root: ConfMap): ConfMap {
-  const entries = root.entries.map((entry): ConfEntry => {
-    const listener = LISTENERS.find(({ name }) => name === nameOf(SETTINGS, entry));
-    if (listener === undefined || entry.value.is !== "map") return entry;
-    const value = withHost(entry.value, listener.kind, listener.onlyWithPort);
-    return { ...entry, value };
-  });
-  return withHost({ ...root, entries }, SETTINGS, false);
+function readsAlike(kind: Kind, one: unknown, other: unknown): boolean {
+  const [left, right] = [readScalar(kind, one), readScalar(kind, other)];
+  // Two invalid values are only compared; the reader reports them.
+  if ("problem" in left && "problem" in right) return one === other;
+  return "value" in left && "value" in right && JSON.stringify(left.value) === JSON.stringify(right.value);
 }
 
-function nameOf(block: Block, { key }: ConfEntry): string | undefined {
-  return block.names.get(key.toLowerCase());
+function bare(text: string): Scalar {
+  const node = new Scalar(text);
+  node.type = "PLAIN";
+  return node;
 }
 
-function withHost(map: ConfMap, block: Block, onlyWithPort: boolean): ConfMap {
-  const indexOf = (name: string): number =>
-    map.entries.findLastIndex((entry) => nameOf(block, entry) === name);
-  if (indexOf("host") >= 0) return map;
-  const listen = indexOf("listen");
-  if (listen >= 0) {
-    const entry = map.entries[listen]!;
-    const value = withHostIn(entry.value);
-    if (value === null) return map;
-    const comments = [...entry.comments, ...REMARK];
-    return { ...map, entries: map.entries.with(listen, { ...entry, value, comments }) };
-  }
-  const port = indexOf("port");
-  if (port < 0 && onlyWithPort) return map;
-  const place = map.entries[port]?.place ?? map.place;
-  const host: ConfEntry = {
-    key: "host",
-    place,
-    value: { is: "text", value: EVERYWHERE, place, variable: null },
-    comments: REMARK,
-    trailing: null,
-    isVariable: false,
-  };
-  return { ...map, entries: map.entries.toSpliced(Math.max(0, port), 0, host) };
-}
+/** Some YAML readers take these words for booleans. */
+const BOOLEAN_WORD = /^(y|n|yes|no|on|off)$/i;
 
-/** Adds the address to `4222` or `:4222`; returns null if the value has an address. */
-function withHostIn(value: ConfValue): ConfValue | null {
-  const { place } = value;
-  const written = value.is === "integer" ? `:${value.value}` : value.is === "text" ? value.value : "";
-  if (!written.startsWith(":")) return null;
-  return { is: "text", value: `${EVERYWHERE}${written}`, place, variable: null };
+/** Without quotes, `$NAME` would be a variable. */
+function needsQuotes(text: string, { secret }: Kind): boolean {
+  return text.startsWith("$") || BOOLEAN_WORD.test(text) || Boolean(secret);
 }

@@ -1,7 +1,7 @@
 // The parsed form of a nats-server configuration, and the limits of parsing one.
 
 import type { Finding, Place } from "../finding.ts";
-import type { Environment } from "../schema/yaml.ts";
+import type { Environment, FileText } from "../schema/written.ts";
 
 interface Placed {
   readonly place: Place;
@@ -89,9 +89,6 @@ export class ConfFault extends Error {
     super(message);
   }
 }
-
-/** The text of a file, or why it cannot be read. */
-export type FileText = { readonly text: string } | { readonly problem: string };
 
 export interface ConfSource {
   /** The name of the file; includes are resolved relative to it. */

@@ -167,7 +167,11 @@ export const CERT_STORE = { what: "the Windows certificate store" };
 
 export const OCSP = { what: "OCSP", off: OFF };
 
-export const JETSTREAM = { what: "JetStream", off: [false, "disabled", "disable"] };
+export const JETSTREAM = {
+  what: "JetStream",
+  advice: "keep JetStream on the nats-servers behind this server",
+  off: [false, "disabled", "disable"],
+};
 
 export const SLOW_WRITES = { what: "other behaviour on slow writes", off: ["default"] };
 

@@ -98,6 +98,8 @@ export type Keys = Readonly<Record<string, Key>>;
 /** A nats-server key that is not supported here: its description, and the values that mean "off". */
 export interface Unsupported {
   readonly what: string;
+  /** What to do instead. */
+  readonly advice?: string;
   readonly off?: readonly unknown[];
 }
 

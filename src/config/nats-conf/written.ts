@@ -1,0 +1,117 @@
+// The syntax of nats-server for the reader of settings, with nats-server's rules for keys: the last one of a
+// name counts, a key may only define a variable, 0 means the default, and listeners use all addresses.
+
+import type { Path, Places } from "../finding.ts";
+import { type Loaded, readWritten, type Source } from "../read.ts";
+import { knownKey } from "../schema/key-names.ts";
+import { accepts, alternative, type Block, type Kind } from "../schema/schema.ts";
+import type { WrittenValue } from "../schema/written.ts";
+import { parseNatsConf } from "./reader.ts";
+import type { ConfEntry, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
+
+/** Reads a nats-server configuration. Throws ConfigurationError with all findings if one is an error. */
+export function readNatsConf(text: string, source: Source & ConfSource): Loaded {
+  const { root } = parseNatsConf(text, source);
+  return readWritten((places) => writtenConf(root, places), source);
+}
+
+/** `select` returns the entries of a map that are read. */
+export function writtenConf(value: ConfValue, places: Places, select = entriesOf): WrittenValue {
+  const inner = (each: { readonly value: ConfValue }) => writtenConf(each.value, places, select);
+  return {
+    place: value.place,
+    open(kind, path) {
+      if (value.is === "list") return { is: "list", items: value.items.map(inner) };
+      if (value.is === "map") {
+        const entries = select(value, alternative(kind, "map"), path, places);
+        return { is: "map", entries: entries.map((entry) => ({ ...entry, value: inner(entry) })) };
+      }
+      const source = value.is === "integer" ? value.source : String(value.value);
+      const origin = value.variable === null ? null : `$${value.variable}`;
+      return { is: "scalar", value: plainOf(value), source, origin };
+    },
+  };
+}
+
+/** An integer that is too large for a number stays a text. */
+export function plainOf(value: ConfScalar): string | number | boolean {
+  if (value.is !== "integer") return value.value;
+  const number = Number(value.value);
+  return Number.isSafeInteger(number) ? number : value.source;
+}
+
+/** Returns the entries of a map as nats-server understands them, and warns of repeated keys. */
+export function entriesOf(map: ConfMap, kind: Kind, path: Path, places: Places): readonly ConfEntry[] {
+  if (kind.is !== "block") {
+    // In a table such as `accounts`, a single value that is used as a variable is not an entry.
+    const isEntry = ({ isVariable, value: { is } }: ConfEntry) =>
+      !isVariable || is === "map" || is === "list";
+    return lastOfEach(map.entries.filter(isEntry), (key) => key, path, places);
+  }
+  const keys = map.entries.filter(({ key, isVariable }) => !isVariable || knownKey(kind, key) !== null);
+  const last = lastOfEach(
+    keys,
+    (key) => kind.names.get(key.toLowerCase()) ?? key.toLowerCase(),
+    path,
+    places,
+  );
+  const entries = last.filter((entry) => !meansDefault(entry, kind));
+  return kind.names.has("listen") ? withHost({ ...map, entries }, kind) : entries;
+}
+
+function lastOfEach(
+  entries: readonly ConfEntry[],
+  nameOf: (key: string) => string,
+  path: Path,
+  places: Places,
+): ConfEntry[] {
+  const byName = new Map(entries.map((entry) => [nameOf(entry.key), entry]));
+  return entries.filter((entry) => {
+    const last = byName.get(nameOf(entry.key))!;
+    if (last === entry) return true;
+    const { file, line, column } = last.place;
+    const message = `given again at ${file}:${line}:${column}, and that value is used`;
+    places.at(entry.place, [...path, entry.key], message, "warning");
+    return false;
+  });
+}
+
+/** Reports whether the value is a zero that the key does not accept, although it accepts numbers. */
+function meansDefault({ key, value }: ConfEntry, block: Block): boolean {
+  if ((value.is !== "integer" && value.is !== "float") || Number(value.value) !== 0) return false;
+  const kind = knownKey(block, key)?.kind;
+  return kind !== undefined && !accepts(kind, 0) && accepts(kind, 1_000);
+}
+
+/** nats-server's DEFAULT_HOST. */
+const EVERYWHERE = "0.0.0.0";
+
+const REMARK = [" nats-server listens on all addresses by default; here this must be configured."];
+
+/** Returns the entries of a block with a listener, with nats-server's default address written out. */
+function withHost({ entries, place: ofMap }: ConfMap, block: Block): readonly ConfEntry[] {
+  const indexOf = (name: string): number =>
+    entries.findIndex(({ key }) => knownKey(block, key)?.name === name);
+  if (indexOf("host") >= 0) return entries;
+  const listen = indexOf("listen");
+  if (listen >= 0) {
+    const entry = entries[listen]!;
+    const value = withHostIn(entry.value);
+    if (value === null) return entries;
+    return entries.with(listen, { ...entry, value, comments: [...entry.comments, ...REMARK] });
+  }
+  const port = indexOf("port");
+  if (port < 0 && block.keys["port"]!.default === undefined) return entries;
+  const place = entries[port]?.place ?? ofMap;
+  const value = { is: "text", value: EVERYWHERE, place, variable: null } as const;
+  const host = { key: "host", place, value, comments: REMARK, trailing: null, isVariable: false };
+  return entries.toSpliced(Math.max(0, port), 0, host);
+}
+
+/** Adds the address to `4222` or `:4222`; returns null if the value has an address. */
+function withHostIn(value: ConfValue): ConfValue | null {
+  const { place } = value;
+  const written = value.is === "integer" ? `:${value.value}` : value.is === "text" ? value.value : "";
+  if (!written.startsWith(":")) return null;
+  return { is: "text", value: `${EVERYWHERE}${written}`, place, variable: null };
+}

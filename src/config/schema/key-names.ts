@@ -1,0 +1,64 @@
+// Finds the key of the schema for a written name, and reports names that have none.
+
+import type { Path, Places } from "../finding.ts";
+import { flag, text } from "./kinds.ts";
+import { nearest } from "./nearest.ts";
+import type { Block, Kind, Unsupported } from "./schema.ts";
+import type { WrittenEntry } from "./written.ts";
+
+/** The end of a key that names the file of a secret: `password_file` instead of `password`. */
+const FILE_SUFFIX = "_file";
+
+const SECRET_FILE = text("the name of a file", "/run/secrets/password");
+
+export interface KnownKey {
+  /** The name in the schema. */
+  readonly name: string;
+  /** The kind of the written value. */
+  readonly kind: Kind;
+  /** The written value names a file, which holds the value of the key. */
+  readonly isInFile: boolean;
+}
+
+/** Accepts aliases, any case, and `_file` after the name of a secret. Null: the block has no such key. */
+export function knownKey({ keys, names }: Block, written: string): KnownKey | null {
+  const lower = written.toLowerCase();
+  const name = names.get(lower);
+  if (name !== undefined) return { name, kind: keys[name]!.kind, isInFile: false };
+  const secret = lower.endsWith(FILE_SUFFIX) ? names.get(lower.slice(0, -FILE_SUFFIX.length)) : undefined;
+  if (secret === undefined || keys[secret]!.kind.secret !== true) return null;
+  return { name: secret, kind: SECRET_FILE, isInFile: true };
+}
+
+/** Null: the name is no unsupported key of this block. */
+export function unsupportedKey({ unsupported }: Block, written: string): Unsupported | null {
+  const lower = written.toLowerCase();
+  return Object.hasOwn(unsupported, lower) ? unsupported[lower]! : null;
+}
+
+/**
+ * Records the finding for an entry that is no key of the block at `path`, unless its value asks for what
+ * Isthmus does anyway. Returns whether the finding is an error.
+ */
+export function reportOtherKey(block: Block, entry: WrittenEntry, path: Path, places: Places): boolean {
+  const here = [...path, entry.key];
+  const unsupported = unsupportedKey(block, entry.key);
+  if (unsupported === null) {
+    reportUnknown(block, entry, here, places);
+    return true;
+  }
+  const { what, advice, off = [] } = unsupported;
+  const opened = off.length === 0 ? null : entry.value.open(flag(), here);
+  if (opened?.is === "scalar" && off.includes(opened.value)) return false;
+  places.at(entry.place, here, `not supported yet: ${what}${advice === undefined ? "" : `; ${advice}`}`);
+  return true;
+}
+
+function reportUnknown(block: Block, { key, place }: WrittenEntry, path: Path, places: Places): void {
+  // The search for a similar key is slow, and a finding that is only counted needs none.
+  if (places.isFull) return places.at(place, path, "unknown key");
+  const allowed = Object.keys(block.keys);
+  const near = nearest(key.toLowerCase(), [...block.names.keys(), ...Object.keys(block.unsupported)]);
+  if (near === null) places.at(place, path, "unknown key", "error", { allowed });
+  else places.at(place, path, `unknown key; did you mean ${near}?`, "error", { allowed, nearest: near });
+}

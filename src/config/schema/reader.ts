@@ -1,0 +1,184 @@
+// Reads a written configuration along the schema: keys, secrets in files, types and defaults. A wrong value
+// gets a finding and is replaced by its default or omitted, so that the other values can still be checked.
+
+import { isDeepStrictEqual } from "node:util";
+import { assert } from "../../lib/assert.ts";
+import type { Path, Place, Places } from "../finding.ts";
+import { type KnownKey, knownKey, reportOtherKey } from "./key-names.ts";
+import { nameProblem } from "./kinds.ts";
+import { alternative, type Block, type Kind, OTHER_KIND, readScalar, type Scalar } from "./schema.ts";
+import type {
+  Environment,
+  FileText,
+  OpenedScalar,
+  OpenedValue,
+  WrittenEntry,
+  WrittenValue,
+} from "./written.ts";
+import { wrongValue } from "./wrong-value.ts";
+
+/** `${NAME}` within a URL. */
+const IN_URL = /\$\{([A-Za-z_]\w*)\}/g;
+
+/** Its private methods return undefined for an invalid value, which then has a finding. */
+export class SettingsReader {
+  /** The files from which it has read a password or token. */
+  readonly secretFiles = new Set<string>();
+
+  constructor(
+    private readonly places: Places,
+    private readonly environment: Environment,
+    private readonly readFile: (file: string) => FileText,
+  ) {}
+
+  /** Returns the typed settings. If `places` has errors afterwards, they are only fit for further checks. */
+  read<T>(schema: Block<T>, root: WrittenValue): T {
+    return this.#member(schema, root, root.place, []) as T;
+  }
+
+  /** Reads the whole file or an entry of a table. These may be empty if they are blocks: `ORDERS:`. */
+  #member(kind: Kind, written: WrittenValue, key: Place, path: Path): unknown {
+    const opened = this.#open(kind, written, key, path);
+    if (kind.is !== "block") return this.#value(kind, opened, path);
+    const isEmpty = opened?.is === "scalar" && opened.value === null;
+    return (isEmpty ? undefined : this.#value(kind, opened, path)) ?? this.#block(kind, [], path);
+  }
+
+  #open(kind: Kind, written: WrittenValue, key: Place, path: Path): OpenedValue | null {
+    this.places.set(path, { key, value: written.place, origin: null });
+    return written.open(kind, path);
+  }
+
+  #value(expected: Kind, opened: OpenedValue | null, path: Path): unknown {
+    if (opened === null) return this.places.markBroken(path);
+    const kind = alternative(expected, opened.is);
+    if (kind.is === "scalar" && opened.is === "scalar") return this.#scalar(kind, opened, path);
+    if (kind.is === "list" && opened.is === "list") return this.#list(kind.entry, opened.items, path);
+    if (kind.is === "block" && opened.is === "map") return this.#block(kind, opened.entries, path);
+    if (kind.is === "table" && opened.is === "map") return this.#table(kind.entry, opened.entries, path);
+    // A single value may accept a block without looking into it, like the `jetstream` of an account.
+    const outcome = opened.is === "map" ? readScalar(kind, {}) : { problem: OTHER_KIND };
+    return "value" in outcome ? outcome.value : this.#refuse(kind, opened, outcome.problem, path);
+  }
+
+  #block(block: Block, entries: readonly WrittenEntry[], path: Path): unknown {
+    const seen = new Map<string, WrittenEntry>();
+    const values = new Map<string, unknown>();
+    for (const entry of entries) {
+      const known = knownKey(block, entry.key);
+      if (known === null) reportOtherKey(block, entry, path, this.places);
+      else if (this.#isFirst(seen, known.name, entry, path)) {
+        values.set(known.name, this.#key(block, known, entry, [...path, known.name]));
+      }
+    }
+    const settings: Record<string, unknown> = {};
+    for (const [name, key] of Object.entries(block.keys)) {
+      const byDefault = defaultOf(key.kind, key.default);
+      const value = values.get(name) ?? byDefault;
+      if (value !== undefined) settings[name] = value;
+      if (key.withoutEffect !== undefined && !isDeepStrictEqual(value, byDefault)) {
+        this.places.onKey([...path, name], `without effect: ${key.withoutEffect}`, "warning");
+      }
+    }
+    return settings;
+  }
+
+  #key({ keys }: Block, { name, kind, isInFile }: KnownKey, entry: WrittenEntry, path: Path): unknown {
+    const opened = this.#open(kind, entry.value, entry.place, path);
+    return this.#value(keys[name]!.kind, isInFile && opened ? this.#secretIn(opened, path) : opened, path);
+  }
+
+  #table(kind: Kind, entries: readonly WrittenEntry[], path: Path): unknown {
+    const seen = new Map<string, WrittenEntry>();
+    const table: Record<string, unknown> = {};
+    for (const entry of entries) {
+      const { key, place } = entry;
+      // Assigning `__proto__` to a plain object would change its prototype.
+      if (key === "__proto__") this.places.at(place, path, "a key must be a plain name");
+      else if (this.#isFirst(seen, key, entry, path)) {
+        const problem = nameProblem(key);
+        if (problem !== null) this.places.at(place, [...path, key], problem);
+        const value = this.#member(kind, entry.value, place, [...path, key]);
+        if (value !== undefined) table[key] = value;
+      }
+    }
+    return table;
+  }
+
+  /** Records an error unless this is the first entry of the map with this name. */
+  #isFirst(seen: Map<string, WrittenEntry>, name: string, entry: WrittenEntry, path: Path): boolean {
+    const first = seen.get(name);
+    if (first === undefined) seen.set(name, entry);
+    else {
+      const message = `duplicate key: line ${first.place.line} already has it as ${first.key}`;
+      this.places.at(entry.place, [...path, name], message);
+    }
+    return first === undefined;
+  }
+
+  /** Replaces invalid blocks by empty ones, so that later entries keep their index; omits invalid scalars. */
+  #list(kind: Kind, items: readonly WrittenValue[], path: Path): unknown {
+    const list: unknown[] = [];
+    for (const [at, item] of items.entries()) {
+      const here = [...path, at];
+      const value = this.#value(kind, this.#open(kind, item, item.place, here), here);
+      if (value !== undefined) list.push(value);
+      else if (kind.is === "block") list.push(this.#block(kind, [], here));
+    }
+    return list;
+  }
+
+  #scalar(kind: Scalar, written: OpenedScalar, path: Path): unknown {
+    const opened = kind.secret === "in URL" ? this.#withVariables(written, path) : written;
+    if (opened === null) return this.places.markBroken(path);
+    if (opened.origin !== null) this.places.set(path, { ...this.places.get(path)!, origin: opened.origin });
+    const outcome = readScalar(kind, opened.value);
+    if ("problem" in outcome) return this.#refuse(kind, opened, outcome.problem, path);
+    const caution = kind.caution?.(outcome.value) ?? null;
+    if (caution !== null) this.places.onValue(path, caution, "warning");
+    return outcome.value;
+  }
+
+  #refuse(kind: Kind, opened: OpenedValue, problem: string, path: Path): undefined {
+    this.places.onValue(path, wrongValue(kind, opened, problem), "error", { allowed: [kind.wants] });
+    this.places.markBroken(path);
+  }
+
+  /** Replaces each `${NAME}` in a URL by the variable, which may contain any characters. Null: one is unset. */
+  #withVariables(url: OpenedScalar, path: Path): OpenedScalar | null {
+    if (typeof url.value !== "string" || url.origin !== null) return url;
+    const names = [...url.value.matchAll(IN_URL)].map(([, name]) => name!);
+    const unset = names.find((name) => typeof this.environment[name] !== "string");
+    if (unset !== undefined) {
+      this.places.onValue(path, `environment variable ${unset} is not set`);
+      return null;
+    }
+    const value = url.value.replace(IN_URL, (_, name: string) => encodeURIComponent(this.environment[name]!));
+    return names.length === 0 ? url : { ...url, value, origin: `$${names[0]}` };
+  }
+
+  /** Reads a secret from the named file, without the line end after it. Null: the file is unusable. */
+  #secretIn(name: OpenedValue, path: Path): OpenedScalar | null {
+    const fail = (problem: string): null => {
+      this.places.onValue(path, problem);
+      return null;
+    };
+    const file = name.is === "scalar" ? name.value : null;
+    if (typeof file !== "string" || file === "") return fail("expected the name of a file");
+    this.secretFiles.add(file);
+    const content = this.readFile(file);
+    if ("problem" in content) return fail(`${file}: ${content.problem}`);
+    const value = content.text.replace(/\r?\n$/, "");
+    if (value === "" || /[\r\n]/.test(value)) return fail(`${file} must hold the secret in a single line`);
+    return { is: "scalar", value, source: file, origin: file };
+  }
+}
+
+/** Converts the default of a key, which is a single value or a list of them. */
+function defaultOf(kind: Kind, written: unknown): unknown {
+  if (written === undefined) return undefined;
+  if (kind.is === "list") return (written as readonly unknown[]).map((one) => defaultOf(kind.entry, one));
+  const outcome = readScalar(kind, written);
+  assert("value" in outcome, "the default of a key is valid");
+  return outcome.value;
+}

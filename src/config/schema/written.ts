@@ -1,0 +1,38 @@
+// A configuration as it is written, in any syntax. A syntax only opens its values, one level at a time;
+// `reader.ts` does everything else. Values that the schema does not ask for are never opened.
+
+import type { Path, Place } from "../finding.ts";
+import type { Kind } from "./schema.ts";
+
+export interface WrittenValue {
+  readonly place: Place;
+  /** `kind` is what the schema expects at `path`. Returns null after it has recorded an error. */
+  open(kind: Kind, path: Path): OpenedValue | null;
+}
+
+export type OpenedValue =
+  | OpenedScalar
+  | { readonly is: "list"; readonly items: readonly WrittenValue[] }
+  | { readonly is: "map"; readonly entries: readonly WrittenEntry[] };
+
+export interface OpenedScalar {
+  readonly is: "scalar";
+  /** A text, number or boolean; null for a key without a value. */
+  readonly value: unknown;
+  /** How the value is spelled in the file, such as `0x10` or `64KB`. */
+  readonly source: string;
+  /** The environment variable, as $NAME, or the file that the value came from; null: neither. */
+  readonly origin: string | null;
+}
+
+export interface WrittenEntry {
+  readonly key: string;
+  /** The place of the key. */
+  readonly place: Place;
+  readonly value: WrittenValue;
+}
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The text of a file, or why it cannot be read. */
+export type FileText = { readonly text: string } | { readonly problem: string };
