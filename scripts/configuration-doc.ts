@@ -94,7 +94,11 @@ class Page {
     const rows = Object.entries(keys).map(([name, key]) => this.#row(join(path, name), name, key));
     const head = "| key | value | default | reload | description |\n| --- | --- | --- | --- | --- |\n";
     const others = Object.entries(unsupported).filter(([name]) => !Object.hasOwn(keys, name));
-    return `${head}${rows.join("\n")}\n${refused(others)}`;
+    const { ignored = [], refused = [] } = Object.groupBy(others, ([, { isIgnored }]) =>
+      isIgnored ? "ignored" : "refused",
+    );
+    const notes = otherKeys("Not supported", refused) + otherKeys("Ignored with a warning", ignored);
+    return `${head}${rows.join("\n")}\n${notes}`;
   }
 
   #row(path: string, name: string, key: Key): string {
@@ -197,8 +201,8 @@ function inUnits(value: number, units: readonly (readonly [number, string])[], l
   return found === undefined ? `${value}${least}` : `${value / found[0]}${found[1]}`;
 }
 
-/** The nats-server keys that the appliance doesn't support here, grouped by kind. */
-function refused(unsupported: [string, Unsupported][]): string {
+/** The nats-server keys that Isthmus does not have in a block, grouped by kind. */
+function otherKeys(title: string, unsupported: [string, Unsupported][]): string {
   const groups = new Map<string, string[]>();
   for (const [name, { what, off }] of unsupported) {
     const allowed = off === undefined ? "" : ` (except ${off.map((value) => `\`${value}\``).join(", ")})`;
@@ -206,7 +210,7 @@ function refused(unsupported: [string, Unsupported][]): string {
   }
   if (groups.size === 0) return "";
   const told = [...groups].map(([what, names]) => `${names.join(", ")}: ${what}`);
-  return `\nNot supported: ${told.join("; ")}.\n`;
+  return `\n${title}: ${told.join("; ")}.\n`;
 }
 
 export function configurationPage(): string {

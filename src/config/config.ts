@@ -9,6 +9,7 @@ import { buildLeaf, checkLeaf, LEAFNODES } from "./blocks/leafnodes.ts";
 import { buildLog, LOGGING } from "./blocks/logging.ts";
 import { buildMonitor, checkMonitoring, MONITORING } from "./blocks/monitoring.ts";
 import { OPERATOR_KEYS, type OperatorConfiguration } from "./blocks/operator.ts";
+import { OTHER_KEYS } from "./blocks/other-keys.ts";
 import { checkOthers } from "./blocks/other-secrets.ts";
 import { checkPermissions } from "./blocks/permissions.ts";
 import { buildProcess, checkProcess, PROCESS } from "./blocks/process.ts";
@@ -17,7 +18,7 @@ import { checkTraffic } from "./blocks/traffic-rules.ts";
 import { buildWebSocket, checkWebSocket, WEBSOCKET } from "./blocks/websocket.ts";
 import type { Path, Places } from "./finding.ts";
 import { checkCollisions } from "./listeners.ts";
-import { JETSTREAM, name, OCSP, OFF, SLOW_WRITES, text } from "./schema/kinds.ts";
+import { name, text } from "./schema/kinds.ts";
 import { block, type Keys, key, type ValueOf } from "./schema/schema.ts";
 
 const IDENTITY = {
@@ -67,8 +68,6 @@ export const CHAPTERS: Readonly<Record<string, Keys>> = {
   "The process": PROCESS,
 };
 
-const SYSLOG = { what: "syslog", advice: "log to standard error and let the service manager collect it" };
-
 export const SETTINGS = block(
   {
     ...IDENTITY,
@@ -80,37 +79,7 @@ export const SETTINGS = block(
     ...LOGGING,
     ...PROCESS,
   },
-  {
-    ocsp: OCSP,
-    ocsp_cache: OCSP,
-    mqtt: { what: "MQTT", advice: "keep MQTT on a nats-server behind this server" },
-    jetstream: JETSTREAM,
-    store_dir: JETSTREAM,
-    storedir: JETSTREAM,
-    default_js_domain: JETSTREAM,
-    no_system_account: { what: "disabling the system account", off: OFF },
-    no_system: { what: "disabling the system account", off: OFF },
-    no_sys_acc: { what: "disabling the system account", off: OFF },
-    no_header_support: { what: "disabling headers", off: OFF },
-    disable_sublist_cache: { what: "disabling the interest cache", off: OFF },
-    no_sublist_cache: { what: "disabling the interest cache", off: OFF },
-    no_fast_producer_stall: { what: "stalling fast producers" },
-    trace_headers: { what: "tracing only headers", off: OFF },
-    max_traced_msg_len: { what: "a size limit for traced messages" },
-    logtime_utc: { what: "log times in UTC", off: OFF },
-    syslog: { ...SYSLOG, off: OFF },
-    remote_syslog: SYSLOG,
-    prof_port: { what: "profiling over HTTP" },
-    prof_block_rate: { what: "profiling over HTTP" },
-    proxy_protocol: { what: "the PROXY protocol", off: OFF },
-    proxies: { what: "trusted proxies" },
-    write_timeout: SLOW_WRITES,
-    connect_error_reports: { what: "how often connection errors are logged" },
-    reconnect_error_reports: { what: "how often connection errors are logged" },
-    feature_flags: { what: "feature flags" },
-    max_closed_clients: { what: "the number of stored closed connections" },
-    include: { what: "included files" },
-  },
+  OTHER_KEYS,
 );
 
 /** The parsed settings of a configuration, with defaults applied. */

@@ -297,7 +297,7 @@ describe("the gateway", () => {
         "isthmus.yaml:1:40 gateway.gateways[0].name: a remote gateway needs a name; write name: region-b",
         "isthmus.yaml:1:59 gateway.gateways[1].urls: a remote gateway needs a URL; write urls: " +
           '["nats://host:7222"]',
-        "isthmus.yaml:1:77 gateway.gateways[2].name: the gateway b is already listed as gateways[1]",
+        "isthmus.yaml:1:77 gateway.gateways[2].name: warning: the gateway b is already listed as gateways[1]; only the last entry counts",
         "isthmus.yaml:1:86 gateway.gateways[2].urls: a remote gateway needs a URL; write urls: " +
           '["nats://host:7222"]',
       ],

@@ -101,8 +101,7 @@ describe("keys of leaf nodes", () => {
     [
       "remotes: [{url: nats://h, js_cluster_migrate: true}]",
       [
-        "27 leafnodes.remotes[0].js_cluster_migrate: not supported yet: JetStream " +
-          "(jetstream_cluster_migrate)",
+        "27 leafnodes.remotes[0].js_cluster_migrate: warning: without effect: Isthmus has no JetStream of its own",
       ],
     ],
     [

@@ -31,8 +31,13 @@ const TIME = { min: 1, max: 3_600_000 };
 /** nats-server uses this name internally for "no cluster". */
 export const RESERVED_CLUSTER_NAME = "_";
 
+const LOGIN_RULES = { what: "permissions in the login of routes", advice: "write cluster.permissions" };
+
 const UNSUPPORTED_ROUTE_AUTHORIZATION: UnsupportedKeys = {
   ...UNSUPPORTED_AUTHORIZATION,
+  permissions: LOGIN_RULES,
+  default_permission: LOGIN_RULES,
+  default_permissions: LOGIN_RULES,
   token: { what: "tokens on routes (nats-server has none either)" },
   users: { what: "several users on routes (nats-server accepts one)" },
 };
@@ -56,14 +61,19 @@ function routeUrl() {
   return scalar(["string"], note, (value): Parsed<GatewayUrl> => parseRouteUrl(value));
 }
 
-const PERMISSIONS = block({
-  import: key(rule(subject()), "Subjects that this server takes from the other servers (default: all).", {
-    aliases: ["publish", "pub"],
-  }),
-  export: key(rule(subject()), "Subjects that this server gives to the other servers (default: all).", {
-    aliases: ["subscribe", "sub"],
-  }),
-});
+const RESPONSES = { what: "allow_responses on routes (nats-server has none either)" };
+
+const PERMISSIONS = block(
+  {
+    import: key(rule(subject()), "Subjects that this server takes from the other servers (default: all).", {
+      aliases: ["publish", "pub"],
+    }),
+    export: key(rule(subject()), "Subjects that this server gives to the other servers (default: all).", {
+      aliases: ["subscribe", "sub"],
+    }),
+  },
+  { allow_responses: RESPONSES, publish_allow_responses: RESPONSES },
+);
 
 /** nats-server's. It is also what 0 stands for. */
 const POOL_SIZE = 3;

@@ -50,7 +50,7 @@ export function urlsOf(remote: RemoteSettings): readonly GatewayUrl[] {
 }
 
 export function checkRemotes(settings: Settings, gateway: GatewaySettings, places: Places): void {
-  const first = new Map<string, number>();
+  checkRepeated(gateway.gateways ?? [], places);
   for (const [at, remote] of (gateway.gateways ?? []).entries()) {
     const path = ["gateway", "gateways", at];
     if (places.isMissing([...path, "name"]))
@@ -59,19 +59,28 @@ export function checkRemotes(settings: Settings, gateway: GatewaySettings, place
       checkPair([...path, "tls"], places);
       checkChoices(remote.tls, [...path, "tls"], places);
     }
-    if (remote.name !== undefined) {
-      const before = first.get(remote.name);
-      if (before === undefined) first.set(remote.name, at);
-      else
-        places.onValue(
-          [...path, "name"],
-          `the gateway ${remote.name} is already listed as gateways[${before}]`,
-        );
-    }
     if (remote.name !== ALL_OTHERS) checkUrls(gateway, remote, path, places);
     else if (urlsOf(remote).length > 0) places.onValue(path, 'the entry "*" holds rules only, and no URL');
     checkAccounts(settings, remote, path, places);
     checkLink(settings, remote.link, [...path, "link"], places);
+  }
+}
+
+/** The keys that an entry has in nats-server. */
+const ADDRESS_KEYS = ["name", "url", "urls", "tls"];
+
+/** nats-server uses the last entry of a name. That is an error if rules or a login would be lost. */
+function checkRepeated(remotes: readonly RemoteSettings[], places: Places): void {
+  const seen = new Map<string | undefined, number>();
+  for (const [at, { name }] of remotes.entries()) {
+    const before = seen.get(name);
+    seen.set(name, at);
+    if (name === undefined || before === undefined) continue;
+    const path = ["gateway", "gateways", at, "name"];
+    const listed = `the gateway ${name} is already listed as gateways[${before}]`;
+    const isHarmless = Object.keys(remotes[before]!).every((key) => ADDRESS_KEYS.includes(key));
+    if (isHarmless) places.onValue(path, `${listed}; only the last entry counts`, "warning");
+    else places.onValue(path, `${listed}; merge the two entries`);
   }
 }
 

@@ -173,7 +173,8 @@ function checkTls(gateway: GatewaySettings, places: Places): void {
 
 export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const { authorization, tls, name = "" } = gateway;
-  const entries = gateway.gateways ?? [];
+  // The last entry of a name counts.
+  const entries = [...new Map(gateway.gateways?.map((remote) => [remote.name, remote])).values()];
   const own = entries.filter((remote) => remote.name === name);
   return {
     name,

@@ -5,7 +5,7 @@ import type { Path, Places } from "../finding.ts";
 import { isSecure, type Parsed, parseProxyUrl } from "../schema/address.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, scalar, type ValueOf } from "../schema/schema.ts";
-import { callerTls, checkPair, TIME, UNSUPPORTED_CERTIFICATES } from "./tls.ts";
+import { callerTls, checkPair, TIME, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
 import { CHOICES, checkChoices } from "./tls-choices.ts";
 
 function proxyUrl() {
@@ -16,8 +16,7 @@ function proxyUrl() {
 const PROXY_TLS = block(
   { ...callerTls("proxy"), ...TIME, ...CHOICES },
   {
-    // nats-server rejects these keys for a proxy.
-    ...UNSUPPORTED_CERTIFICATES,
+    ...UNSUPPORTED_CALLER_TLS,
     pinned_certs: { what: "pinned_certs for a proxy (nats-server has none either)" },
   },
 );

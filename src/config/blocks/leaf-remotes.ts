@@ -5,7 +5,7 @@ import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
-import { duration, flag, JETSTREAM, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
+import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
 import { block, key, listOrOne, scalar } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
@@ -25,8 +25,6 @@ import {
 } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
 import { GLOBAL_ACCOUNT } from "./users.ts";
-
-const MIGRATE = { what: "JetStream (jetstream_cluster_migrate)", off: OFF };
 
 function leafUrl() {
   const note = { wants: "a URL", example: "nats://host:7422", secret: "in URL" } as const;
@@ -159,8 +157,8 @@ const DIALING = {
 export const REMOTE = block(
   { ...HUB, ...INTEREST, ...DIALING },
   {
-    jetstream_cluster_migrate: MIGRATE,
-    js_cluster_migrate: MIGRATE,
+    jetstream_cluster_migrate: NO_STREAMS,
+    js_cluster_migrate: NO_STREAMS,
     jetstream: JETSTREAM,
     domain: JETSTREAM,
   },

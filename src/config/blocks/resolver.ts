@@ -6,8 +6,8 @@ import type { Settings } from "../config.ts";
 import type { Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
 import { count, duration, flag, text } from "../schema/kinds.ts";
-import { block, choice, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
-import { callerTls, UNSUPPORTED_CERTIFICATES } from "./tls.ts";
+import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
+import { callerTls, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
 
 /** Source of account JWTs: resolver_preload, or this URL followed by the account's public key. */
 export type Resolver = { readonly is: "memory" } | { readonly is: "url"; readonly url: string };
@@ -47,12 +47,16 @@ export function urlOf(written: string): string | null {
   return written.endsWith("/") ? written : `${written}/`;
 }
 
+const TLS_CHOICE = { what: "a choice of TLS versions, cipher suites and curves for a resolver" };
+
 export const RESOLVER_TLS = block(callerTls("resolver"), {
-  // nats-server accepts these keys for a resolver and ignores them.
-  ...UNSUPPORTED_CERTIFICATES,
-  verify: { what: "verify for a resolver (it is always verified, see insecure)", off: [true, false] },
+  ...UNSUPPORTED_CALLER_TLS,
   pinned_certs: { what: "pinned_certs for a resolver" },
-  timeout: { what: "a TLS timeout for a resolver" },
+  timeout: ignored("requests to a resolver have a fixed time limit"),
+  min_version: TLS_CHOICE,
+  cipher_suites: TLS_CHOICE,
+  allow_insecure_cipher_suites: TLS_CHOICE,
+  curve_preferences: TLS_CHOICE,
 });
 
 const DAY_MILLIS = 86_400_000;

@@ -5,6 +5,7 @@ import type { Parsed } from "../schema/address.ts";
 import { CERT_STORE, count, duration, flag, OCSP, OFF, text } from "../schema/kinds.ts";
 import {
   block,
+  ignored,
   key,
   list,
   OTHER_KIND,
@@ -19,7 +20,7 @@ import { CHOICES, type ChosenTls, CURVES, checkChoices, versionAndCiphers } from
 export const UNSUPPORTED_CERTIFICATES: UnsupportedKeys = {
   certs: { what: "several certificates" },
   certificates: { what: "several certificates" },
-  connection_rate_limit: { what: "a limit on TLS handshakes" },
+  connection_rate_limit: ignored("the connection_rate of a listener limits its new connections"),
   ocsp_peer: OCSP,
   cert_store: CERT_STORE,
   cert_match_by: CERT_STORE,
@@ -39,6 +40,19 @@ export const UNSUPPORTED_LISTENER_TLS: UnsupportedKeys = {
   ...UNSUPPORTED_CERTIFICATES,
   insecure: { what: "insecure for a listener (only for outgoing connections)", off: OFF },
   verify_cert_and_check_known_urls: KNOWN_URLS,
+};
+
+const HTTPS_HANDSHAKE = ignored("https:// always starts with TLS", true);
+
+/** For connections to a proxy or resolver. */
+export const UNSUPPORTED_CALLER_TLS: UnsupportedKeys = {
+  ...UNSUPPORTED_CERTIFICATES,
+  verify: ignored("the server is verified unless insecure is set", true, false),
+  verify_and_map: ignored("only a listener has users", false),
+  verify_cert_and_check_known_urls: KNOWN_URLS,
+  handshake_first: HTTPS_HANDSHAKE,
+  first: HTTPS_HANDSHAKE,
+  immediate: HTTPS_HANDSHAKE,
 };
 
 /** SHA-256 of a certificate's public key info (DER) in hexadecimal; the parsed value is in lower case. */

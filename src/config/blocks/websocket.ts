@@ -4,7 +4,7 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { type Parsed, parseOrigin } from "../schema/address.ts";
 import { advertise, duration, flag, host, listen, port, text } from "../schema/kinds.ts";
-import { block, choice, key, list, scalar } from "../schema/schema.ts";
+import { block, choice, ignored, key, list, scalar } from "../schema/schema.ts";
 import { checkListener, connectionRate, listenAddress } from "./listener.ts";
 import { listOf } from "./permissions.ts";
 import {
@@ -109,7 +109,7 @@ export const WEBSOCKET = block(
     pass_cookie: COOKIES,
     token_cookie: COOKIES,
     headers: { what: "additional headers in the WebSocket handshake response" },
-    ping_interval: { what: "a ping_interval for WebSocket only (see ping_interval of clients)" },
+    ping_interval: ignored("the ping_interval of all clients applies"),
   },
 );
 

@@ -2,21 +2,19 @@
 
 import type { Path } from "../finding.ts";
 
-/** Keys that restrict who may connect, or what may be read or sent. */
+/** Unsupported keys that restrict who may connect, or what may be read or sent. */
 const GUARDS: ReadonlySet<string> = new Set([
-  ...["tls", "operator", "operators", "root", "roots", "root_operator", "root_operators", "trusted"],
-  ...["trusted_keys", "resolver", "account_resolver", "accounts_resolver", "resolver_pinned_accounts"],
+  ...["auth_callout", "auth_hook", "proxy_required", "authorization", "authentication"],
+  ...["user", "username", "password", "pass", "token"],
   ...[
-    "auth_callout",
-    "auth_hook",
-    "proxy_required",
-    "allowed_connection_types",
-    "connection_types",
-    "clients",
+    "permissions",
+    "default_permission",
+    "default_permissions",
+    "allow_responses",
+    "publish_allow_responses",
   ],
-  ...["allow_responses", "publish_allow_responses", "authorization", "authentication", "user", "username"],
-  ...["password", "pass", "token", "min_version", "cipher_suites", "curve_preferences", "ocsp_peer"],
-  ...["verify_cert_and_check_known_urls", "pinned_certs"],
+  ...["min_version", "cipher_suites", "curve_preferences", "ocsp_peer", "pinned_certs"],
+  ...["verify_and_map", "verify_cert_and_check_known_urls"],
 ]);
 
 /** Blocks that restrict access, so that any of their keys may do so. */

@@ -10,9 +10,9 @@ const VARIABLE = { type: "string", pattern: "^\\$[^\\s]+$" };
 
 /**
  * Returns the JSON Schema (2020-12) of the configuration file. Every key has its help as description,
- * `x-reload` (whether a reload applies it) and `x-aliases`; a value with a unit has `x-unit`. Aliases and the
- * "off" values of unsupported keys validate, but editors do not offer them. Names in another case, which the
- * reader accepts, do not validate.
+ * `x-reload` (whether a reload applies it) and `x-aliases`; a value with a unit has `x-unit`. Aliases,
+ * ignored keys and the "off" values of unsupported keys validate, but editors do not offer them. Names in
+ * another case, which the reader accepts, do not validate.
  */
 export function toJsonSchema(): Json {
   return { $schema: "https://json-schema.org/draft/2020-12/schema", ...jsonOf(SETTINGS, "#") };
@@ -37,8 +37,9 @@ function jsonOf(kind: Kind, at: string): Json {
 function jsonOfBlock({ keys, unsupported }: Block, at: string): Json {
   const properties: Json = {};
   const patterns: Json = {};
-  for (const [name, { off }] of Object.entries(unsupported)) {
-    if (off !== undefined) patterns[`^${name}$`] = { enum: off };
+  for (const [name, { off, isIgnored }] of Object.entries(unsupported)) {
+    if (isIgnored) patterns[`^${name}$`] = {};
+    else if (off !== undefined) patterns[`^${name}$`] = { enum: off };
   }
   for (const [name, key] of Object.entries(keys)) {
     const here = `${at}/properties/${name}`;

@@ -47,11 +47,21 @@ export function reportOtherKey(block: Block, entry: WrittenEntry, path: Path, pl
     reportUnknown(block, entry, here, places);
     return true;
   }
-  const { what, advice, off = [] } = unsupported;
+  const { what, advice, isIgnored, off = [] } = unsupported;
   const opened = off.length === 0 ? null : entry.value.open(flag(), here);
   if (opened?.is === "scalar" && off.includes(opened.value)) return false;
+  if (isIgnored || (opened?.is === "map" && opened.entries.some((inner) => disables(inner, here)))) {
+    places.at(entry.place, here, `without effect: ${isIgnored ? what : `${what} is disabled`}`, "warning");
+    return false;
+  }
   places.at(entry.place, here, `not supported yet: ${what}${advice === undefined ? "" : `; ${advice}`}`);
   return true;
+}
+
+/** Recognizes the entry that turns its block off, as in `jetstream { enabled: false }`. */
+function disables({ key, value }: WrittenEntry, path: Path): boolean {
+  const opened = /^enabled?$/i.test(key) ? value.open(flag(), [...path, key]) : null;
+  return opened?.is === "scalar" && opened.value === false;
 }
 
 function reportUnknown(block: Block, { key, place }: WrittenEntry, path: Path, places: Places): void {

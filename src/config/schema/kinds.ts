@@ -11,7 +11,7 @@ import {
   parseListen,
   portToBind,
 } from "./address.ts";
-import { choice, list, OTHER_KIND, type Range, scalar } from "./schema.ts";
+import { choice, ignored, list, OTHER_KIND, type Range, scalar } from "./schema.ts";
 import { parseDurationMillis, parseSuffixedInteger } from "./units.ts";
 
 export const HOUR_MILLIS = 3_600_000;
@@ -172,6 +172,8 @@ export const JETSTREAM = {
   advice: "keep JetStream on the nats-servers behind this server",
   off: [false, "disabled", "disable"],
 };
+
+export const NO_STREAMS = ignored("Isthmus has no JetStream of its own", false);
 
 export const SLOW_WRITES = { what: "other behaviour on slow writes", off: ["default"] };
 

@@ -144,7 +144,7 @@ export class SettingsReader {
     this.places.markBroken(path);
   }
 
-  /** Replaces each `${NAME}` in a URL by the variable, which may contain any characters. Null: one is unset. */
+  /** Replaces each `${NAME}` in a URL by the variable, with any characters in it. Null: one is unset. */
   #withVariables(url: OpenedScalar, path: Path): OpenedScalar | null {
     if (typeof url.value !== "string" || url.origin !== null) return url;
     const names = [...url.value.matchAll(IN_URL)].map(([, name]) => name!);

@@ -101,6 +101,16 @@ export interface Unsupported {
   /** What to do instead. */
   readonly advice?: string;
   readonly off?: readonly unknown[];
+  /** The key gets a warning instead of an error, see `ignored`. */
+  readonly isIgnored?: true;
+}
+
+/**
+ * A nats-server key for diagnosis or tuning. It cannot change who connects or who receives a message, so the
+ * server starts with a warning. `what` says why the key has no effect.
+ */
+export function ignored(what: string, ...off: readonly unknown[]): Unsupported {
+  return { what, isIgnored: true, ...(off.length === 0 ? {} : { off }) };
 }
 
 export type UnsupportedKeys = Readonly<Record<string, Unsupported>>;

@@ -1,0 +1,44 @@
+// Top-level keys of nats-server that Isthmus does not have. Source: nats-server 2.15, server/opts.go.
+
+import { JETSTREAM, NO_STREAMS, OCSP, OFF, SLOW_WRITES } from "../schema/kinds.ts";
+import { ignored, type UnsupportedKeys } from "../schema/schema.ts";
+
+const SYSLOG = { what: "syslog", advice: "log to standard error and let the service manager collect it" };
+
+const REPORTS = ignored("Isthmus limits repeated log lines by itself");
+const TRACES = ignored("trace logs neither headers nor payloads", false);
+const CACHE = ignored("the cache of receivers is always on", false);
+const PROFILER = ignored("Isthmus does not have Go's profiler");
+
+export const OTHER_KEYS: UnsupportedKeys = {
+  ocsp: OCSP,
+  mqtt: { what: "MQTT", advice: "keep MQTT on a nats-server behind this server" },
+  jetstream: JETSTREAM,
+  default_js_domain: JETSTREAM,
+  no_system_account: { what: "disabling the system account", off: OFF },
+  no_system: { what: "disabling the system account", off: OFF },
+  no_sys_acc: { what: "disabling the system account", off: OFF },
+  no_header_support: { what: "disabling headers", off: OFF },
+  syslog: { ...SYSLOG, off: OFF },
+  remote_syslog: SYSLOG,
+  proxy_protocol: { what: "the PROXY protocol", off: OFF },
+  proxies: { what: "trusted proxies" },
+  write_timeout: SLOW_WRITES,
+  include: { what: "included files" },
+
+  connect_error_reports: REPORTS,
+  reconnect_error_reports: REPORTS,
+  logtime_utc: ignored("log times are always in UTC", true),
+  trace_headers: TRACES,
+  max_traced_msg_len: TRACES,
+  max_closed_clients: ignored("/connz keeps a fixed number of closed connections"),
+  disable_sublist_cache: CACHE,
+  no_sublist_cache: CACHE,
+  no_fast_producer_stall: ignored("a slow subscriber never stalls a publisher", true),
+  prof_port: PROFILER,
+  prof_block_rate: PROFILER,
+  ocsp_cache: ignored("Isthmus does not use OCSP", false),
+  store_dir: NO_STREAMS,
+  storedir: NO_STREAMS,
+  feature_flags: NO_STREAMS,
+};
