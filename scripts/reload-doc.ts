@@ -44,7 +44,7 @@ const OURS = [
   /\.other_(password|token)$/,
   /^(gateway|leafnodes)\.(gateways\.\*\.)?link\./,
   /^(gateway|leafnodes)\.max_pending$/,
-  /^gateway\.(interest_only_threshold|pair)$/,
+  /^gateway\.interest_only_threshold$/,
   /^gateway\.gateways\.\*\.(allow|deny|export|import|accounts|authorization)\b/,
   /^leafnodes\.remotes\.\*\.(user|password|token)$/,
 ];

@@ -101,7 +101,7 @@ function adminActions(appliance: Appliance): AdminActions {
     state: () => stateOf(appliance),
     tap: (options) => taps.open(appliance.core, options),
     kick: (id) => appliance.kick(id),
-    yieldToStandby: (account) => appliance.yieldToStandby(account),
-    standbyOf: (account) => (appliance.core === null ? "" : standbyOf(appliance.core, account)),
+    yieldToStandby: () => appliance.yieldToStandby("isthmus yield"),
+    standbyOf: () => (appliance.core === null ? "" : standbyOf(appliance.core, null)),
   };
 }

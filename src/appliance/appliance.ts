@@ -228,11 +228,10 @@ export class Appliance {
     return session.name;
   }
 
-  /** Lets standbys take over in this account, or in all for null. Resolves with the accounts in which one
-   *  did. */
-  async yieldToStandby(account: string | null, why = "isthmus yield"): Promise<readonly string[]> {
+  /** Lets standbys take over. Resolves with the accounts in which one did. */
+  async yieldToStandby(why: string): Promise<readonly string[]> {
     const leafs = this.core?.leafs;
-    const accounts = leafs?.yieldToStandby(account, why) ?? [];
+    const accounts = leafs?.yieldToStandby(why) ?? [];
     const until = this.#clock.now() + YIELD_MILLIS_MAX;
     this.#driver.planTurn();
     while (leafs?.isLeaving === true && this.#clock.now() < until) await Bun.sleep(YIELD_LOOK_MILLIS);
@@ -272,7 +271,7 @@ export class Appliance {
     this.#gcTrigger.stop();
     this.#descriptors.stop();
     if (this.#running !== null) {
-      await this.yieldToStandby(null, "Server Shutdown");
+      await this.yieldToStandby("Server Shutdown");
       await this.#driver.stop(STOP_GRACE_MILLIS);
     }
     await this.#adminSocket?.stop();

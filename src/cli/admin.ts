@@ -40,7 +40,7 @@ export const logLevel = adminCommand<{ level: string; before?: string }>(
 );
 
 export const yieldToStandby = adminCommand<{ yielded: readonly string[] }>(
-  (account) => ["POST", `/-/yield${account === undefined ? "" : `?account=${encodeURIComponent(account)}`}`],
+  () => ["POST", "/-/yield"],
   ({ yielded }) => yielded.map((account) => `the standby takes over account "${account}"`),
 );
 

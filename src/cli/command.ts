@@ -16,6 +16,8 @@ export interface Flag {
 export interface Command {
   /** Its arguments as the help shows them: `<required>` or `[optional]`. */
   readonly words: readonly string[];
+  /** What to write instead of an argument too many (default: a pointer to the help). */
+  readonly extraWordAdvice?: string;
   readonly flags: readonly Flag[];
   readonly says: string;
   /** Returns the exit code. The message of an error that it throws is shown to the user. */

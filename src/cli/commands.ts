@@ -141,8 +141,9 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: asking(logLevel),
   },
   yield: {
-    says: "Let the standby take over, in one account or in all",
-    words: ["[account]"],
+    says: "Let the standby take over",
+    words: [],
+extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: BY_SOCKET,
     run: asking(yieldToStandby),
   },

@@ -68,9 +68,9 @@ function checkedValue(written: string, { takes, pattern }: Flag, value: string):
   return value;
 }
 
-function checkWords({ words: wanted }: Command, words: readonly string[]): void {
+function checkWords({ words: wanted, extraWordAdvice = SEE_HELP }: Command, words: readonly string[]): void {
   const missing = wanted.slice(words.length).filter((word) => word.startsWith("<"));
   if (missing.length > 0) throw new Error(`missing ${missing.join(" ")}; ${SEE_HELP}`);
   const extra = words[wanted.length];
-  if (extra !== undefined) throw new Error(`unexpected argument ${JSON.stringify(extra)}; ${SEE_HELP}`);
+  if (extra !== undefined) throw new Error(`unexpected argument ${JSON.stringify(extra)}; ${extraWordAdvice}`);
 }

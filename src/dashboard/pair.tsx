@@ -30,15 +30,7 @@ export function PairPanel(props: { pair: Pair; server: string; now: number }): J
   return (
     <section class="panel" aria-label="Active servers">
       <div class="bar">
-        <h3>
-          Active servers
-          {pair.name !== undefined && (
-            <>
-              {" "}
-              of <Name text={pair.name} />
-            </>
-          )}
-        </h3>
+        <h3>Active servers</h3>
         {rows.length > LIMIT && (
           <Pager offset={offset} limit={LIMIT} total={rows.length} what="accounts" onOffset={setOffset} />
         )}

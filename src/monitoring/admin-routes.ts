@@ -27,11 +27,10 @@ export interface AdminActions {
   tap(options: TapRequest): ReadableStream<Uint8Array> | Failure;
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
-  /** Lets standbys take over in this account, or in all for null. Resolves with the accounts in which one
-   *  did. */
-  yieldToStandby(account: string | null): Promise<readonly string[]>;
-  /** The server whose standby this one is, in this account or in any for null; "" if it is none. */
-  standbyOf(account: string | null): string;
+  /** Lets standbys take over. Resolves with the accounts in which one did. */
+  yieldToStandby(): Promise<readonly string[]>;
+  /** The server whose standby this one is; "" if it is none. */
+  standbyOf(): string;
 }
 
 export interface TapRequest {
@@ -97,7 +96,7 @@ export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route
   "/-/state": { GET: (acts) => ({ sliced: acts.state() }) },
   "/-/tap": { GET: (acts, query) => tapped(acts, new Query(query)) },
   "/-/kick": { POST: (acts, query) => kicked(acts, query.get("cid") ?? "") },
-  "/-/yield": { POST: (acts, query) => yielded(acts, query.get("account")) },
+  "/-/yield": { POST: (acts, query) => yielded(acts, query) },
 };
 
 /** 422: the configuration is invalid. 409: it is valid, but cannot be applied while the server runs. */
@@ -153,13 +152,13 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
   return "why" in stream ? refused(404, stream.why) : { stream };
 }
 
-async function yielded(acts: AdminActions, account: string | null): Promise<AdminResponse> {
-  const accounts = await acts.yieldToStandby(account);
+async function yielded(acts: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
+if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
+  const accounts = await acts.yieldToStandby();
   if (accounts.length > 0) return done({ yielded: accounts });
-  const active = acts.standbyOf(account);
+  const active = acts.standbyOf();
   if (active !== "") return refused(409, `this server is not active but a standby; ${active} is active`);
-  const where = account === null ? "any account" : `account ${JSON.stringify(account)}`;
-  return refused(409, `there is no standby in ${where}`);
+  return refused(409, "there is no standby in any account");
 }
 
 function kicked(acts: AdminActions, cid: string): AdminResponse {

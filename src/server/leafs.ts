@@ -10,7 +10,6 @@ import type { LineReader } from "../protocol/line-reader.ts";
 import type { RegionLink } from "../sessions/common/choice.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { Address } from "../sessions/common/session.ts";
-import { goesBefore } from "../sessions/common/standbys.ts";
 import type { StreamOptions } from "../sessions/common/stream.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
@@ -34,10 +33,6 @@ import type { AskPassword } from "./password-checks.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
 import { admitted } from "./review-users.ts";
 
-/** How long after its start a server leaves accounts to others: they start up to 30 seconds later, and need
- *  as long to connect on a busy machine. */
-const STARTING_MILLIS = 60_000;
-
 /** Characters after `$LDS.`, and in a nonce. */
 const LOOP_CHARACTERS = 22;
 const NONCE_CHARACTERS = 15;
@@ -56,9 +51,6 @@ export class Leafs implements LeafHost {
   /** This server's loop detection subject in each account. Source: leafnode.md §6. */
   readonly #loopSubjects = new Map<number, Uint8Array>();
 
-  /** What was left to another server of the pair since the start. If that one cannot keep an account, it must
-   *  not go to and fro. */
-  readonly #left = new Set<string>();
   /** The regions of another server about which the log has a warning. */
   #otherRegions = "";
 
@@ -319,18 +311,6 @@ export class Leafs implements LeafHost {
     return this.remotes.all.length;
   }
 
-  leavesTo(session: LeafSession, standby: string): boolean {
-    const { serverName, pair = "" } = this.options.identity;
-    const isStarting = this.core.now() - this.core.startedAt < STARTING_MILLIS;
-    const remote = this.#remoteOf(session);
-    if (pair === "" || !isStarting || remote === undefined) return false;
-    const { account } = remote.options;
-    const which = [remote.name, account, standby].join();
-    if (!goesBefore(standby, serverName, account) || this.#left.has(which)) return false;
-    this.#left.add(which);
-    return true;
-  }
-
   standsBy(session: LeafSession, of: StandbyOf, now: Millis): void {
     const remote = this.#remoteOf(session);
     const moves = remote !== undefined && this.remotes.standsBy(remote, of, now);
@@ -359,12 +339,11 @@ export class Leafs implements LeafHost {
     session.close("Standby Takes Over", null, true);
   }
 
-  /** Lets the standbys of hub connections take over, in this account or in all for null. Returns the
-   *  accounts. The connections stay open until then. */
-  yieldToStandby(account: string | null, why: string): readonly string[] {
+  /** Lets the standbys of hub connections take over, and returns their accounts. The connections stay open
+   *  until then. */
+  yieldToStandby(why: string): readonly string[] {
     const yielding = this.remotes.all.filter(
-      ({ options, session }) =>
-        (account ?? options.account) === options.account && session?.hasStandby === true,
+      ({ session }) => session?.hasStandby === true,
     );
     for (const { session } of yielding) session?.handOver(why, this.core.now());
     return yielding.map(({ options }) => options.account);

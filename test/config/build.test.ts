@@ -155,7 +155,6 @@ test("a nats-server configuration written as JSON works unchanged", () => {
   const nobody = { user: null, password: null };
   expect(gateway).toEqual({
     name: "A",
-    pair: "",
     listen: { host: "0.0.0.0", port: 7333 },
     advertise: { host: "a.example.org", port: null },
     authorization: { user: "gw", password: "pw" },

@@ -511,22 +511,17 @@ leafnodes: {remotes: [{urls: [nats://h, nats://g], account: A}, ${remote}]}`;
   expect(findings(text("{url: nats://g, account: B}", "service"))).toEqual([]);
 });
 
-test("request_isolation is an error for a pair, and gives a warning to any server with gateways", () => {
+test("request_isolation gives a warning to any server with gateways", () => {
   const isolationOf = (gateway: string, remote: string): string[] =>
     findings(`${gateway}leafnodes: {remotes: [{url: nats://h, ${remote}}]}`).filter((line) =>
       line.includes("request_isolation"),
     );
-  const pair = isolationOf("gateway: {name: a, pair: east}\n", "request_isolation: true");
-  expect(pair).toEqual([
-    "isthmus.yaml:2:58 leafnodes.remotes[0].request_isolation: the servers of pair east are not noticed, " +
-      "and messages would circle between the two without end; remove it",
-  ]);
   const [single] = isolationOf("gateway: {name: a}\n", "request_isolation: true");
   expect(single).toContain(
     "request_isolation: warning: a second server beside this cluster, such as a standby,",
   );
   expect(isolationOf("", "request_isolation: true")).toEqual([]);
-  expect(isolationOf("gateway: {name: a, pair: east}\n", "request_isolation: true, disabled: true")).toEqual(
+  expect(isolationOf("gateway: {name: a}\n", "request_isolation: true, disabled: true")).toEqual(
     [],
   );
 });

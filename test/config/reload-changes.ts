@@ -286,7 +286,6 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["weight", 60],
   ["link.max_age", "7s"],
   ["lanes.*.name", "b"],
-  ["gateway.pair", "east"],
   ["lanes.*.subjects", ["b"]],
   ["lanes.*.accounts", ["TWO"]],
   ["lanes.*.priority", 7],

@@ -17,7 +17,7 @@ export interface Scene {
   close(): Promise<void>;
 }
 
-/** `dir`: for the admin socket. Each account has one active server, and one was handed over. */
+/** `dir`: for the admin socket. The active server has taken over from the other one. */
 export async function pairUp(dir: string): Promise<Scene> {
   const socketOf = (name: string): string => join(dir, `${name}.sock`);
   const beside = (name: string, other: string): LeafClusterSpec => ({
@@ -61,7 +61,7 @@ export async function pairUp(dir: string): Promise<Scene> {
   };
   for (const account of ACCOUNTS) await activeIn(account);
   const before = await activeIn("ORDERS");
-  await fetch("http://isthmus/-/yield?account=ORDERS", { unix: socketOf(before), method: "POST" });
+  await fetch("http://isthmus/-/yield", { unix: socketOf(before), method: "POST" });
   const [here, there] = await Promise.all(
     ["frankfurt", "virginia"].map((name) => world.client(name, { account: "ORDERS" })),
   );

@@ -1,10 +1,8 @@
-// Three Isthmus servers beside one cluster, with several accounts. Each account has one active server, and
-// they are not all the same.
+// Three Isthmus servers beside one cluster, with several accounts. One of them is active.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { goesBefore } from "../../src/sessions/common/standbys.ts";
 import { type Gatewayz, gatewayz, monitor } from "../support/gatewayz.ts";
 import { LeafWorld } from "../support/leaf-world.ts";
 import { guardProcesses } from "../support/process.ts";
@@ -19,14 +17,7 @@ guardProcesses();
 
 const SERVERS = ["isthmus-1", "isthmus-2", "isthmus-3"] as const;
 
-/** The server to which an account belongs. */
-const ownerOf = (account: string): string =>
-  SERVERS.toSorted((a, b) => (goesBefore(a, b, account) ? -1 : 1))[0]!;
-
-/** One account for each server. */
-const ACCOUNTS = SERVERS.map(
-  (server) => Array.from({ length: 50 }, (_, i) => `ACC${i}`).find((account) => ownerOf(account) === server)!,
-);
+const ACCOUNTS = ["ORDERS", "BILLING"];
 
 interface Active {
   readonly active: string;
@@ -36,10 +27,10 @@ interface Active {
 }
 
 type Paired = Gatewayz & {
-  readonly pair?: { readonly name: string; readonly accounts: Record<string, Active> };
+  readonly pair?: { readonly accounts: Record<string, Active> };
 };
 
-describeWith("three Isthmus servers with gateway.pair", ["isthmus", "2.15"], () => {
+describeWith("three Isthmus servers beside a cluster", ["isthmus", "2.15"], () => {
   let world: LeafWorld;
   const socketOf = (name: string): string => join(tmpdir(), `${name}-${process.pid}.sock`);
 
@@ -55,37 +46,37 @@ describeWith("three Isthmus servers with gateway.pair", ["isthmus", "2.15"], () 
               kind: "isthmus",
               accounts: ACCOUNTS,
               gateways: ["REGION"],
-              pair: "east",
               top: { admin: socketOf(name) },
             }) as const,
         ),
       ],
       links: SERVERS.flatMap((from) => ACCOUNTS.map((account) => ({ from, to: "CLUSTER", account }))),
     });
+    // Of servers that start together, each can be the first in another account.
+    const later = SERVERS.slice(1).map((name) => world.member(name));
+    await Promise.all(later.map((server) => server.kill()));
+    for (const account of ACCOUNTS) await world.leafLinked({ from: SERVERS[0], to: "CLUSTER", account });
+    await Promise.all(later.map((server) => server.start()));
   });
   afterAll(() => world?.close());
 
-  /** The active server of each account, once all running servers agree. */
-  const agreed = (wanted: (active: readonly string[]) => boolean): Promise<readonly string[]> =>
+  /** Waits until all running servers name this one as active in every account. */
+  const agreed = (server: string): Promise<true> =>
     until(
-      "all servers agree on the active ones",
+      `all agree that ${server} is active`,
       async () => {
         const running = SERVERS.map((name) => world.member(name)).filter(({ running }) => running);
         const seen = await Promise.all(running.map((server) => gatewayz(server) as Promise<Paired>));
-        const [first = [], ...others] = seen.map(({ pair }) =>
-          ACCOUNTS.map((one) => pair?.accounts[one]?.active ?? ""),
-        );
-        const isSame = others.every((other) => other.join() === first.join());
-        return isSame && wanted(first) && first;
+return seen.every(({ pair }) => ACCOUNTS.every((one) => pair?.accounts[one]?.active === server));
       },
       60_000,
     );
 
-  test("spread the accounts when they start together, and tell who is active since when and why", async () => {
-    expect(await agreed((active) => active.join() === SERVERS.join())).toEqual([...SERVERS]);
+  test("tell which one is active since when and why", async () => {
+    await agreed(SERVERS[0]);
     const own = await until("both others are its standbys", async () => {
       const { pair } = (await gatewayz(world.member(SERVERS[0]))) as Paired;
-      const { [ACCOUNTS[0]!]: one } = pair?.name === "east" ? pair.accounts : {};
+      const { [ACCOUNTS[0]!]: one } = pair?.accounts ?? {};
       return one?.standbys?.toSorted().join() === SERVERS.slice(1).join() && one;
     });
     expect(Date.parse(own.active_since)).toBeGreaterThan(0);
@@ -124,26 +115,30 @@ describeWith("three Isthmus servers with gateway.pair", ["isthmus", "2.15"], () 
     return outcome;
   }
 
-  test("cannot yield an account in which they are standbys, and say which server is active", async () => {
-    const path = `http://isthmus/-/yield?account=${ACCOUNTS[0]}`;
-    const answer = await fetch(path, { unix: socketOf(SERVERS[1]), method: "POST" });
+  async function yieldAt(server: string, query = ""): Promise<unknown[]> {
+    const answer = await fetch(`http://isthmus/-/yield${query}`, { unix: socketOf(server), method: "POST" });
+    return [answer.status, await answer.json()];
+  }
+
+  test("cannot yield as standbys, and say which server is active", async () => {
     const error = `this server is not active but a standby; ${SERVERS[0]} is active`;
-    expect([answer.status, await answer.json()]).toEqual([409, { error }]);
+    expect(await yieldAt(SERVERS[1])).toEqual([409, { error }]);
   });
 
-  test("yield one account, without a lost message in any", async () => {
-    const [account = ""] = ACCOUNTS;
+  test("cannot yield a single account", async () => {
+    const error = "a server yields all accounts together; leave out account";
+    expect(await yieldAt(SERVERS[0], "?account=ORDERS")).toEqual([400, { error }]);
+  });
+
+  test("yield all accounts to the same standby, without a lost message", async () => {
     const outcome = await during(async () => {
-      const path = `http://isthmus/-/yield?account=${account}`;
-      const answer = await fetch(path, { unix: socketOf(SERVERS[0]), method: "POST" });
-      expect(await answer.json()).toEqual({ yielded: [account] });
+      expect(await yieldAt(SERVERS[0])).toEqual([200, { yielded: ACCOUNTS }]);
     });
     for (const { lost, doubled } of outcome.flat()) expect([lost, doubled]).toEqual([0, 0]);
-    const active = await agreed(([first]) => first !== "" && first !== SERVERS[0]);
-    expect(active.slice(1)).toEqual(SERVERS.slice(1));
+    await agreed(SERVERS[1]);
   });
 
-  /** A leaf node in the account of the server that is killed. */
+  /** A leaf node that reads the marks of the server that is killed. */
   let reader: RawLink;
 
   test("replace one that is killed, and nothing arrives twice", async () => {
@@ -152,9 +147,7 @@ describeWith("three Isthmus servers with gateway.pair", ["isthmus", "2.15"], () 
     reader = await dialAsSpoke(world.members("CLUSTER")[0]!.ports.leaf!, login);
     const outcome = await during(() => world.member(SERVERS[1]).kill());
     for (const { doubled } of outcome.flat()) expect(doubled).toBe(0);
-    const active = await agreed((names) => names.every((name) => name !== "" && name !== SERVERS[1]));
-    // Accounts of the others stay where they are.
-    expect(active[2]).toBe(SERVERS[2]);
+    await agreed(SERVERS[0]);
   });
 
   test("keep their places when a leaf node repeats what it has read of the killed one", async () => {

@@ -36,7 +36,6 @@ export class Instance {
   constructor(
     readonly name: string,
     private readonly accounts: readonly string[],
-    private readonly pair: string,
     private readonly serverName: string,
   ) {
     this.server = this.#start();
@@ -72,7 +71,6 @@ export class Instance {
           ...identity,
           cluster: this.name,
           loginCluster: loginCluster(this.name, this.serverName),
-          pair: this.pair,
         },
         remotes: this.accounts.map((account) => ({ urls, account })),
       },

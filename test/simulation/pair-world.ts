@@ -32,8 +32,6 @@ export interface PairPlan {
   /** The server_name of all of them. They still have different gateway names. */
   readonly serverName?: string;
   readonly accounts?: readonly string[];
-  /** The gateway.pair of all of them. */
-  readonly pair?: string;
   /** How far the time moves on at each step. Long steps are for many accounts. */
   readonly stepMillis?: number;
   /** How long it takes to connect to the cluster. */
@@ -72,14 +70,14 @@ export class PairWorld {
   readonly #dialMillis: number;
 
   constructor(seed: number, plan: PairPlan = {}) {
-    const { servers = 2, accounts = ["$G"], pair = "", serverName, stepMillis = STEP_MILLIS } = plan;
+    const { servers = 2, accounts = ["$G"], serverName, stepMillis = STEP_MILLIS } = plan;
     this.#dialMillis = plan.dialMillis ?? 0;
     this.#random = new SeededRandom(seed);
     this.#stepMillis = stepMillis;
     this.accounts = accounts;
     this.#leafs = new Map(accounts.map((account) => [account, new Set<Leaf>()]));
     const names = Array.from({ length: servers }, (_, i) => `isthmus-${i + 1}`);
-    this.instances = names.map((name) => new Instance(name, accounts, pair, serverName ?? name));
+    this.instances = names.map((name) => new Instance(name, accounts, serverName ?? name));
   }
 
   below(count: number): number {

@@ -42,7 +42,7 @@ const FAULTS: Record<string, (world: PairWorld) => void> = {
     world.cut(hub, false);
   },
   "the active one hands over": (world) => {
-    world.active.server.core.leafs!.yieldToStandby(null, "test");
+    world.active.server.core.leafs!.yieldToStandby("test");
   },
 };
 
@@ -150,15 +150,14 @@ describe("a pair in virtual time", () => {
     expect([outcome(world), world.states]).toEqual([{ doubled: [], missing: 0 }, ["active", "active"]]);
   });
 
-  test.each(ACCOUNTS)("%d accounts are spread over both, and go on when one is killed", (count) => {
+  test.each(ACCOUNTS)("%d accounts have one active server, and go on when it is killed", (count) => {
     const accounts = Array.from({ length: count }, (_, i) => `ACC${i}`);
-    const world = new PairWorld(1, { accounts, pair: "east", stepMillis: 50 });
+    const world = new PairWorld(1, { accounts, stepMillis: 50 });
     world.run(4_000);
     const [one] = world.instances;
     const activeIn = (instance: number) =>
       accounts.filter((name) => world.statesIn(name)[instance] === "active");
-    expect(Math.min(activeIn(0).length, activeIn(1).length)).toBeGreaterThan(count / 3);
-    expect(activeIn(0).length + activeIn(1).length).toBe(count);
+    expect([activeIn(0).length, activeIn(1).length]).toEqual([count, 0]);
 
     const { marks } = world;
     world.run(1_000);

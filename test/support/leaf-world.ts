@@ -19,8 +19,6 @@ export interface LeafClusterSpec {
   readonly gateways?: readonly string[];
   /** An appliance is a member of this cluster by routes, and connects it to its gateways. */
   readonly bridgeOf?: string;
-  /** The gateway.pair of an appliance. */
-  readonly pair?: string;
   /** Names of its accounts. A client of account X logs in as "X-user". If absent, all clients are in $G. */
   readonly accounts?: readonly string[];
   /** Added to the leafnodes block, for example authorization, tls, compression. */
@@ -229,7 +227,6 @@ export class LeafWorld extends ServerWorld {
     };
     const gateway = {
       name: spec.name,
-      ...(spec.pair === undefined ? {} : { pair: spec.pair }),
       listen: `127.0.0.1:${ports.gateway}`,
       ...(spec.cabled === true ? { advertise: `127.0.0.1:${ports.dialedGateway}` } : {}),
       gateways: (spec.gateways ?? []).map((other) => ({

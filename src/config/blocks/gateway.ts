@@ -46,10 +46,6 @@ export const GATEWAY = block(
       "Name of this cluster in the super-cluster. Required, and unique for each cluster.",
       { restart: true },
     ),
-    pair: key(
-      name("the name of the pair", "east"),
-      "Name that the servers beside one cluster have in common. They spread the accounts when they start together.",
-    ),
     host: key(host(), "Address to listen on for gateway connections (default: 127.0.0.1).", {
       aliases: ["net"],
     }),
@@ -178,7 +174,6 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const own = entries.filter((remote) => remote.name === name);
   return {
     name,
-    pair: gateway.pair ?? "",
     listen: listenAddress(gateway),
     advertise: gateway.advertise ?? null,
     /** What inbound gateways must present, and what is sent to URLs without credentials; null: nothing. */

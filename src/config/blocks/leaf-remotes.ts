@@ -184,16 +184,12 @@ export function checkRemotes(
  *  both are active, and each returns to the regions what the other one has from them. */
 export function checkIsolation({ gateway, leafnodes }: Settings, places: Places): void {
   if (gateway === undefined) return;
-  const { pair } = gateway;
-  const [who, fix] =
-    pair === undefined
-      ? ["a second server beside this cluster, such as a standby, is", "remove it before you start one"]
-      : [`the servers of pair ${pair} are`, "remove it"];
-  const message = `${who} not noticed, and messages would circle between the two without end; ${fix}`;
+const message = "a second server beside this cluster, such as a standby, is not noticed, and messages would circle " +
+"between the two without end; remove it before you start one";
   for (const [at, { request_isolation, disabled }] of (leafnodes?.remotes ?? []).entries()) {
     if (!request_isolation || disabled) continue;
     const path = ["leafnodes", "remotes", at, "request_isolation"];
-    places.onValue(path, message, pair === undefined ? "warning" : "error");
+    places.onValue(path, message, "warning");
   }
 }
 

@@ -115,7 +115,6 @@ export interface Sent {
 }
 
 export interface Pair {
-  readonly name?: string;
   /** "*" for all accounts. */
   readonly accounts: Readonly<Record<string, Active>>;
 }

@@ -40,14 +40,13 @@ export function standbyOf({ leafs, routes }: Core, account: string | null): stri
   return leafs?.remotes.all.find(isHere)?.active.server?.name ?? "";
 }
 
-/** By account. Empty if this server is alone and its pair has no name. */
-export function pairDocument({ leafs, options, world }: Core): { pair?: Pair } {
-  const name = options.leaf?.identity.pair ?? "";
+/** By account. Empty if this server is alone. */
+export function pairDocument({ leafs, world }: Core): { pair?: Pair } {
   const accounts: Record<string, Active> = {};
   for (const remote of leafs?.remotes.all ?? []) {
     const fields = pairFields(world.clock, remote);
     if ("active" in fields) accounts[remote.options.account] = fields;
   }
-  if (name === "" && Object.keys(accounts).length === 0) return {};
-  return { pair: { ...omitEmpty({ name }), accounts } };
+  if (Object.keys(accounts).length === 0) return {};
+  return { pair: { accounts } };
 }

@@ -248,7 +248,7 @@ const LEAFS = {
     "1 while the entry in remotes is not connected, with the reason of the last failure.",
   ),
   isthmus_leaf_remote_active: gauge(
-    `${LEAF_REMOTE} pair server`,
+    `${LEAF_REMOTE} server`,
     "1 while this server is the active one of several beside the cluster, 0 while server is. None if it is alone.",
   ),
   isthmus_leaf_remote_standbys: gauge(LEAF_REMOTE, "Number of other servers that would take over."),

@@ -45,7 +45,7 @@ export function* scrapeLeafs(scrape: OwnMetricsWriter, core: Core, past: PastTra
   }
   scrape.add("isthmus_metrics_left_out", labelsOf({ what: "leafs" }), links.size - shown.length);
   for (const remote of (core.leafs?.remotes.all ?? []).slice(0, LEAF_SERIES_MAX)) {
-    scrapeRemote(scrape, remote, core.options.leaf?.identity.pair ?? "");
+    scrapeRemote(scrape, remote);
     yield;
   }
 }
@@ -113,7 +113,7 @@ export function scrapeCompression(
   for (const [direction, side, bytes] of sides) scrape.add(name, withLabels(of, { direction, side }), bytes);
 }
 
-function scrapeRemote(scrape: OwnMetricsWriter, remote: LeafRemote, pair: string): void {
+function scrapeRemote(scrape: OwnMetricsWriter, remote: LeafRemote): void {
   const { index, account } = remote.options;
   const of = labelsOf({ remote: String(index), leaf: remote.name, account });
   const state = remoteState(remote);
@@ -128,7 +128,7 @@ function scrapeRemote(scrape: OwnMetricsWriter, remote: LeafRemote, pair: string
   if (active !== null) {
     scrape.add(
       "isthmus_leaf_remote_active",
-      withLabels(of, { pair, server: active.name }),
+      withLabels(of, { server: active.name }),
       state === "connected" ? 1 : 0,
     );
   }

@@ -1,7 +1,6 @@
 // The rules by which one of several servers beside a cluster is active and the others are its standbys.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { digest } from "../../lib/digest.ts";
 
 /** How long a standby leaves it to each better one to take over. */
 export const TURN_MILLIS = 300;
@@ -14,15 +13,10 @@ export interface Standby {
   readonly missing: number;
 }
 
-/** Which of two servers goes first in an account. All of them answer the same, and it spreads the
- *  accounts. */
-export const goesBefore = (one: string, other: string, account: string): boolean =>
-  digest(account, one) < digest(account, other);
-
-/** Whether `one` takes over before `other`: it lacks fewer regions, or goes first. */
-export const isBetter = (one: Standby, other: Standby, account: string): boolean =>
+/** Whether `one` takes over before `other`: it lacks fewer regions, or has the lower name. */
+export const isBetter = (one: Standby, other: Standby): boolean =>
   one.missing === other.missing
-    ? goesBefore(one.appliance, other.appliance, account)
+    ? one.appliance < other.appliance
     : one.missing < other.missing;
 
 /** Time in which an active server may get back a region that its standby has. */

@@ -69,9 +69,6 @@ export interface LeafHost {
   leafMessages(session: LeafSession, input: LineReader, now: Millis): number;
   /** The number of configured connections to hubs, in all accounts. */
   readonly hubConnections: number;
-  /** Whether the account belongs to this other server, which is a standby, and is left to it now. Only
-   *  servers of a named pair that start together spread their accounts: later nothing moves by itself. */
-  leavesTo(session: LeafSession, standby: string): boolean;
   /** The connection is the standby of another appliance now. */
   standsBy(session: LeafSession, of: StandbyOf, now: Millis): void;
   /** This server is about to join the hub's cluster in place of this other appliance. */

@@ -9,7 +9,7 @@ import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
 import type { Egress } from "../common/egress.ts";
 import type { Address } from "../common/session.ts";
-import { isBetter, type Standby, TURN_MILLIS } from "../common/standbys.ts";
+import { isBetter, TURN_MILLIS } from "../common/standbys.ts";
 import type { SessionTransport } from "../common/transport.ts";
 import { Joining, Leaving } from "./hand-over.ts";
 import type { LeafHost } from "./host.ts";
@@ -92,7 +92,7 @@ export abstract class HubSession extends LeafSession {
   ) {
     super(id, egress, remote, log, transport, limits, core, host, now, options.hub);
     this.#pulse = new Pulse(pulseMillis(host.hubConnections));
-    this.marks = new RegionMarks(identity.serverName, core.random, secret, silent, options.account);
+    this.marks = new RegionMarks(identity.serverName, core.random, secret, silent);
   }
 
   /** Another appliance joins the hub's cluster to our regions. This connection carries nothing until that one
@@ -120,11 +120,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   get standbys(): readonly string[] {
-    return this.#heirs.map(({ appliance }) => appliance);
-  }
-
-  get #heirs(): readonly Standby[] {
-    return this.#pulse.heirs(this.options.account);
+    return this.#pulse.heirs.map(({ appliance }) => appliance);
   }
 
   protected get handshakeDeadline(): Millis {
@@ -148,9 +144,6 @@ export abstract class HubSession extends LeafSession {
       this.#whyLeaving = "its standby is connected to more regions";
       return this.#leave();
     }
-    const [heir] = this.#heirs;
-    if (heir !== undefined && heir.missing <= missing && this.host.leavesTo(this, heir.appliance))
-      this.handOver("the accounts are spread over the pair", now);
     // Not earlier: a standby that has just connected needs a moment to answer.
     if (this.#leaving?.isOpen === true) this.#heir ||= this.standbys[0] ?? "";
     this.#leaving?.sharesWith(this.#heir);
@@ -311,14 +304,12 @@ export abstract class HubSession extends LeafSession {
     // A hub may not have listed our mark to an appliance that became active after we connected.
     if (this.#watch !== null) this.#signal(true, true);
     this.#watch = new PulseWatch(rival.mark, pulseMillis(this.host.hubConnections), now);
-    const { hub, pair = "", appliance, gateway } = rival.mark;
-    const { pair: own = "", serverName } = this.identity;
+    const { hub, appliance, gateway } = rival.mark;
+    const { serverName } = this.identity;
     const warn = (what: string): void =>
       this.log.warn(`${this.name} - Two servers beside one cluster ${what}`, this.fields);
     if (appliance === serverName) warn(`have the server_name "${appliance}": give each its own`);
     if (this.isNamesake) warn(`have the gateway.name "${gateway}": give each its own`);
-    const names = `gateway.pair of "${appliance}" is "${pair}", and here it is "${own}"`;
-    if (pair !== own) warn(`belong to one pair: ${names}`);
     this.host.standsBy(
       this,
       { active: appliance, why: this.#explain(rival), isBeside: hub === this.marks.place.hub },
@@ -363,9 +354,9 @@ export abstract class HubSession extends LeafSession {
 
   /** How many other standbys take over before this one. */
   get #turn(): number {
-    const { identity, options } = this;
+    const { identity } = this;
     const self = { appliance: identity.serverName, missing: this.#missing };
-    return this.#heirs.filter((other) => isBetter(other, self, options.account)).length;
+    return this.#pulse.heirs.filter((other) => isBetter(other, self)).length;
   }
 
   /** Called when gateway connections opened or closed. Closes the connection if another appliance already

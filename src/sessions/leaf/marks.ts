@@ -14,7 +14,6 @@ import type { Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
 import { MARKS_MAX, SURVEY_BYTES_MAX } from "../../lib/limits.ts";
 import { base62, type Random } from "../../lib/random.ts";
-import { goesBefore } from "../common/standbys.ts";
 import { gatewayOf } from "./options.ts";
 
 const PREFIX = "$LDS.ISTHMUS.";
@@ -35,8 +34,6 @@ export interface Place {
   readonly hub: string;
   /** The cluster name with which it logged in there. */
   readonly cluster: string;
-  /** The configured name of its pair; absent or "" for none. */
-  readonly pair?: string;
 }
 
 /** What an appliance says in a mark beside the claim. */
@@ -60,6 +57,8 @@ export interface Mark extends Place, Required<Said> {
   readonly appliance: string;
   /** The name of its gateway. */
   readonly gateway: string;
+  /** Written empty. Version 0.3 may have a text here, which the proof includes. */
+  readonly reserved: string;
 }
 
 const STANDBY = "standby";
@@ -108,12 +107,12 @@ export interface Rival {
 export function markOf(
   serverId: string,
   appliance: string,
-  { hub, cluster, pair = "" }: Place,
+  { hub, cluster }: Place,
   { signal, nonce = "", answers = "" }: Said = { signal: "" },
   secret = "",
 ): string {
   const server = serverDigest(serverId, secret);
-  const said = [appliance, hub, cluster, pair, nonce, answers];
+  const said = [appliance, hub, cluster, "", nonce, answers];
   const texts = said.map((text) => Buffer.from(text).toString("base64url") || EMPTY);
   const proof = digest(secret || serverId, server, ...said, signal);
   return [`${PREFIX}${server}`, proof, ...texts, ...(signal === "" ? [] : [signal])].join(".");
@@ -132,13 +131,13 @@ export function readMark(buf: Uint8Array, from: number, to: number): Mark | null
 function markIn(text: string): Mark | null {
   const tokens = text.split(".");
   const [server = "", proof = "", ...rest] = tokens;
-  const [appliance = "", hub = "", cluster = "", pair = "", nonce = "", answers = ""] = rest.map((each) =>
+  const [appliance = "", hub = "", cluster = "", reserved = "", nonce = "", answers = ""] = rest.map((each) =>
     Buffer.from(each, "base64url").toString(),
   );
   if (tokens.length < MARK_TOKENS || tokens.length > MARK_TOKENS + 1) return null;
   const signal = tokens[MARK_TOKENS] ?? "";
   const gateway = gatewayOf(cluster);
-  return { server, proof, appliance, gateway, hub, cluster, pair, nonce, answers, signal };
+  return { server, proof, appliance, gateway, hub, cluster, reserved, nonce, answers, signal };
 }
 
 export interface KnownServer {
@@ -172,7 +171,6 @@ export class RegionMarks {
     /** Active appliances that stopped responding. Marks of theirs that are still there do not count until one
      *  answers. */
     private readonly silent = new Set<string>(),
-    private readonly account = "",
   ) {
     this.renewNonce();
   }
@@ -235,8 +233,8 @@ export class RegionMarks {
   #isProved(mark: Mark, key: string): boolean {
     let isProved = this.#proofs.get(mark);
     if (isProved === undefined) {
-      const { server, proof, appliance, hub, cluster, pair = "", nonce, answers, signal } = mark;
-      isProved = proof === digest(key, server, appliance, hub, cluster, pair, nonce, answers, signal);
+      const { server, proof, appliance, hub, cluster, reserved, nonce, answers, signal } = mark;
+      isProved = proof === digest(key, server, appliance, hub, cluster, reserved, nonce, answers, signal);
       this.#proofs.set(mark, isProved);
     }
     return isProved;
@@ -287,7 +285,7 @@ export class RegionMarks {
 
   #goesBefore({ appliance, cluster }: Mark): boolean {
     if (appliance === this.appliance) return this.place.cluster < cluster;
-    return goesBefore(this.appliance, appliance, this.account);
+    return this.appliance < appliance;
   }
 
   #isSilent(mark: Mark): boolean {

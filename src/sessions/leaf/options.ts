@@ -25,8 +25,6 @@ export interface LeafIdentity {
   readonly cluster: string;
   /** The cluster name for logging in at hubs, if it is another one: see loginCluster(). */
   readonly loginCluster?: string;
-  /** The configured name of the pair that it belongs to; absent or "" for none. */
-  readonly pair?: string;
   readonly maxPayload: number;
 }
 

@@ -58,9 +58,9 @@ export class Pulse {
   }
 
   /** The standbys in the order in which they take over: first those that lack fewer regions. */
-  heirs(account: string): readonly Standby[] {
+  get heirs(): readonly Standby[] {
     const byName = new Map(this.#present.map((each) => [each.appliance, each]));
-    return [...byName.values()].sort((a, b) => (isBetter(a, b, account) ? -1 : 1));
+    return [...byName.values()].sort((a, b) => (isBetter(a, b) ? -1 : 1));
   }
 
   /** The mark of a standby was added or removed; null if it proves nothing. */

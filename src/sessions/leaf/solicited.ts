@@ -202,7 +202,7 @@ export class LeafSolicited extends HubSession {
     }
     if (this.replaced !== null && this.replaced.hub !== info.serverId) return this.close("Client Closed");
     const cluster = identity.loginCluster ?? identity.cluster;
-    this.marks.place = { hub: info.serverId, cluster, pair: identity.pair ?? "" };
+    this.marks.place = { hub: info.serverId, cluster };
     this.remoteVersion = info.version;
     this.cluster = info.cluster;
     if (info.domain !== "") this.ownApi = bytesOf(`$JS.${info.domain}.API.`);

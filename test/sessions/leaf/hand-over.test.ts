@@ -3,7 +3,6 @@
 
 import { expect, test } from "bun:test";
 import { digest } from "../../../src/lib/digest.ts";
-import { goesBefore } from "../../../src/sessions/common/standbys.ts";
 import type { HubSession } from "../../../src/sessions/leaf/hub-session.ts";
 import { isAwaited, JOINED, markOf, pulseSignal } from "../../../src/sessions/leaf/marks.ts";
 import type { LeafSession } from "../../../src/sessions/leaf/session.ts";
@@ -30,14 +29,13 @@ const interest = (lines: readonly string[]): string[] =>
   lines.filter((line) => /^[LR]S[+-] /.test(line) && !/\$LDS|_GR_|\$GR/.test(line)).sort();
 
 /** Region B wants `there` and serves the group `jobs q`. The cluster wants `here`. */
-function world(pair = "") {
+function world() {
   const identity = {
     serverId: SERVER_ID,
     serverName: SERVER_NAME,
     version: "2.15.2",
     cluster: "A",
     maxPayload: 1_048_576,
-    pair,
   };
   const isthmus = new TestServer({ leaf: { identity, remotes: [{}] } });
   const region = isthmus.inbound("B");
@@ -53,7 +51,7 @@ test("an active appliance shares its interest with the standby, and leaves when 
   for (const peer of [hub, region]) peer.received();
   const group = groupOf(SERVER_NAME);
 
-  expect(isthmus.core.leafs!.yieldToStandby(null, "test")).toEqual(["$G"]);
+  expect(isthmus.core.leafs!.yieldToStandby("test")).toEqual(["$G"]);
   isthmus.settle();
   expect(interest(hub.received())).toEqual([`LS+ jobs ${group} 1`, `LS+ there ${group} 1`]);
   expect(interest(region.received())).toEqual([`RS+ $G here ${group} 1`]);
@@ -85,7 +83,7 @@ test("an active appliance shares its interest with the standby, and leaves when 
 
 test("an active appliance that hands over leaves at once if a third one is active and goes before it", () => {
   const [standby = "", third = ""] = ["a", "b", "c", "d", "e", "f", "g"].filter((name) =>
-    goesBefore(name, SERVER_NAME, "$G"),
+    name < SERVER_NAME,
   );
   for (const [name, ended] of [
     [standby, null],
@@ -94,7 +92,7 @@ test("an active appliance that hands over leaves at once if a third one is activ
     const { isthmus } = world();
     const hub = isthmus.hub("east");
     hub.send(`LS+ ${signal("standby", hub, standby)}`);
-    isthmus.core.leafs!.yieldToStandby(null, "test");
+    isthmus.core.leafs!.yieldToStandby("test");
     isthmus.wait(1_000);
     hub.send(`LS+ ${signal("1", hub, name)}`);
     expect([name, hub.ended]).toEqual([name, ended]);
@@ -107,7 +105,7 @@ test("an active appliance leaves at once if it has clients of its own in the acc
   const hub = isthmus.hub("east");
   isthmus.client();
   hub.send(`LS+ ${signal("standby", hub)}`);
-  isthmus.core.leafs!.yieldToStandby(null, "test");
+  isthmus.core.leafs!.yieldToStandby("test");
   isthmus.settle();
   expect(hub.ended).toBe("Yields To Standby");
 });
@@ -116,23 +114,11 @@ test("an active appliance leaves after a while if the standby does not come", ()
   const { isthmus } = world();
   const hub = isthmus.hub("east");
   hub.send(`LS+ ${signal("standby", hub)}`);
-  isthmus.core.leafs!.yieldToStandby(null, "test");
+  isthmus.core.leafs!.yieldToStandby("test");
   isthmus.wait(2_000);
   expect(hub.ended).toBeNull();
   isthmus.wait(3_000);
   expect(hub.ended).toBe("Yields To Standby");
-});
-
-test("an account that belongs to the standby is left to it once, and stays if it comes back", () => {
-  const [standby = ""] = ["a", "b", "c", "d"].filter((name) => goesBefore(name, SERVER_NAME, "$G"));
-  const { isthmus } = world("east");
-  for (const why of ["the accounts are spread over the pair", ""]) {
-    isthmus.wait(2_000);
-    const hub = isthmus.hub("east");
-    hub.send(`LS+ ${signal("standby", hub, standby)}`);
-    isthmus.wait(6_000);
-    expect([hub.ended, hub.session.lastError]).toEqual([why === "" ? null : "Yields To Standby", why]);
-  }
 });
 
 /** A standby that joins an appliance, which waits for it at the same hub. */

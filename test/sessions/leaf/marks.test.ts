@@ -7,7 +7,6 @@ import { MARKS_MAX } from "../../../src/lib/limits.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
 import { remoteState } from "../../../src/monitoring/documents/remote.ts";
 import { streamField } from "../../../src/protocol/stream-field.ts";
-import { goesBefore } from "../../../src/sessions/common/standbys.ts";
 import type { HubSession } from "../../../src/sessions/leaf/hub-session.ts";
 import {
   digestOfRegions,
@@ -51,10 +50,7 @@ const HERE = { hub: "Neast", cluster: "A" };
 /** Another server of the hub's cluster. */
 const ELSEWHERE = { hub: "Nother", cluster: "L" };
 /** Names of appliances that go before and after the tested one. */
-const [FIRST, LAST] = [true, false].map(
-  (goesFirst) =>
-    ["a", "b", "c", "d", "e", "f", "g"].find((name) => goesBefore(name, SERVER_NAME, "$G") === goesFirst)!,
-) as [string, string];
+const [FIRST, LAST] = ["a", "z"];
 const WHY = "Region Already Joined";
 
 /** An appliance that reaches region B, and a hub that has received its interest. */
