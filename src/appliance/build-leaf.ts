@@ -40,7 +40,7 @@ export function leafOptions(
       ...identity,
       cluster: configuration.clusterName ?? identity.serverName,
       ...(gateway === null ? {} : { loginCluster: loginCluster(gateway.name, identity.serverName) }),
-            maxPayload: client.maxPayload,
+      maxPayload: client.maxPayload,
     },
     limits: {
       pingMillis: client.pingMillis,

@@ -143,7 +143,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   yield: {
     says: "Let the standby take over",
     words: [],
-extraWordAdvice: "a server yields all accounts together; write isthmus yield",
+    extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: BY_SOCKET,
     run: asking(yieldToStandby),
   },

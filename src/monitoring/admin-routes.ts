@@ -153,7 +153,7 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
 }
 
 async function yielded(acts: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
-if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
+  if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
   const accounts = await acts.yieldToStandby();
   if (accounts.length > 0) return done({ yielded: accounts });
   const active = acts.standbyOf();

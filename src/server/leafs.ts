@@ -335,16 +335,12 @@ export class Leafs implements LeafHost {
     const remote = this.#remoteOf(session);
     if (remote === undefined) return;
     remote.awaited = { mark, hubsLeft: remote.order.length };
-    session.lastError = `"${mark.appliance}" handed over`;
-    session.close("Standby Takes Over", null, true);
   }
 
   /** Lets the standbys of hub connections take over, and returns their accounts. The connections stay open
    *  until then. */
   yieldToStandby(why: string): readonly string[] {
-    const yielding = this.remotes.all.filter(
-      ({ session }) => session?.hasStandby === true,
-    );
+    const yielding = this.remotes.all.filter(({ session }) => session?.hasStandby === true);
     for (const { session } of yielding) session?.handOver(why, this.core.now());
     return yielding.map(({ options }) => options.account);
   }

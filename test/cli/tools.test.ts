@@ -113,7 +113,10 @@ describe("Isthmus", () => {
       expect.stringMatching(/^changed limits and timeouts of clients \(.*\)\n$/),
     ]);
     expect(await run("yield")).toEqual([1, "isthmus yield: there is no standby in any account\n"]);
-expect(await run("yield", "APP")).toEqual([1, 'isthmus yield: unexpected argument "APP"; a server yields all accounts together; write isthmus yield\n']);
+    expect(await run("yield", "APP")).toEqual([
+      1,
+      'isthmus yield: unexpected argument "APP"; a server yields all accounts together; write isthmus yield\n',
+    ]);
     expect(await run("drain")).toEqual([0, "the server closes its clients one by one, and then stops\n"]);
   });
 

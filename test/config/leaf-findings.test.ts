@@ -521,7 +521,5 @@ test("request_isolation gives a warning to any server with gateways", () => {
     "request_isolation: warning: a second server beside this cluster, such as a standby,",
   );
   expect(isolationOf("", "request_isolation: true")).toEqual([]);
-  expect(isolationOf("gateway: {name: a}\n", "request_isolation: true, disabled: true")).toEqual(
-    [],
-  );
+  expect(isolationOf("gateway: {name: a}\n", "request_isolation: true, disabled: true")).toEqual([]);
 });

@@ -67,7 +67,7 @@ describeWith("three Isthmus servers beside a cluster", ["isthmus", "2.15"], () =
       async () => {
         const running = SERVERS.map((name) => world.member(name)).filter(({ running }) => running);
         const seen = await Promise.all(running.map((server) => gatewayz(server) as Promise<Paired>));
-return seen.every(({ pair }) => ACCOUNTS.every((one) => pair?.accounts[one]?.active === server));
+        return seen.every(({ pair }) => ACCOUNTS.every((one) => pair?.accounts[one]?.active === server));
       },
       60_000,
     );

@@ -184,8 +184,9 @@ export function checkRemotes(
  *  both are active, and each returns to the regions what the other one has from them. */
 export function checkIsolation({ gateway, leafnodes }: Settings, places: Places): void {
   if (gateway === undefined) return;
-const message = "a second server beside this cluster, such as a standby, is not noticed, and messages would circle " +
-"between the two without end; remove it before you start one";
+  const message =
+    "a second server beside this cluster, such as a standby, is not noticed, and messages would circle " +
+    "between the two without end; remove it before you start one";
   for (const [at, { request_isolation, disabled }] of (leafnodes?.remotes ?? []).entries()) {
     if (!request_isolation || disabled) continue;
     const path = ["leafnodes", "remotes", at, "request_isolation"];

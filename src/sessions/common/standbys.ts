@@ -15,9 +15,7 @@ export interface Standby {
 
 /** Whether `one` takes over before `other`: it lacks fewer regions, or has the lower name. */
 export const isBetter = (one: Standby, other: Standby): boolean =>
-  one.missing === other.missing
-    ? one.appliance < other.appliance
-    : one.missing < other.missing;
+  one.missing === other.missing ? one.appliance < other.appliance : one.missing < other.missing;
 
 /** Time in which an active server may get back a region that its standby has. */
 const OUTDONE_MILLIS = 1_000;

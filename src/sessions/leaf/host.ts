@@ -54,7 +54,7 @@ export interface LeafHost {
   mayHandOver(account: number, heir?: string): boolean;
   /** The connections by which regions get interest. */
   readonly inbounds: Iterable<RegionLink>;
-  /** The standby shall take over from this active appliance, which waits for it. */
+  /** The next connection of this standby takes over from the active server, which waits for it. */
   joins(session: LeafSession, active: Mark): void;
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer;
   /** Closes an older connection of the same leaf node with an error. */

@@ -1,5 +1,5 @@
-// A connection to a hub, from the end of its handshake on: it is active, or the standby of another appliance
-// that connects the same cluster to one of our regions.
+// A connection to a hub, from the end of its handshake on. It reads and writes the marks of marks.ts, and
+// changes its role by the table in hub-roles.ts.
 
 import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -9,65 +9,48 @@ import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
 import type { Egress } from "../common/egress.ts";
 import type { Address } from "../common/session.ts";
-import { isBetter, TURN_MILLIS } from "../common/standbys.ts";
 import type { SessionTransport } from "../common/transport.ts";
-import { Joining, Leaving } from "./hand-over.ts";
+import { HandOver } from "./hand-over.ts";
 import type { LeafHost } from "./host.ts";
+import { HUB_ROLES, type HubEvent, type HubRole } from "./hub-roles.ts";
 import {
-  isAwaited,
   isStandbySignal,
   JOINED,
   type Mark,
+  type MarkChange,
   MarkSurvey,
   missingOf,
   RegionMarks,
   type Rival,
   readMark,
-  standbySignal,
 } from "./marks.ts";
-import { gatewayOf, type LeafIdentity, type LeafLimits, type LeafRemoteOptions } from "./options.ts";
-import { Pulse, PulseWatch, pulseMillis } from "./pulse.ts";
+import type { LeafIdentity, LeafLimits, LeafRemoteOptions } from "./options.ts";
+import { Pulse, pulseMillis } from "./pulse.ts";
 import { LeafSession } from "./session.ts";
+import { type StandbyContext, StandbyRole, whyStandby } from "./standby-role.ts";
+import { StandbySignal } from "./standby-signal.ts";
 
-/** Time for the pulse of an active appliance after we connected. */
+/** Time for the pulse of an active server after we connected. */
 const PULSE_WAIT_MILLIS = 1_000;
-
-/** undecided: the handshake is not over, or the hub's interest list is being searched for marks of other
- *  appliances. */
-type Role = "undecided" | "standby" | "active";
 
 export abstract class HubSession extends LeafSession {
   readonly solicited = true;
-  #role: Role = "undecided";
-  /** When something must have happened that the current step waits for. */
+  #role: HubRole = "handshake";
+  /** The time limit of the current step of the handshake or the survey. */
   protected stepDeadline: Millis = NEVER;
   protected readonly marks: RegionMarks;
   #survey: MarkSurvey | null = null;
-  /** The hub's list is complete, but it may lack marks: other appliances still have time to send a pulse. */
-  #isListed = false;
-  /** Marks of other appliances have changed. */
+  /** Marks of other servers have changed. */
   #hasNews = false;
   /** The log has a warning about marks that prove nothing. */
   #hasWarned = false;
   readonly #pulse: Pulse;
-  /** The active appliance, while this connection is its standby. */
-  #watch: PulseWatch | null = null;
-  /** How many regions we lacked when we said it last. */
-  #missing = 0;
-  /** Our marks as a standby at the hub. */
-  #signals: readonly Uint8Array[] = [];
-  /** The last nonce of the active appliance. */
-  #answers = "";
-  #leaving: Leaving | null = null;
-  #joining: Joining | null = null;
+  readonly #signal: StandbySignal;
+  #standby: StandbyRole | null = null;
+  #handOver: HandOver | null = null;
   /** The standby that shall take over, and why. */
   #heir = "";
   #whyLeaving = "";
-  /** Since when no other appliance has been active, while this connection is a standby. */
-  #vacantSince: Millis = NEVER;
-  /** How many other standbys go first then. One that takes over connects anew, and its marks are gone for a
-   *  moment: it still counts. */
-  #turns = 0;
   /** The standby has connected and only waits for our end. */
   #hasJoined = false;
 
@@ -83,31 +66,30 @@ export abstract class HubSession extends LeafSession {
     core: SessionCore,
     host: LeafHost,
     now: Millis,
-    /** What appliances with the same login have in common, see markOf(). */
+    /** What servers with the same login have in common, see markOf(). */
     private readonly secret: string,
-    /** Active appliances that stopped responding, see RegionMarks. */
-    private readonly silent: Set<string>,
-    /** The mark of an active appliance that waits for us to take over; null for none. */
+    /** Active servers that stopped responding, see RegionMarks. */
+    silent: Set<string>,
+    /** The mark of an active server that waits for us to take over; null for none. */
     private readonly awaitedBy: Mark | null,
   ) {
     super(id, egress, remote, log, transport, limits, core, host, now, options.hub);
     this.#pulse = new Pulse(pulseMillis(host.hubConnections));
     this.marks = new RegionMarks(identity.serverName, core.random, secret, silent);
+    this.#signal = new StandbySignal(this.marks, host);
   }
 
-  /** Another appliance joins the hub's cluster to our regions. This connection carries nothing until that one
-   *  is gone. */
   override get isStandby(): boolean {
     return this.#role === "standby";
   }
 
-  /** As a standby: the active appliance has our gateway name by mistake. */
+  /** As a standby: the active server has our gateway name by mistake. */
   get isNamesake(): boolean {
-    return this.#watch?.active.gateway === gatewayOf(this.marks.place.cluster);
+    return this.#standby?.isNamesake === true;
   }
 
   get isAnswered(): boolean {
-    return this.#answers !== "";
+    return this.#signal.answers !== "";
   }
 
   get hasMet(): boolean {
@@ -116,7 +98,7 @@ export abstract class HubSession extends LeafSession {
 
   /** Whether it can yield. Standbys know each other too, but carry nothing that another could take over. */
   get hasStandby(): boolean {
-    return this.closing === null && this.#role === "active" && this.#pulse.hasStandby;
+    return this.closing === null && this.ready && this.#pulse.hasStandby;
   }
 
   get standbys(): readonly string[] {
@@ -124,7 +106,8 @@ export abstract class HubSession extends LeafSession {
   }
 
   protected get handshakeDeadline(): Millis {
-    return this.#watch === null ? this.stepDeadline : Math.min(this.heartbeat.deadline, this.#watch.deadline);
+    const watch = this.#standby?.watch;
+    return watch === undefined ? this.stepDeadline : Math.min(this.heartbeat.deadline, watch.deadline);
   }
 
   override get deadline(): Millis {
@@ -138,15 +121,13 @@ export abstract class HubSession extends LeafSession {
     this.#handOverTick(now);
     if (this.closing !== null || !this.ready || now < this.#pulse.deadline) return;
     if (this.#pulse.isLost(this.lastActivity, now)) return this.close("Stale Connection");
-    const missing = this.host.missingRegions();
-    if (this.#handOver === null && this.#pulse.isOutdone(missing, now)) {
+    if (this.#handOver === null && this.#pulse.isOutdone(this.host.missingRegions(), now)) {
       // At once: an orderly hand-over would only lose more messages of the missing region.
-      this.#whyLeaving = "its standby is connected to more regions";
-      return this.#leave();
+      return this.#on("handedOver", "its standby is connected to more regions");
     }
     // Not earlier: a standby that has just connected needs a moment to answer.
-    if (this.#leaving?.isOpen === true) this.#heir ||= this.standbys[0] ?? "";
-    this.#leaving?.sharesWith(this.#heir);
+    if (this.#handOver?.isOpen === true) this.#heir ||= this.standbys[0] ?? "";
+    if (this.#role === "leaving") this.#handOver?.sharesWith(this.#heir);
     const said = { heir: this.#heir, nonce: this.marks.nonce };
     this.#write(this.#pulse.next(this.identity.serverName, this.marks.place, this.secret, said, now));
     this.ping();
@@ -159,22 +140,29 @@ export abstract class HubSession extends LeafSession {
 
   /** Lets the standby take over. */
   handOver(why: string, now: Millis): void {
-    if (this.closing !== null || this.#leaving !== null) return;
+    if (this.closing !== null || this.#role === "leaving") return;
     this.#whyLeaving = why;
-    // One after the other: the appliance that was active before may still be connected.
-    if (this.#joining !== null) return;
-    if (!this.host.mayHandOver(this.account, this.standbys[0])) return this.#leave();
-    const { core, host, interestSender, identity } = this;
-    this.#leaving = new Leaving(core, host, this, interestSender, identity.serverName, now);
+    // One after the other: the server that was active before may still be connected.
+    if (this.#role === "joining") return;
+    if (!this.host.mayHandOver(this.account, this.standbys[0])) return this.#on("handedOver", why);
+    this.#on("yields");
+    this.#beginHandOver("leaving", this.identity.serverName, now);
   }
 
-  #leave(): void {
-    this.lastError = this.#whyLeaving;
-    this.close("Yields To Standby");
+  /** Changes the role. `why` becomes the last error if the connection closes. */
+  #on(event: HubEvent, why = ""): void {
+    const next = HUB_ROLES[this.#role][event] ?? this.#role;
+    if (typeof next === "string") this.#role = next;
+    else {
+      this.lastError = why;
+      // A standby has no messages to flush.
+      this.close(next.closes, null, this.isStandby);
+    }
   }
 
-  get #handOver(): Leaving | Joining | null {
-    return this.#leaving ?? this.#joining;
+  #beginHandOver(side: "leaving" | "joining", leaving: string, now: Millis): void {
+    const { core, host, interestSender: interest } = this;
+    this.#handOver = new HandOver({ core, host, hub: this, interest }, side, leaving, now);
   }
 
   #handOverTick(now: Millis): void {
@@ -186,16 +174,17 @@ export abstract class HubSession extends LeafSession {
     const joined = { signal: JOINED, answers };
     if (action === "joined") this.#write(this.marks.signals(joined).map((subject) => [subject, true]));
     if (action !== "over") return;
-    if (this.#leaving !== null) return this.#leave();
+    this.#on("handedOver", this.#whyLeaving);
+    if (this.closing !== null) return;
     this.#write(this.marks.signals(joined).map((subject) => [subject, false]));
     this.#endHandOver();
-    this.#signal(this.#needsPulse);
+    this.#showSignal(this.#needsPulse);
     if (this.#whyLeaving !== "") this.handOver(this.#whyLeaving, now);
   }
 
   #endHandOver(): void {
     this.#handOver?.end();
-    this.#leaving = this.#joining = null;
+    this.#handOver = null;
   }
 
   protected override onClosing(): void {
@@ -203,48 +192,42 @@ export abstract class HubSession extends LeafSession {
     super.onClosing();
   }
 
-  #write(interest: Iterable<readonly [subject: Uint8Array, isThere: boolean]>): void {
+  #write(interest: Iterable<MarkChange>): void {
     for (const [subject, isThere] of interest) {
       this.interestSender.write(subject, 0, subject.length, 0, isThere ? 1 : 0);
     }
   }
 
-  /** Adds or removes our marks as a standby, or replaces them if something else `isNew`. Active appliances
-   *  have a pulse that answers them as long as they are there. */
-  #signal(isThere: boolean, isNew = false): void {
-    if (!isNew && isThere === this.#signals.length > 0) return;
-    const before = this.#signals;
-    const signal = standbySignal(this.#missing, this.host.configuredRegions);
-    if (isThere) this.marks.renewNonce();
-    const { nonce } = this.marks;
-    this.#signals = isThere ? this.marks.signals({ signal, nonce, answers: this.#answers }) : [];
-    this.#watch?.renew();
-    this.#write(this.#signals.map((subject) => [subject, true]));
-    this.#write(before.map((subject) => [subject, false]));
+  /** Shows or removes the standby signal. `isNew`: replaces it also if it is shown already. */
+  #showSignal(isShown: boolean, isNew = false): void {
+    if (!isNew && isShown === this.#signal.isShown) return;
+    this.#standby?.watch.renew();
+    this.#write(this.#signal.renew(isShown));
   }
 
-  /** The handshake is over: finds out whether another appliance is active. */
+  /** The handshake is over: finds out whether another server is active. */
   protected joined(now: Millis): void {
     const servers = this.host.regionServers(this.account);
-    if (this.isHub || servers.size === 0) return this.#start(now);
+    if (this.isHub || servers.size === 0) return this.#start("alone", now);
+    this.#on("regions");
     this.marks.learn(servers);
     this.stepDeadline = now + SURVEY_MILLIS;
     this.#survey = new MarkSurvey(this.limits.maxControlLine, this.marks);
     this.#survey.read(this.hold(this.reader, 2 * SURVEY_BYTES_MAX));
-    // Active appliances answer with a pulse.
-    this.#missing = this.host.missingRegions();
-    this.#signal(true);
+    // Active servers answer with a pulse.
+    this.#signal.missing = this.host.missingRegions();
+    this.#showSignal(true);
     this.ping();
   }
 
-  /** Whether we must know that another appliance is there: as a standby, during a hand-over, if one that did
+  /** Whether we must know that another server is there: as a standby, during a hand-over, if one that did
    *  not respond may come back, and if we would yield to it. */
   get #needsPulse(): boolean {
-    return this.isStandby || this.#joining !== null || this.silent.size > 0 || this.#rival() !== null;
+    return this.isStandby || this.#role === "joining" || this.marks.silent.size > 0 || this.#rival() !== null;
   }
 
-  #start(now: Millis): void {
-    this.#role = "active";
+  #start(event: "alone" | "awaited", now: Millis): void {
+    this.#on(event);
     this.stepDeadline = NEVER;
     this.handshakeDone(now);
     this.regionsChanged();
@@ -253,24 +236,26 @@ export abstract class HubSession extends LeafSession {
   override read(plain: Uint8Array, now: Millis): void {
     const survey = this.#survey;
     super.read(plain, now);
-    if (this.isStandby) return this.#takeOver(now);
-    if (this.#hasNews && this.closing === null) this.#signal(this.#needsPulse);
+    if (this.#standby !== null) return this.#standby.review(now);
+    if (this.#hasNews && this.closing === null) this.#showSignal(this.#needsPulse);
     this.#hasNews = false;
     if (survey === null || this.closing !== null) return;
-    if (!this.#isListed) this.stepDeadline = now + SURVEY_MILLIS;
-    if (!survey.read(plain) && !this.#isListed) return;
-    const isRestricted = !this.in.isOpen || !this.out.isOpen || this.silent.size > 0;
+    if (this.#role === "surveying") this.stepDeadline = now + SURVEY_MILLIS;
+    if (!survey.read(plain) && this.#role === "surveying") return;
+    const isRestricted = !this.in.isOpen || !this.out.isOpen || this.marks.silent.size > 0;
     const isAlone = this.marks.rival(survey.marks.values()) === null;
     if (!isAlone || !isRestricted) return this.#decide(survey, now);
     // To a user with permissions a hub lists no marks, but it passes on new ones.
-    if (!this.#isListed) this.stepDeadline = now + PULSE_WAIT_MILLIS;
-    this.#isListed = true;
+    if (this.#role === "surveying") this.stepDeadline = now + PULSE_WAIT_MILLIS;
+    this.#on("unsure");
   }
 
   /** What the current step waits for did not happen in time. Returns false if that is an error. */
   protected isSettled(now: Millis): boolean {
-    if (this.#watch !== null) this.#standbyTick(this.#watch, now);
-    else if (this.#survey !== null && this.#isListed) this.#decide(this.#survey, now);
+    if (this.#standby !== null) {
+      this.checkHeartbeat(now);
+      this.#standby.tick(now);
+    } else if (this.#survey !== null && this.#role === "listening") this.#decide(this.#survey, now);
     else return false;
     return true;
   }
@@ -281,93 +266,40 @@ export abstract class HubSession extends LeafSession {
     const held = this.release();
     for (const [subject, mark] of survey.marks) this.marks.add(subject, mark);
     const rival = this.marks.rival();
-    const isAwaiting = rival !== null && rival.mark.appliance === this.awaitedBy?.appliance;
-    const joins = isAwaiting && this.host.mayHandOver(this.account);
-    if (rival !== null && !joins) this.#standBy(rival, now);
-    else {
-      const { core, host, interestSender } = this;
-      const leaving = rival?.mark.appliance;
-      if (leaving !== undefined) this.#joining = new Joining(core, host, this, interestSender, leaving, now);
-      this.#start(now);
-    }
+    if (rival === null) this.#start("alone", now);
+    else if (rival.mark.appliance === this.awaitedBy?.appliance && this.host.mayHandOver(this.account)) {
+      this.#beginHandOver("joining", rival.mark.appliance, now);
+      this.#start("awaited", now);
+    } else this.#standBy(rival, now);
     this.read(held, now);
   }
 
   #standBy(rival: Rival, now: Millis): void {
-    this.#role = "standby";
+    this.#on("rival");
     this.heartbeat.start(now, this.limits.pingMillis);
-    this.#follow(rival, now);
+    const context: StandbyContext = {
+      session: this,
+      host: this.host,
+      log: this.log,
+      marks: this.marks,
+      signal: this.#signal,
+      pulse: this.#pulse,
+      accountName: this.options.account,
+      signalAgain: () => this.#showSignal(true, true),
+      takeOver: (event, why) => this.#on(event, why),
+    };
+    this.#standby = new StandbyRole(context, rival, now);
   }
 
-  /** Becomes the standby of this appliance. */
-  #follow(rival: Rival, now: Millis): void {
-    // A hub may not have listed our mark to an appliance that became active after we connected.
-    if (this.#watch !== null) this.#signal(true, true);
-    this.#watch = new PulseWatch(rival.mark, pulseMillis(this.host.hubConnections), now);
-    const { hub, appliance, gateway } = rival.mark;
-    const { serverName } = this.identity;
-    const warn = (what: string): void =>
-      this.log.warn(`${this.name} - Two servers beside one cluster ${what}`, this.fields);
-    if (appliance === serverName) warn(`have the server_name "${appliance}": give each its own`);
-    if (this.isNamesake) warn(`have the gateway.name "${gateway}": give each its own`);
-    this.host.standsBy(
-      this,
-      { active: appliance, why: this.#explain(rival), isBeside: hub === this.marks.place.hub },
-      now,
-    );
-  }
-
-  #standbyTick(watch: PulseWatch, now: Millis): void {
-    this.checkHeartbeat(now);
-    if (this.#vacantSince !== NEVER) {
-      watch.deadline = now + TURN_MILLIS;
-      return this.#takeOver(now);
-    }
-    const what = this.closing === null ? watch.look(now) : "wait";
-    if (what === "wait") return;
-    const { appliance } = watch.active;
-    if (what === "ignore") {
-      this.silent.add(appliance);
-      return this.#takeOver(now);
-    }
-    this.#signal(true, true);
-    this.log.warn(`${this.name} - "${appliance}" does not respond: replacing its connection`, this.fields);
-    this.host.replaceSilent(this, watch.active);
-  }
-
-  /** Ends the standby if no other appliance is left. The next connection gets the hub's whole interest. */
-  #takeOver(now: Millis): void {
-    if (this.closing !== null) return;
-    const rival = this.marks.rival();
-    const { active } = this.#watch!;
-    const { appliance } = active;
-    this.#vacantSince = rival === null ? Math.min(this.#vacantSince, now) : NEVER;
-    this.#turns = rival === null ? Math.max(this.#turns, this.#turn) : 0;
-    if (rival !== null) {
-      if (rival.mark.appliance !== appliance) this.#follow(rival, now);
-    } else if (now - this.#vacantSince >= this.#turns * TURN_MILLIS) {
-      this.lastError = `"${appliance}" ${this.silent.has(appliance) ? "does not respond" : "disconnected"}`;
-      this.host.takesOver(active);
-      this.close("Standby Takes Over", null, true);
-    }
-  }
-
-  /** How many other standbys take over before this one. */
-  get #turn(): number {
-    const { identity } = this;
-    const self = { appliance: identity.serverName, missing: this.#missing };
-    return this.#pulse.heirs.filter((other) => isBetter(other, self)).length;
-  }
-
-  /** Called when gateway connections opened or closed. Closes the connection if another appliance already
+  /** Called when gateway connections opened or closed. Closes the connection if another server already
    *  connects the hub's cluster to one of our regions; else updates our marks at the hub. */
   regionsChanged(): void {
     if (this.isHub || this.closing !== null) return;
     this.marks.learn(this.host.regionServers(this.account));
-    this.#missing = this.host.missingRegions();
+    this.#signal.missing = this.host.missingRegions();
     if (!this.isStandby && this.#yieldsTo(this.#rival())) return;
-    this.#signal(this.#needsPulse, true);
-    if (this.isStandby) return this.#takeOver(this.core.now());
+    this.#showSignal(this.#needsPulse, true);
+    if (this.#standby !== null) return this.#standby.review(this.core.now());
     this.#write(this.marks.update());
   }
 
@@ -395,18 +327,11 @@ export abstract class HubSession extends LeafSession {
     return true;
   }
 
-  /** Another active appliance answers us. */
+  /** Another active server answers us. */
   #heard(mark: Mark): void {
     if (mark.signal === JOINED) this.#hasJoined = true;
-    const watch = this.#watch;
-    if (watch === null) return void this.#yieldsTo(this.#rival([mark]));
-    if (watch.active.appliance !== mark.appliance) return;
-    watch.onPulse(mark, this.lastActivity);
-    const isNew = mark.nonce !== this.#answers;
-    this.#answers = mark.nonce;
-    if (isNew) this.#signal(true, true);
-    const isForUs = isAwaited(mark.signal, this.identity.serverName);
-    if (isForUs && this.host.mayHandOver(this.account)) this.host.joins(this, mark);
+    if (this.#standby === null) this.#yieldsTo(this.#rival([mark]));
+    else this.#standby.heard(mark, this.lastActivity);
   }
 
   #warnOfForeign(mark: Mark, isThere: boolean): void {
@@ -416,24 +341,14 @@ export abstract class HubSession extends LeafSession {
     this.log.warn(`${this.name} - Ignoring a mark of "${mark.appliance}": ${why}`, this.fields);
   }
 
-  /** The appliance that must be active instead of this one. Both appliances of a hand-over are active. */
+  /** The server that must be active instead of this one. Both servers of a hand-over are active. */
   #rival(marks?: Iterable<Mark>): Rival | null {
-    return this.marks.rival(marks, this.#joining === null ? this.#heir : this.awaitedBy?.appliance);
+    return this.marks.rival(marks, this.#role === "joining" ? this.awaitedBy?.appliance : this.#heir);
   }
 
   /** Closes the connection; the next one is a standby. */
   #yieldsTo(rival: Rival | null): boolean {
-    if (rival === null) return false;
-    this.lastError = this.#explain(rival);
-    this.close("Region Already Joined");
-    return true;
-  }
-
-  #explain({ mark, region }: Rival): string {
-    const account = this.core.accounts.text(this.account);
-    return (
-      `"${mark.appliance}" joins this cluster to the region "${region}" in account "${account}": this ` +
-      "connection is its standby and carries no messages"
-    );
+    if (rival !== null) this.#on("rival", whyStandby(rival, this.options.account));
+    return rival !== null;
   }
 }

@@ -1,12 +1,12 @@
-// Decides which of several appliances beside one cluster is active, and which are its standbys.
+// Decides which of several servers beside one cluster is active, and which are its standbys.
 //
 // Together they would carry every message twice, or in a circle. So each active one marks in the cluster
 // which regions it reaches, and another one that finds the marks becomes a standby.
 //
 // A mark is interest in a subject below `$LDS.`: servers pass it on to all leaf nodes of an account, whatever
-// the permissions, and remove it when the appliance disconnects. Clients of the cluster can subscribe there
+// the permissions, and remove it when the server disconnects. Clients of the cluster can subscribe there
 // too, so a mark contains a proof that its author knows the login of the leaf node. They can also repeat
-// marks that they have seen. So a mark that makes another appliance do something answers that one: it
+// marks that they have seen. So a mark that makes another server do something answers that one: it
 // contains the random text that the other one has sent.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
@@ -28,32 +28,32 @@ const REGIONS_CHARACTERS = 8;
 /** Cluster names by server id. */
 export type RegionServers = ReadonlyMap<string, string>;
 
-/** Where an appliance is connected to the cluster. */
-export interface Place {
+/** Where a server is connected to the cluster. */
+export interface HubLogin {
   /** Server id of its hub. */
   readonly hub: string;
   /** The cluster name with which it logged in there. */
   readonly cluster: string;
 }
 
-/** What an appliance says in a mark beside the claim. */
+/** What a server says in a mark beside the claim. */
 export interface Said {
   /** As a standby, how many of its regions it lacks; as the active one, its pulse, see pulse.ts; "" for
    *  nothing. */
   readonly signal: string;
   /** Random text that the others answer. */
   readonly nonce?: string;
-  /** The last nonce that it has read of the appliance to which it speaks; "" for none. */
+  /** The last nonce that it has read of the server to which it speaks; "" for none. */
   readonly answers?: string;
 }
 
-/** An appliance's claim that it has a gateway connection to one server. */
-export interface Mark extends Place, Required<Said> {
+/** A server's claim that it has a gateway connection to one server. */
+export interface Mark extends HubLogin, Required<Said> {
   /** Digest of the server's id. */
   readonly server: string;
   /** Digest of that id and everything below, so that a client that reads a mark cannot make another one. */
   readonly proof: string;
-  /** The server name of the appliance, which stays the same after a restart. */
+  /** The server name of its author, which stays the same after a restart. */
   readonly appliance: string;
   /** The name of its gateway. */
   readonly gateway: string;
@@ -61,9 +61,12 @@ export interface Mark extends Place, Required<Said> {
   readonly reserved: string;
 }
 
+/** Interest to add (true) or to remove (false) at the hub. */
+export type MarkChange = readonly [subject: Uint8Array, isThere: boolean];
+
 const STANDBY = "standby";
 
-/** The signal of an appliance that waits, and is not connected to this many of its regions. `regions`: their
+/** The signal of a server that waits, and is not connected to this many of its regions. `regions`: their
  *  digest. Marks with any other signal are from active ones. */
 export const standbySignal = (missing: number, regions: string): string =>
   `${STANDBY}${missing === 0 ? "" : missing}${regions}`;
@@ -80,7 +83,7 @@ export const digestOfRegions = (names: readonly string[]): string =>
 /** The digest in a signal of a standby. */
 export const regionsIn = (signal: string): string => /R.*/.exec(signal)?.[0] ?? "";
 
-/** The signal of an active appliance at this time. `heir`: the standby that shall take over, see
+/** The signal of an active server at this time. `heir`: the standby that shall take over, see
  *  hand-over.ts; "" for none. */
 export const pulseSignal = (now: Millis, heir: string): string =>
   `${Math.floor(now)}${heir === "" ? "" : `L${digest(heir)}`}`;
@@ -88,26 +91,26 @@ export const pulseSignal = (now: Millis, heir: string): string =>
 /** The time in a pulse; NaN for other signals. */
 export const pulseOf = (signal: string): number => Number.parseInt(signal, 10);
 
-/** Whether the active appliance says that this one shall take over. */
+/** Whether the active server says that this one shall take over. */
 export const isAwaited = (signal: string, appliance: string): boolean =>
   /^\d+L/.test(signal) && signal.endsWith(`L${digest(appliance)}`);
 
-/** The signal of a standby that is connected like an active appliance and waits until that one leaves. */
+/** The signal of a standby that is connected like an active server and waits until that one leaves. */
 export const JOINED = "joined";
 
-/** Another appliance that connects the same cluster to one of our regions. */
+/** Another server that connects the same cluster to one of our regions. */
 export interface Rival {
   readonly mark: Mark;
   readonly region: string;
 }
 
-/** The subject with which the appliance of this server name marks that it reaches the server. Clients of the
- *  cluster can learn server ids, but not the `secret` that appliances with the same login have in common; ""
+/** The subject with which the Isthmus server of this name marks that it reaches `serverId`. Clients of the
+ *  cluster can learn server ids, but not the `secret` that servers with the same login have in common; ""
  *  if the hub needs no login. */
 export function markOf(
   serverId: string,
   appliance: string,
-  { hub, cluster }: Place,
+  { hub, cluster }: HubLogin,
   { signal, nonce = "", answers = "" }: Said = { signal: "" },
   secret = "",
 ): string {
@@ -145,32 +148,32 @@ export interface KnownServer {
   readonly region: string;
 }
 
-/** The marks at one hub in one account, ours and those of others, and the decision which appliance
+/** The marks at one hub in one account, ours and those of others, and the decision which Isthmus
  *  disconnects. */
 export class RegionMarks {
   /** Known servers by the digest of their ids. */
   #servers = new Map<string, KnownServer>();
-  /** Marks of other appliances by subject, while the hub has them. */
+  /** Marks of other servers by subject, while the hub has them. */
   readonly #others = new Map<string, Mark>();
   /** Which marks are proved. It takes a digest to know. */
   readonly #proofs = new WeakMap<Mark, boolean>();
   /** Our own marks by subject, with the region of each. */
   #own = new Map<string, string>();
 
-  /** Another appliance with our login has been active beside the cluster. */
+  /** Another server with our login has been active beside the cluster. */
   hasMet = false;
   /** What the others answer now. */
   nonce = "";
   /** Known after the handshake with the hub. */
-  place: Place = { hub: "", cluster: "" };
+  place: HubLogin = { hub: "", cluster: "" };
 
   constructor(
-    private readonly appliance: string,
+    readonly appliance: string,
     private readonly random: Random,
     private readonly secret = "",
-    /** Active appliances that stopped responding. Marks of theirs that are still there do not count until one
+    /** Active servers that stopped responding. Marks of theirs that are still there do not count until one
      *  answers. */
-    private readonly silent = new Set<string>(),
+    readonly silent = new Set<string>(),
   ) {
     this.renewNonce();
   }
@@ -202,16 +205,16 @@ export class RegionMarks {
     return answers === this.nonce;
   }
 
-  /** Updates our marks to the known servers. Returns subjects to add (true) and to remove (false). */
-  update(): [Uint8Array, boolean][] {
+  /** Updates our marks to the known servers. */
+  update(): MarkChange[] {
     const before = this.#own;
     const reached = [...this.#servers.values()].slice(1);
     this.#own = new Map(reached.map(({ id, region }) => [this.#markOf(id), region]));
     const added = [...this.#own.keys()].filter((subject) => !before.has(subject));
     const removed = [...before.keys()].filter((subject) => !this.#own.has(subject));
     return [
-      ...added.map((subject): [Uint8Array, boolean] => [bytesOf(subject), true]),
-      ...removed.map((subject): [Uint8Array, boolean] => [bytesOf(subject), false]),
+      ...added.map((subject): MarkChange => [bytesOf(subject), true]),
+      ...removed.map((subject): MarkChange => [bytesOf(subject), false]),
     ];
   }
 
@@ -224,7 +227,7 @@ export class RegionMarks {
   /** The server with which the author of the mark proves itself; null like regionOf. */
   serverOf(mark: Mark): KnownServer | null {
     const known = this.#servers.get(mark.server);
-    // Two appliances may have the same server name by mistake, but not the same cluster name.
+    // Two servers may have the same server name by mistake, but not the same cluster name.
     const isOwn = mark.appliance === this.appliance && mark.cluster === this.place.cluster;
     if (known === undefined || isOwn) return null;
     return this.#isProved(mark, this.secret || known.id) ? known : null;
@@ -245,7 +248,7 @@ export class RegionMarks {
     return this.secret !== "" && !this.#isProved(mark, this.secret);
   }
 
-  /** Keeps a mark of another appliance. It may be for a server that is not known yet. Without a secret, any
+  /** Keeps a mark of another server. It may be for a server that is not known yet. Without a secret, any
    *  client can create such marks, so only some are kept. */
   add(subject: string, mark: Mark): void {
     const isFull = this.#others.size >= MARKS_MAX;
@@ -261,17 +264,17 @@ export class RegionMarks {
     this.#others.delete(subject);
   }
 
-  /** Whether this other appliance is connected to the cluster. */
+  /** Whether this other server is connected to the cluster. */
   hears(appliance: string): boolean {
     return [...this.#others.values()].some((mark) => mark.appliance === appliance);
   }
 
-  /** The appliance to which we must yield, if any. Before we mark anything, any other active one is; of two
-   *  that marked it at the same time, the one that goes first. `partner`: an appliance that may be active at
+  /** The server to which we must yield, if any. Before we mark anything, any other active one is; of two
+   *  that marked it at the same time, the one that goes first. `partner`: a server that may be active at
    *  the same time. */
   rival(marks: Iterable<Mark> = this.#others.values(), partner = ""): Rival | null {
     const marked = new Set(this.#own.values());
-    // An appliance that reaches a region also connects its own one.
+    // A server that reaches a region also connects its own one.
     const own = this.#servers.values().next().value;
     if (marked.size > 0 && own !== undefined) marked.add(own.region);
     for (const mark of marks) {
@@ -307,7 +310,7 @@ export class MarkSurvey {
     private readonly known: RegionMarks,
   ) {}
 
-  /** Marks of active appliances that prove a gateway connection, by subject. */
+  /** Marks of active servers that prove a gateway connection, by subject. */
   get marks(): ReadonlyMap<string, Mark> {
     return this.#found;
   }

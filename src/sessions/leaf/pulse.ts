@@ -1,29 +1,26 @@
-// How a standby notices that the active appliance has frozen or lost its network. The hub would keep that
+// How a standby notices that the active server has frozen or lost its network. The hub would keep that
 // connection for minutes, and with it the marks for which the standby waits.
 //
-// A standby marks itself in the cluster. The active appliance then adds and removes another mark a few times
-// a second, its pulse. If the pulse stops, the standby replaces the connection of the active appliance at the
+// A standby marks itself in the cluster. The active server then adds and removes another mark a few times
+// a second, its pulse. If the pulse stops, the standby replaces the connection of the active server at the
 // hub, which removes the marks. So no message can cross twice, even if the alarm was false.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Comparison, isBetter, Patience, type Standby } from "../common/standbys.ts";
-import { type Mark, markOf, type Place, pulseOf, pulseSignal } from "./marks.ts";
+import { type HubLogin, type Mark, type MarkChange, markOf, pulseOf, pulseSignal } from "./marks.ts";
 
 const PULSE_MILLIS = 200;
 /** A server that is connected to hubs in many accounts has pulses less often: each of them is read by all
  *  servers of the cluster. */
 const PULSES_PER_SECOND_MAX = 1_000;
-/** Time without any byte from the hub after which an active appliance with a standby closes the connection,
+/** Time without any byte from the hub after which an active server with a standby closes the connection,
  *  in intervals. */
 const HUB_SILENCE = 10;
-/** How often the connection of a silent appliance is replaced. */
+/** How often the connection of a silent server is replaced. */
 const REPLACEMENTS = 2;
 /** Maximum number of standbys that get a pulse. */
 const STANDBYS_MAX = 8;
-
-/** Interest to add (true) or to remove (false) at the hub. */
-type Change = readonly [subject: Uint8Array, isThere: boolean];
 
 interface MarkedStandby extends Standby {
   /** What a pulse must answer, so that the standby believes it. */
@@ -80,11 +77,11 @@ export class Pulse {
    *  ones, and is the current time. */
   next(
     appliance: string,
-    place: Place,
+    place: HubLogin,
     secret: string,
     { heir, nonce }: { readonly heir: string; readonly nonce: string },
     now: Millis,
-  ): Change[] {
+  ): MarkChange[] {
     const before = this.#last;
     const signal = pulseSignal(now, heir);
     const readers = new Map([...this.#standbys.values()].map((each) => [each.nonce, each.server]));
@@ -93,8 +90,8 @@ export class Pulse {
     );
     this.deadline = readers.size === 0 ? NEVER : now + this.intervalMillis;
     return [
-      ...this.#last.map((subject): Change => [bytesOf(subject), true]),
-      ...before.map((subject): Change => [bytesOf(subject), false]),
+      ...this.#last.map((subject): MarkChange => [bytesOf(subject), true]),
+      ...before.map((subject): MarkChange => [bytesOf(subject), false]),
     ];
   }
 
@@ -109,7 +106,7 @@ export class Pulse {
   }
 }
 
-/** The standby side: one active appliance. */
+/** The standby side: one active server. */
 export class PulseWatch {
   /** The number of its last pulse. */
   #last = 0;
@@ -140,13 +137,13 @@ export class PulseWatch {
     this.#pulsedAt = now;
   }
 
-  /** The next pulses answer another nonce. They may have lower numbers, if the appliance has started
+  /** The next pulses answer another nonce. They may have lower numbers, if the server has started
    *  again. */
   renew(): void {
     this.#last = 0;
   }
 
-  /** Returns what to do about an active appliance that does not respond: first its connection must be
+  /** Returns what to do about an active server that does not respond: first its connection must be
    *  replaced. If its marks are still there after that, they are not its own. */
   look(now: Millis): "wait" | "replace" | "ignore" {
     // If this process paused itself, the pulses of that time are still to be read.

@@ -20,7 +20,7 @@ import { isPlain, type StreamOptions } from "../common/stream.ts";
 import type { CertificateNames, SessionTransport } from "../common/transport.ts";
 import type { LeafHost } from "./host.ts";
 import { HubSession } from "./hub-session.ts";
-import type { Place } from "./marks.ts";
+import type { HubLogin } from "./marks.ts";
 import type { LeafIdentity, LeafLimits, LeafRemoteOptions, LeafUrl } from "./options.ts";
 import type { Awaited } from "./remotes.ts";
 import type { LeafSession } from "./session.ts";
@@ -73,7 +73,7 @@ export class LeafSolicited extends HubSession {
     account: number,
     now: Millis,
     /** The connection only replaces that of another appliance at this hub. */
-    private readonly replaced: Place | null = null,
+    private readonly replaced: HubLogin | null = null,
     silent = new Set<string>(),
     /** An active appliance waits for us to take over at its hub. */
     private readonly awaited: Awaited | null = null,

@@ -82,9 +82,7 @@ test("an active appliance shares its interest with the standby, and leaves when 
 });
 
 test("an active appliance that hands over leaves at once if a third one is active and goes before it", () => {
-  const [standby = "", third = ""] = ["a", "b", "c", "d", "e", "f", "g"].filter((name) =>
-    name < SERVER_NAME,
-  );
+  const [standby = "", third = ""] = ["a", "b", "c", "d", "e", "f", "g"].filter((name) => name < SERVER_NAME);
   for (const [name, ended] of [
     [standby, null],
     [third, "Region Already Joined"],
