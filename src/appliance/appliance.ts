@@ -4,14 +4,17 @@
 import type { Configuration } from "../config/config.ts";
 import { type Change, changedFiles, planOf, requireReloadable } from "../config/plan.ts";
 import type { Loaded } from "../config/read.ts";
+import { type Ports, withPorts } from "../config/running.ts";
 import { dateOf, type Millis, SystemClock } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
 import { Stage, type Staged } from "../lib/staged.ts";
 import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
+import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { runAtOnce } from "../monitoring/slices.ts";
 import type { MonitorSource } from "../monitoring/source.ts";
+import { OtherServers } from "../monitoring/system-account/other-servers.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
 import { fetchAccount } from "../net/account-fetch.ts";
 import { Driver } from "../net/driver.ts";
@@ -21,7 +24,7 @@ import type { CoreOptions, Environment } from "../server/options.ts";
 import type { AccountFile } from "../server/resolver.ts";
 import { AccountFiles } from "./account-files.ts";
 import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
-import { coreOptions, type Identity, type Ports, withPorts } from "./build.ts";
+import { coreOptions, type Identity } from "./build.ts";
 import { withFreshCredentials } from "./build-leaf.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { Control, type Load } from "./control.ts";
@@ -29,7 +32,7 @@ import { DescriptorWatch } from "./descriptor-watch.ts";
 import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
 import { ServerLog } from "./log/output.ts";
-import { logMonitoringListeners, monitorOptions, monitorSource } from "./monitoring.ts";
+import { connectionTls, logMonitoringListeners, monitorOptions } from "./monitoring.ts";
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
 import { stateOf } from "./state.ts";
@@ -39,7 +42,7 @@ import { resolverTls, TlsContexts } from "./tls-contexts.ts";
 const STOP_GRACE_MILLIS = 2_000;
 
 /** The parts created from a configuration. */
-interface Running {
+interface StartedParts {
   readonly core: Core;
   readonly identity: Identity;
   /** Also serves the admin socket, with or without a monitoring port. */
@@ -72,7 +75,7 @@ export class Appliance {
   #loaded: Loaded;
   #loadedAt: Millis;
   /** null before the start. */
-  #running: Running | null = null;
+  #started: StartedParts | null = null;
 
   /** Opens nothing yet; `load` reads the configuration again. Throws an Error that names a tls block with
    *  unusable files. */
@@ -92,7 +95,7 @@ export class Appliance {
     this.#listeners = new Listeners(this.#driver, this.log);
     this.#descriptors = new DescriptorWatch(
       this.#driver.descriptors,
-      () => this.#running?.monitor.listeners ?? [],
+      () => this.#started?.monitor.listeners ?? [],
       this.log,
     );
   }
@@ -141,7 +144,7 @@ export class Appliance {
       () => monitor.listener,
       () => this.#driver.planTurn(),
     );
-    this.#running = { core, identity, monitor, system };
+    this.#started = { core, identity, monitor, system };
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
@@ -183,7 +186,7 @@ export class Appliance {
     return {
       fetchAccount: (key) =>
         void fetchAccount(url, key, readTls).then(({ jwt, why }) => {
-          this.#running?.core.operator?.fetched(key, jwt, why);
+          this.#started?.core.operator?.fetched(key, jwt, why);
           this.#driver.turn();
         }),
     };
@@ -191,7 +194,7 @@ export class Appliance {
 
   /** The message core; null before the start. */
   get core(): Core | null {
-    return this.#running?.core ?? null;
+    return this.#started?.core ?? null;
   }
 
   /** Internal state, for diagnosis. */
@@ -246,11 +249,11 @@ export class Appliance {
   /** Enters lame duck mode: accepts no new connections, closes clients and leaf nodes gradually, then stops.
    *  As in nats-server, gateways stay connected until the end. */
   lameDuck(): void {
-    if (this.#isLame || this.#stopped !== null || this.#running === null) return;
+    if (this.#isLame || this.#stopped !== null || this.#started === null) return;
     this.#isLame = true;
     this.log.info("Entering lame duck mode, stop accepting new clients");
     for (const kind of ["client", "websocket", "leaf"] as const) this.#driver.stopListener(kind);
-    const { core, system } = this.#running;
+    const { core, system } = this.#started;
     system.lameDuck();
     const { lameDuck } = this.#loaded.configuration;
     core.lameDuck(lameDuck, this.#clock.now(), () => void this.stop());
@@ -270,12 +273,12 @@ export class Appliance {
     this.#certificates.stop();
     this.#gcTrigger.stop();
     this.#descriptors.stop();
-    if (this.#running !== null) {
+    if (this.#started !== null) {
       await this.yieldToStandby("Server Shutdown");
       await this.#driver.stop(STOP_GRACE_MILLIS);
     }
     await this.#adminSocket?.stop();
-    await this.#running?.monitor.stop();
+    await this.#started?.monitor.stop();
     this.#runFiles.remove();
     this.log.info("Server Exiting..");
   }
@@ -289,12 +292,12 @@ export class Appliance {
   /** Applies another configuration completely or not at all. Returns the changes; throws an Error with the
    *  reason if nothing was changed, such as a key that needs a restart or an unusable file. */
   reload(next: Loaded): Change[] {
-    const running = this.#running;
-    if (running === null) throw new Error("the server is still starting");
+    const started = this.#started;
+    if (started === null) throw new Error("the server is still starting");
     if (this.#isLame || this.#stopped !== null) throw new Error("the server is shutting down");
     const changes = this.planOf(next);
     requireReloadable(changes);
-    const { parts, options, tls, accountFiles } = this.#prepare(next, running);
+    const { parts, options, tls, accountFiles } = this.#prepare(next, started);
     parts.use();
     this.#loaded = next;
     this.#loadedAt = dateOf(this.#clock);
@@ -305,8 +308,8 @@ export class Appliance {
     this.#certificates.stop();
     this.#certificates = new CertificateWatch(tls.uses, this.#clock, this.log);
     this.#certificates.start();
-    running.core.reconfigure(options);
-    for (const key of running.core.operator?.restore(accountFiles) ?? []) {
+    started.core.reconfigure(options);
+    for (const key of started.core.operator?.restore(accountFiles) ?? []) {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", touches: "its connections" });
     }
     this.#driver.turn();
@@ -316,7 +319,7 @@ export class Appliance {
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */
   #prepare(
     { configuration: next }: Loaded,
-    { core, identity, monitor }: Running,
+    { core, identity, monitor }: StartedParts,
   ): { parts: Staged; options: CoreOptions; tls: TlsContexts; accountFiles: readonly AccountFile[] } {
     const { configuration: before } = this.#loaded;
     const stage = new Stage();
@@ -343,16 +346,22 @@ export class Appliance {
   }
 
   #monitorSource(core: Core): MonitorSource {
-    return monitorSource(core, () => ({
-      loaded: this.#loaded,
-      loadedAt: this.#loadedAt,
-      reloadFailed: this.control.reloadFailed,
-      tls: this.#tls,
-      ports: this.#listeners.ports,
-      notReady: this.#notReady(),
-      tlsOf: (session) => this.#driver.tlsOf(session),
+    const meter = new ProcessMeter();
+    return {
+      core,
+      servers: new OtherServers(core.options.client.serverId),
+      running: () => ({
+        configuration: withPorts(this.#loaded.configuration, this.#listeners.ports),
+        digest: this.#loaded.digest,
+        loadedAt: this.#loadedAt,
+        reloadFailed: this.control.reloadFailed,
+        notAfter: this.#tls.notAfter,
+      }),
+      process: () => meter.figures(),
+      notReady: () => this.#notReady(),
+      tls: (session) => connectionTls(this.#driver.tlsOf(session)),
       refusedConnections: () => this.#driver.connectionRates.refused(),
-    }));
+    };
   }
 
   /** In lame duck mode, nats-server's text with the closed listeners. */

@@ -21,7 +21,7 @@ import type { Identity } from "./build.ts";
 const CONTROL_LINE_FACTOR = 16;
 
 /** The ports in use; ignored for listeners that do not exist. */
-export interface LeafPorts {
+interface LeafPorts {
   readonly leaf: number;
   readonly webSocket: number;
 }

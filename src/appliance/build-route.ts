@@ -1,10 +1,11 @@
 // Options of routes for the core, made from the configuration.
 
 import type { Configuration } from "../config/config.ts";
+import type { Ports } from "../config/running.ts";
 import { ROUTE_PING_MILLIS_MAX } from "../lib/limits.ts";
 import { authority } from "../lib/system-error.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
-import type { Identity, Ports } from "./build.ts";
+import type { Identity } from "./build.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
 /** Null: this server has no routes. */

@@ -2,23 +2,16 @@
 
 import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
 import type { Configuration } from "../config/config.ts";
-import type { BoundAddress } from "../config/schema/address.ts";
+import type { Ports } from "../config/running.ts";
 import { GATEWAY_PING_MILLIS_MAX } from "../lib/limits.ts";
 import type { CoreOptions } from "../server/options.ts";
 import { type GatewayOptions, urlKey } from "../sessions/gateway/options.ts";
-import { type LeafPorts, leafOptions } from "./build-leaf.ts";
+import { leafOptions } from "./build-leaf.ts";
 import { routeOptions } from "./build-route.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
 /** Number of slots in the cache of resolved subjects. */
 const CACHE_SLOTS = 65_536;
-
-/** The ports in use; ignored for listeners that do not exist. */
-export interface Ports extends LeafPorts {
-  readonly client: number;
-  readonly gateway: number;
-  readonly route: number;
-}
 
 export interface Identity {
   readonly serverId: string;
@@ -114,20 +107,4 @@ function loginsOf({ remotes }: GatewayConfiguration): GatewayOptions["logins"] {
   return new Map(
     remotes.flatMap(({ name, authorization }) => (authorization === null ? [] : [[name, authorization]])),
   );
-}
-
-/** The configuration with these ports where it asks for any free one. */
-export function withPorts(configuration: Configuration, ports: Ports): Configuration {
-  const { client, gateway, leaf, webSocket } = configuration;
-  const at = <T extends { readonly listen: BoundAddress }>(block: T, port: number): T => ({
-    ...block,
-    listen: { ...block.listen, port: block.listen.port || port },
-  });
-  return {
-    ...configuration,
-    client: at(client, ports.client),
-    gateway: gateway && at(gateway, ports.gateway),
-    leaf: leaf && { ...leaf, listener: leaf.listener && at(leaf.listener, ports.leaf) },
-    webSocket: webSocket && at(webSocket, ports.webSocket),
-  };
 }

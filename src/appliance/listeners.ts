@@ -3,11 +3,11 @@
 import { isDeepStrictEqual } from "node:util";
 import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
 import type { Configuration } from "../config/config.ts";
+import type { Ports } from "../config/running.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
 import type { Driver, StagedListener } from "../net/driver.ts";
-import type { Ports } from "./build.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import type { TlsContexts } from "./tls-contexts.ts";
 

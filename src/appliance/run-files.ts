@@ -3,11 +3,11 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Configuration } from "../config/config.ts";
+import type { Ports } from "../config/running.ts";
 import type { BoundAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import type { Staged } from "../lib/staged.ts";
 import type { MonitorPorts } from "../monitoring/listeners.ts";
-import type { Ports } from "./build.ts";
 
 type Texts = ReadonlyMap<string, string>;
 

@@ -6,6 +6,7 @@ import type { LeafConfiguration } from "../config/blocks/leafnodes.ts";
 import type { CallerTlsConfiguration } from "../config/blocks/resolver.ts";
 import type { ListenerTlsConfiguration, TlsConfiguration } from "../config/blocks/tls.ts";
 import type { Configuration } from "../config/config.ts";
+import type { Running } from "../config/running.ts";
 import type { ResolverTls } from "../net/account-fetch.ts";
 import { TlsContext } from "../net/tls/context.ts";
 import { checkOptions, type TlsFiles, type TlsOptions } from "../net/tls/options.ts";
@@ -52,6 +53,15 @@ export class TlsContexts implements TlsSettings {
     this.leafs = this.#leafs(leaf);
     this.webSocket = this.#listener("websocket", webSocket?.tls ?? null);
     this.before = null;
+  }
+
+  get notAfter(): Running["notAfter"] {
+    return {
+      client: this.clients.context?.notAfter ?? null,
+      websocket: this.webSocket?.notAfter ?? null,
+      gateway: this.gateways?.notAfter ?? null,
+      leafnode: this.leafs.context?.notAfter ?? null,
+    };
   }
 
   /** Applies the new files to all handshakes from now on. */

@@ -1,9 +1,9 @@
 // One HTTP listener of the monitoring server, with or without TLS.
 
+import type { BoundAddress } from "../config/schema/address.ts";
 import { type PortOwner, REOPEN_MILLIS } from "../lib/staged.ts";
 import { authority, listenError } from "../lib/system-error.ts";
 import { errorResponse } from "./response.ts";
-import type { ListenFact } from "./source.ts";
 
 /** A TLS certificate that may be renewed. */
 export interface SecureContext {
@@ -22,7 +22,7 @@ export class HttpListener implements PortOwner {
 
   /** Opens it. Throws an Error that names the address and the cause, with the code of the system. */
   constructor(
-    private readonly at: ListenFact & { readonly context?: SecureContext },
+    private readonly at: BoundAddress & { readonly context?: SecureContext },
     private readonly answer: (request: Request) => Response | Promise<Response>,
     /** Called when the port cannot be opened again; a retry follows. */
     private readonly failed: (why: string) => void,

@@ -1,16 +1,17 @@
 // The HTTP and HTTPS listeners of monitoring: opened at the start, changed by a reload.
 
+import type { BoundAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import { HttpListener, type SecureContext } from "./http-listener.ts";
 import { errorResponse } from "./response.ts";
-import type { ListenFact, MonitorListener } from "./source.ts";
+import type { MonitorListener } from "./source.ts";
 
 export interface MonitorOptions {
   /** Port 0: any free port. null: no HTTP listener. */
-  readonly clear: ListenFact | null;
+  readonly clear: BoundAddress | null;
   /** null: no HTTPS listener. */
-  readonly secure: (ListenFact & { readonly context: SecureContext }) | null;
+  readonly secure: (BoundAddress & { readonly context: SecureContext }) | null;
   /** "" or `/path` without a trailing slash. */
   readonly basePath: string;
 }
@@ -85,7 +86,7 @@ export abstract class MonitorListeners {
   #stage(
     stage: Stage,
     scheme: string,
-    at: (ListenFact & { readonly context?: SecureContext }) | null,
+    at: (BoundAddress & { readonly context?: SecureContext }) | null,
     known: HttpListener | null,
   ): HttpListener | null {
     if (at === null || known?.isAt(at)) return at && known;

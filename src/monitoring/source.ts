@@ -1,88 +1,10 @@
-// Input of the monitoring documents: the core, and facts that only the appliance knows.
+// Input of the monitoring documents: the core, the configuration in use, and the state of the process.
 
-import type { Millis } from "../lib/clock.ts";
+import type { Running } from "../config/running.ts";
+import type { BoundAddress } from "../config/schema/address.ts";
 import type { Core } from "../server/core.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { OtherServers } from "./system-account/other-servers.ts";
-
-/** The address of a listener. `port` is the one in use, also if any free port was configured. */
-export interface ListenFact {
-  readonly host: string;
-  readonly port: number;
-}
-
-/** TLS settings of a listener. */
-export interface TlsFact {
-  readonly required: boolean;
-  readonly verify: boolean;
-  readonly timeoutMillis: Millis;
-  /** Expiry time of the certificate; null if unknown. */
-  readonly certNotAfter: Millis | null;
-}
-
-export interface WebSocketFacts {
-  readonly listen: ListenFact;
-  /** `host:port` as configured; "" if not configured. */
-  readonly advertise: string;
-  readonly noAuthUser: string;
-  readonly handshakeTimeoutMillis: Millis;
-  readonly sameOrigin: boolean;
-  readonly allowedOrigins: readonly string[];
-  readonly compression: boolean;
-  /** Expiry time of the certificate; null without TLS. */
-  readonly tlsCertNotAfter: Millis | null;
-  readonly noTls: boolean;
-}
-
-export interface GatewayFacts {
-  readonly listen: ListenFact;
-  /** `host:port` as configured; "" if not configured. */
-  readonly advertise: string;
-  /** nats-server's default without TLS. */
-  readonly tlsTimeoutMillis: Millis;
-  readonly writeDeadlineMillis: Millis;
-  /** Expiry time of the certificate; null without TLS. */
-  readonly tlsCertNotAfter: Millis | null;
-}
-
-export interface LeafListenFacts {
-  readonly listen: ListenFact;
-  /** nats-server's default without TLS. */
-  readonly tlsTimeoutMillis: Millis;
-  /** Expiry time of the certificate; null without TLS. */
-  readonly tlsCertNotAfter: Millis | null;
-}
-
-export interface LeafFacts {
-  /** null: leaf node connections are not accepted. */
-  readonly listener: LeafListenFacts | null;
-  /** For each remote, in the order of the configuration; 0 without a tls block. */
-  readonly remoteTlsTimeoutMillis: readonly Millis[];
-}
-
-export interface MonitorFacts {
-  readonly clientListen: ListenFact;
-  /** TLS of the client listener; null or absent: no TLS. */
-  readonly clientTls?: TlsFact | null;
-  /** null or absent: no WebSocket listener. */
-  readonly webSocket?: WebSocketFacts | null;
-  /** `host:port` of each address announced to clients; may be empty. */
-  readonly connectUrls: readonly string[];
-  /** The listener for routes; null or absent: there is none. */
-  readonly cluster?: ListenFact | null;
-  /** null: no gateway is configured. */
-  readonly gateway: GatewayFacts | null;
-  /** null: no leaf nodes are configured. */
-  readonly leaf: LeafFacts | null;
-  readonly configLoadedAt: Millis;
-  /** Whether an older configuration is in use because the last reload failed. */
-  readonly reloadFailed: boolean;
-  /** `sha256:` and hexadecimal digits. */
-  readonly configDigest: string;
-  /** `server_metadata`, with the name and version by which tools recognize Isthmus. */
-  readonly metadata: { readonly product: string; readonly product_version: string };
-  readonly tags: readonly string[];
-}
 
 /** Resource usage of the process. */
 export interface ProcessFigures {
@@ -114,8 +36,7 @@ export interface MonitorSource {
   readonly core: Core;
   /** Filled from the system account. */
   readonly servers: OtherServers;
-  /** A function, because ports are known only after the listeners are open. */
-  facts(): MonitorFacts;
+  running(): Running;
   process(): ProcessFigures;
   /** Why connections are not accepted; null when all listeners accept. */
   notReady(): string | null;
@@ -126,7 +47,7 @@ export interface MonitorSource {
 }
 
 /** The monitoring listener's own fields in /varz. */
-export interface MonitorListener extends ListenFact {
+export interface MonitorListener extends BoundAddress {
   /** 0 or absent without an HTTPS listener, as `port` is 0 without an HTTP listener. */
   readonly securePort?: number;
   readonly basePath: string;

@@ -3,6 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { linkOf } from "../../src/config/blocks/link.ts";
 import { streamOf } from "../../src/config/blocks/link-stream.ts";
+import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { configuration, findings } from "./support.ts";
 
 /** The other fields of a user with a name and without permissions. */
@@ -14,7 +15,7 @@ const USUAL = { minVersion: "1.2", ciphers: null, curves: null } as const;
 test("an empty file opens only a client listener on loopback", () => {
   expect(configuration("")).toEqual({
     serverName: null,
-    labels: { tags: [], metadata: {} },
+    labels: { tags: [], metadata: { product: "isthmus", product_version: PRODUCT_VERSION } },
     clusterName: null,
     client: {
       listen: { host: "127.0.0.1", port: 4222 },

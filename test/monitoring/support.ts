@@ -1,6 +1,7 @@
 // A core without sockets that gets its input as bytes, and the data that the monitoring reads from its
 // surroundings.
 
+import type { Running } from "../../src/config/running.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
@@ -21,6 +22,7 @@ import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../../sr
 import type { LeafDialRequest } from "../../src/sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import type { LeafSolicited } from "../../src/sessions/leaf/solicited.ts";
+import { configuration } from "../config/support.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
 const SERVER_ID = "NTESTSERVER";
@@ -169,6 +171,20 @@ export function listening(listen: Partial<LeafListenOptions>): CoreOptions {
   return { ...OPTIONS, leaf: { ...LEAF, listen: { ...LISTEN, ...listen } } };
 }
 
+const LISTENERS = `
+client_advertise: 127.0.0.1
+gateway: {name: HOME, port: 7222}
+leafnodes: {port: 7422}`;
+
+/** The listeners of OPTIONS. */
+export const RUNNING: Running = {
+  configuration: configuration(LISTENERS),
+  digest: "sha256:00",
+  loadedAt: START,
+  reloadFailed: false,
+  notAfter: {},
+};
+
 /** An appliance whose transports are function calls and whose clock the test sets. */
 export class MonitoredInstance {
   now = START;
@@ -195,33 +211,7 @@ export class MonitoredInstance {
     this.source = {
       core: this.core,
       servers: new OtherServers(SERVER_ID),
-      facts: () => ({
-        clientListen: { host: "127.0.0.1", port: 4_222 },
-        connectUrls: ["127.0.0.1:4222"],
-        gateway:
-          options.gateway === null
-            ? null
-            : {
-                listen: { host: "127.0.0.1", port: 7_222 },
-                advertise: "",
-                tlsTimeoutMillis: 0,
-                writeDeadlineMillis: 10_000,
-                tlsCertNotAfter: null,
-              },
-        leaf: options.leaf && {
-          listener: options.leaf.listen && {
-            listen: { host: "127.0.0.1", port: 7_422 },
-            tlsTimeoutMillis: 2_000,
-            tlsCertNotAfter: null,
-          },
-          remoteTlsTimeoutMillis: options.leaf.remotes.map(({ tlsRequired }) => (tlsRequired ? 3_000 : 0)),
-        },
-        configLoadedAt: START,
-        reloadFailed: false,
-        configDigest: "sha256:00",
-        metadata: { product: "isthmus", product_version: "0.1.0" },
-        tags: [],
-      }),
+      running: () => RUNNING,
       process: () => ({ memBytes: 12_345, cpuPercent: 1.5, cores: 2 }),
       notReady: () => this.notReady,
       tls: () => null,

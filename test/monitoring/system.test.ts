@@ -28,7 +28,7 @@ class Speaking {
   constructor() {
     const { source } = new MonitoredInstance();
     new SystemService({
-      source: { ...source, core: this.server.core, facts: () => this.#facts(source.facts()) },
+      source: { ...source, core: this.server.core, running: () => this.#running(source.running()) },
       listener: () => ({ host: "", port: 0, basePath: "", requests: new Map() }),
       defer: (work) => {
         if (this.full) return false;
@@ -43,9 +43,9 @@ class Speaking {
     this.works = 0;
   }
 
-  #facts<F>(facts: F): F {
+  #running<F>(running: F): F {
     this.works++;
-    return facts;
+    return running;
   }
 
   /** The JSON documents of the responses. */

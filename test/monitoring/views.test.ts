@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
+import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { accountz, accountzOptions } from "../../src/monitoring/documents/accountz.ts";
 import { dateText } from "../../src/monitoring/documents/format.ts";
 import { healthz, healthzOptions } from "../../src/monitoring/documents/healthz.ts";
@@ -11,8 +12,9 @@ import { varz } from "../../src/monitoring/documents/varz.ts";
 import { ProcessMeter } from "../../src/monitoring/process-meter.ts";
 import { Query } from "../../src/monitoring/query.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
+import { configuration } from "../config/support.ts";
 import { ACCOUNTZ_DETAIL, expectShape, SUBSZ, VARZ, VARZ_LEAF_REMOTES } from "./shape.ts";
-import { dialing, listening, MonitoredInstance, OPTIONS } from "./support.ts";
+import { dialing, MonitoredInstance, OPTIONS, RUNNING } from "./support.ts";
 
 const query = (text: string): Query => new Query(new URLSearchParams(text));
 const LISTENER = { host: "127.0.0.1", port: 8_222, basePath: "", requests: new Map([["/varz", 3]]) };
@@ -26,6 +28,12 @@ function subscribed(): MonitoredInstance {
   instance.feed(instance.client("ann"), "SUB orders.* 1\r\nSUB orders.eu q 2\r\n");
   instance.feed(instance.client("sam"), "SUB orders.> 1\r\n");
   return instance;
+}
+
+/** `leaf` in /varz of a server with this configuration. */
+function leafOf(text: string, notAfter = RUNNING.notAfter): Record<string, unknown> {
+  const running = () => ({ ...RUNNING, configuration: configuration(text), notAfter });
+  return varz({ ...new MonitoredInstance().source, running }, LISTENER)["leaf"] as Record<string, unknown>;
 }
 
 describe("/varz", () => {
@@ -92,6 +100,7 @@ describe("/varz", () => {
       host: "127.0.0.1",
       port: 7_222,
       auth_timeout: 2,
+      tls_timeout: 2,
       gateways: [
         { name: "EAST", urls: ["127.0.0.1:7001", "127.0.0.1:7009"] },
         { name: "WEST", urls: ["127.0.0.1:7002"] },
@@ -111,34 +120,22 @@ describe("/varz", () => {
       tls_timeout: 2,
       write_deadline: 10_000_000_000,
     });
-    const secure = new MonitoredInstance(
-      listening({ tlsRequired: true, tlsVerify: true, authTimeoutMillis: 3_000 }),
-    );
-    const fields = { tls_required: true, tls_verify: true, auth_timeout: 3 };
-    expect(varz(secure.source, LISTENER)).toMatchObject({ leaf: fields });
-    const none = new MonitoredInstance({ ...OPTIONS, leaf: null });
-    expect(varz(none.source, LISTENER)["leaf"]).toEqual({});
+    const secure = leafOf("leafnodes: {port: 7422, tls: {cert_file: c, key_file: k, verify: true}}");
+    expect(secure).toMatchObject({ tls_required: true, tls_verify: true, auth_timeout: 3 });
+    expect([leafOf(""), leafOf("leafnodes: {}")]).toEqual([{}, {}]);
   });
 
   test("has the expiry date of the certificate for leaf nodes", () => {
-    const { source } = new MonitoredInstance();
-    const facts = source.facts();
-    const listener = { ...facts.leaf!.listener!, tlsCertNotAfter: Date.UTC(2027, 0, 1) };
-    const leaf = { ...facts.leaf!, listener };
-    const shown = varz({ ...source, facts: () => ({ ...facts, leaf }) }, LISTENER);
-    expect(shown).toMatchObject({ leaf: { tls_cert_not_after: "2027-01-01T00:00:00Z" } });
+    const leaf = leafOf("leafnodes: {port: 7422}", { leafnode: Date.UTC(2027, 0, 1) });
+    expect(leaf["tls_cert_not_after"]).toBe("2027-01-01T00:00:00Z");
   });
 
   test("has the configured hubs, also disabled ones, without absent fields", () => {
-    const secure = { scheme: "tls", host: "::1", port: 7_423, path: "", user: null, password: null } as const;
-    const options = dialing(
-      { denyImports: ["x.>"], denyExports: ["y"], account: "SHOP" },
-      { urls: [secure], tlsRequired: true, disabled: true },
-    );
-    const instance = new MonitoredInstance({ ...options, leaf: { ...options.leaf!, listen: null } });
-    instance.core.start(instance.now);
-    instance.hub("east");
-    const leaf = varz(instance.source, LISTENER)["leaf"] as Record<string, unknown>;
+    const remotes = [
+      { url: "nats://hub.example", account: "SHOP", deny_imports: "x.>", deny_exports: "y" },
+      { url: "tls://[::1]:7423", tls: { timeout: 3 }, disabled: true },
+    ];
+    const leaf = leafOf(JSON.stringify({ accounts: ["SHOP"], leafnodes: { remotes } }));
     expect(leaf).toEqual({
       remotes: [
         {
@@ -184,7 +181,7 @@ describe("/varz", () => {
     const shown = varz(subscribed().source, LISTENER);
     expect(shown).toMatchObject({
       version: "2.15.2",
-      metadata: { product: "isthmus", product_version: "0.1.0" },
+      metadata: { product: "isthmus", product_version: PRODUCT_VERSION },
       ping_interval: 120_000_000_000,
       http_req_stats: { "/varz": 3 },
       start: "2026-01-02T03:04:05.678Z",

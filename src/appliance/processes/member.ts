@@ -6,10 +6,10 @@ import { compressionOf } from "../../config/blocks/compression.ts";
 import { authTimeout, LOOPBACK } from "../../config/blocks/listener.ts";
 import { ruleOf } from "../../config/blocks/permissions.ts";
 import type { Configuration } from "../../config/config.ts";
+import { type Ports, withPorts } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
 import { base62, SystemRandom } from "../../lib/random.ts";
 import { probePorts } from "../../net/sockets.ts";
-import { type Ports, withPorts } from "../build.ts";
 
 /** What the starter chooses for one server, because the file does not say it. */
 export interface Member {

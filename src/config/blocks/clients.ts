@@ -115,8 +115,6 @@ export function buildClient(settings: Settings) {
   };
 }
 
-export type ClientConfiguration = ReturnType<typeof buildClient>;
-
 function buildClientTls({ tls, allow_non_tls }: Settings) {
   return tls === undefined
     ? null

@@ -1,5 +1,6 @@
 // `server_tags` and `server_metadata`: labels that monitoring shows, and by which tools select servers.
 
+import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { Settings } from "../config.ts";
 import { key, listOrOne, scalar, table } from "../schema/schema.ts";
 
@@ -22,6 +23,7 @@ export function buildLabels({ server_tags = [], server_metadata = {} }: Settings
   return {
     /** In lower case, each once. Source: nats-io/jwt, TagList.Add. */
     tags: [...new Set(tags)],
-    metadata: server_metadata,
+    /** With the name and version by which tools recognize Isthmus. */
+    metadata: { ...server_metadata, product: "isthmus", product_version: PRODUCT_VERSION },
   };
 }

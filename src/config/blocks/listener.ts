@@ -1,7 +1,7 @@
 // What all listeners have in common: host, port, listen, and the time limit for logins.
 
 import type { Path, Places } from "../finding.ts";
-import type { BoundAddress, ListenAddress } from "../schema/address.ts";
+import type { AdvertisedAddress, BoundAddress, ListenAddress } from "../schema/address.ts";
 import { count } from "../schema/kinds.ts";
 
 /** Maximum connections accepted per second by a listener. */
@@ -32,6 +32,17 @@ export function listenAddress(block: HostAndPort): BoundAddress | null;
 export function listenAddress(block: HostAndPort): BoundAddress | null {
   const port = block.listen?.port ?? block.port;
   return port === undefined ? null : { host: writtenHost(block) ?? LOOPBACK, port };
+}
+
+/** The addresses of a listener in a Configuration. */
+export interface ListenerAddresses {
+  readonly listen: BoundAddress;
+  readonly advertise: AdvertisedAddress | null;
+}
+
+/** `advertise`, with the parts that it lacks from `listen`. */
+export function advertisedAddress({ listen, advertise }: ListenerAddresses): BoundAddress {
+  return { host: advertise?.host ?? listen.host, port: advertise?.port ?? listen.port };
 }
 
 /** `who` is the plural noun for what the listener accepts. The warning is placed at `at`. */

@@ -158,5 +158,3 @@ export function buildWebSocket(webSocket: WebSocketSettings) {
     noAuthUser: webSocket.no_auth_user ?? null,
   };
 }
-
-export type WebSocketConfiguration = NonNullable<ReturnType<typeof buildWebSocket>>;

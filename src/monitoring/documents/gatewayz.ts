@@ -62,7 +62,7 @@ export function gatewayzOptions(query: Query): GatewayzOptions {
 
 export function* gatewayz(source: MonitorSource, options: GatewayzOptions): Sliced<Gatewayz> {
   const { core } = source;
-  const { gateway } = source.facts();
+  const { gateway } = source.running().configuration;
   if (gateway === null || core.remotes === null || core.options.gateway === null) {
     return { ...head(source), outbound_gateways: {}, inbound_gateways: {} };
   }

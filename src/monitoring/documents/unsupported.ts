@@ -49,5 +49,8 @@ export const STACKS = "thread 1 [running]: answers this request\n";
 
 /** Go's expvar variables, as far as they exist here. Omits the arguments, since they may contain secrets. */
 export function debugVars(source: MonitorSource): Document {
-  return { cmdline: [source.facts().metadata.product], memstats: { Sys: source.process().memBytes } };
+  return {
+    cmdline: [source.running().configuration.labels.metadata.product],
+    memstats: { Sys: source.process().memBytes },
+  };
 }

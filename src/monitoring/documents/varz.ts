@@ -1,21 +1,14 @@
 // /varz: identity, limits, configuration and totals of the server. Source: monitoring.md.
 
+import { advertisedAddress, type ListenerAddresses } from "../../config/blocks/listener.ts";
+import type { Running } from "../../config/running.ts";
 import type { CountsByKind, Varz } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import type { Totals } from "../../server/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
-import type { LeafListenOptions } from "../../sessions/leaf/options.ts";
-import type {
-  GatewayFacts,
-  LeafFacts,
-  LeafListenFacts,
-  MonitorFacts,
-  MonitorListener,
-  MonitorSource,
-  WebSocketFacts,
-} from "../source.ts";
+import type { MonitorListener, MonitorSource } from "../source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { type Document, omitEmpty } from "./document.ts";
 import { dateText, nanosOf, timeText, uptimeText } from "./format.ts";
@@ -29,28 +22,29 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & D
   const totals = core.totals();
   const leafnodes = linkedLeafs(core).length;
   const subscriptions = countSubscriptions(core, "");
-  const facts = source.facts();
+  const running = source.running();
+  const { client, labels } = running.configuration;
   return {
-    ...identity(core, facts),
+    ...identity(core, running),
     ...limits(core),
     ...listenerFields(listener),
-    cluster: clusterFields(core, facts),
-    gateway: facts.gateway === null ? {} : gatewayFields(core, facts.gateway),
-    leaf: facts.leaf === null ? {} : leafFields(core, facts.leaf),
+    cluster: clusterFields(core, running),
+    gateway: gatewayFields(core, running),
+    leaf: leafFields(running),
     mqtt: {},
-    websocket: facts.webSocket == null ? {} : webSocketFields(core, facts.webSocket),
+    websocket: webSocketFields(running),
     jetstream: {},
-    tls_timeout: (facts.clientTls?.timeoutMillis ?? TLS_MILLIS) / 1_000,
-    ...omitEmpty({ tls_cert_not_after: timeOrNothing(facts.clientTls?.certNotAfter ?? null) }),
-    write_deadline: nanosOf(core.options.clientWriteDeadlineMillis),
-    ...running(source, leafnodes),
+    tls_timeout: (client.tls?.timeoutMillis ?? TLS_MILLIS) / 1_000,
+    ...omitEmpty({ tls_cert_not_after: timeOrNothing(running.notAfter.client) }),
+    write_deadline: nanosOf(client.writeDeadlineMillis),
+    ...activity(source, leafnodes),
     ...traffic(core, totals),
     subscriptions,
-    config_load_time: dateText(facts.configLoadedAt),
-    config_digest: facts.configDigest,
-    ...(facts.tags.length === 0 ? {} : { tags: facts.tags }),
+    config_load_time: dateText(running.loadedAt),
+    config_digest: running.digest,
+    ...(labels.tags.length === 0 ? {} : { tags: labels.tags }),
     ...(core.lame === null ? {} : { lame_duck_mode: true }),
-    metadata: facts.metadata,
+    metadata: labels.metadata,
     system_account: core.accounts.text(core.users.system),
     ...refused(source),
     ...omitEmpty({ unexpected_errors: core.world.log.errors.count }),
@@ -59,23 +53,26 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & D
   };
 }
 
-function identity(core: Core, facts: MonitorFacts): Pick<Varz, "server_id" | "server_name"> & Document {
-  const { client } = core.options;
+function identity(
+  core: Core,
+  { configuration }: Running,
+): Pick<Varz, "server_id" | "server_name"> & Document {
+  const { client, route } = core.options;
+  const { listen, tls } = configuration.client;
+  const urls = [advertiseText(configuration.client), ...(route?.identity.addresses.clients ?? [])];
   return {
     server_id: client.serverId,
     server_name: client.serverName,
     version: client.version,
     proto: 1,
     go: `bun${Bun.version}`,
-    host: facts.clientListen.host,
-    port: facts.clientListen.port,
+    host: listen.host,
+    port: listen.port,
     ...omitEmpty({
       auth_required: core.users.authRequired(false),
-      tls_required: facts.clientTls?.required ?? false,
-      tls_verify: facts.clientTls?.verify ?? false,
-      connect_urls: [
-        ...new Set([...facts.connectUrls, ...(core.options.route?.identity.addresses.clients ?? [])]),
-      ],
+      tls_required: tls?.allowClear === false,
+      tls_verify: tls?.verify ?? false,
+      connect_urls: [...new Set(urls)].filter((url) => url !== ""),
     }),
   };
 }
@@ -111,27 +108,27 @@ function listenerFields(listener: MonitorListener): Document {
   };
 }
 
-function clusterFields(core: Core, { cluster }: MonitorFacts): Document {
-  const { client, route = null } = core.options;
-  if (cluster == null || route === null) return { name: client.cluster };
+function clusterFields(core: Core, { configuration: { cluster } }: Running): Document {
+  const { client } = core.options;
+  if (cluster === null) return { name: client.cluster };
   return omitEmpty({
     name: client.cluster,
-    addr: cluster.host,
-    cluster_port: cluster.port,
-    auth_timeout: route.authTimeoutMillis / 1_000,
-    urls: route.urls.map(urlKey),
+    addr: cluster.listen.host,
+    cluster_port: cluster.listen.port,
+    auth_timeout: cluster.authTimeoutMillis / 1_000,
+    urls: cluster.urls.map(urlKey),
     tls_timeout: TLS_MILLIS / 1_000,
-    pool_size: route.poolSize || -1,
-    write_deadline: nanosOf(route.writeDeadlineMillis),
+    pool_size: core.options.route?.poolSize || -1,
+    write_deadline: nanosOf(cluster.writeDeadlineMillis),
   });
 }
 
 /** Only configured remotes, each with its configured and discovered URLs. Source: gateway.md §9.2. */
-function gatewayFields(core: Core, facts: GatewayFacts): Document {
-  const options = core.options.gateway;
-  if (options === null || core.remotes === null) return {};
-  const { tlsRequired } = options.identity;
-  const tls_timeout = tlsRequired ? facts.tlsTimeoutMillis / 1_000 : 0;
+function gatewayFields(core: Core, { configuration, notAfter }: Running): Document {
+  const { gateway } = configuration;
+  if (gateway === null || core.remotes === null) return {};
+  const { listen, tls } = gateway;
+  const tls_timeout = (tls?.timeoutMillis ?? 0) / 1_000;
   const gateways: Document[] = [];
   for (const remote of core.remotes.all.values()) {
     if (!remote.explicit) continue;
@@ -139,78 +136,74 @@ function gatewayFields(core: Core, facts: GatewayFacts): Document {
     gateways.push({ name: remote.name, ...omitEmpty({ tls_timeout, urls }) });
   }
   return omitEmpty({
-    name: options.identity.gateway,
-    host: facts.listen.host,
-    port: facts.listen.port,
-    auth_timeout: options.authTimeoutMillis / 1_000,
-    tls_timeout: facts.tlsTimeoutMillis / 1_000,
-    tls_required: tlsRequired,
-    tls_verify: tlsRequired,
-    advertise: facts.advertise,
-    connect_retries: options.connectRetries,
+    name: gateway.name,
+    host: listen.host,
+    port: listen.port,
+    auth_timeout: gateway.authTimeoutMillis / 1_000,
+    tls_timeout: (tls?.timeoutMillis ?? TLS_MILLIS) / 1_000,
+    tls_required: tls !== null,
+    tls_verify: tls !== null,
+    advertise: advertiseText(gateway),
+    connect_retries: gateway.connectRetries,
     gateways,
-    reject_unknown: options.rejectUnknown,
-    write_deadline: nanosOf(facts.writeDeadlineMillis),
-    tls_cert_not_after: timeOrNothing(facts.tlsCertNotAfter),
+    reject_unknown: gateway.rejectUnknown,
+    write_deadline: nanosOf(gateway.writeDeadlineMillis),
+    tls_cert_not_after: timeOrNothing(notAfter.gateway),
   });
 }
 
 /** The listener and the configured remotes, including disabled ones. */
-function leafFields(core: Core, { listener, remoteTlsTimeoutMillis }: LeafFacts): Document {
-  const options = core.options.leaf;
-  if (options === null) return {};
-  const { listen } = options;
-  const accepting = listener === null || listen === null ? {} : leafListenerFields(listen, listener);
-  const remotes = options.remotes.map(({ index, account, urls, denyExports, denyImports }) => {
+function leafFields({ configuration: { leaf }, notAfter }: Running): Document {
+  if (leaf === null || (leaf.listener === null && leaf.remotes.length === 0)) return {};
+  const { listener } = leaf;
+  const accepting = listener && {
+    host: listener.listen.host,
+    port: listener.listen.port,
+    auth_timeout: listener.authTimeoutMillis / 1_000,
+    tls_timeout: (listener.tls?.timeoutMillis ?? TLS_MILLIS) / 1_000,
+    tls_required: listener.tls !== null,
+    tls_verify: listener.tls?.verify ?? false,
+    tls_cert_not_after: timeOrNothing(notAfter.leafnode),
+  };
+  const remotes = leaf.remotes.map(({ tls, account, urls, denyExports, denyImports }) => {
     const deny = omitEmpty({ exports: denyExports, imports: denyImports });
     return {
       local_account: account,
-      ...omitEmpty({ tls_timeout: (remoteTlsTimeoutMillis[index] ?? 0) / 1_000, urls: urls.map(urlKey) }),
+      ...omitEmpty({ tls_timeout: (tls?.timeoutMillis ?? 0) / 1_000, urls: urls.map(urlKey) }),
       ...(Object.keys(deny).length === 0 ? {} : { deny }),
     };
   });
-  return {
-    ...accepting,
-    ...omitEmpty({ remotes }),
-    write_deadline: nanosOf(core.options.leafWriteDeadlineMillis),
-  };
+  return { ...omitEmpty({ ...accepting, remotes }), write_deadline: nanosOf(leaf.writeDeadlineMillis) };
 }
 
-function leafListenerFields(options: LeafListenOptions, facts: LeafListenFacts): Document {
-  const { listen, tlsTimeoutMillis, tlsCertNotAfter } = facts;
+function webSocketFields({ configuration: { client, webSocket }, notAfter }: Running): Document {
+  if (webSocket === null) return {};
   return omitEmpty({
-    host: listen.host,
-    port: listen.port,
-    auth_timeout: options.authTimeoutMillis / 1_000,
-    tls_timeout: tlsTimeoutMillis / 1_000,
-    tls_required: options.tlsRequired,
-    tls_verify: options.tlsVerify,
-    tls_cert_not_after: timeOrNothing(tlsCertNotAfter),
+    host: webSocket.listen.host,
+    port: webSocket.listen.port,
+    advertise: advertiseText(webSocket),
+    no_auth_user: webSocket.noAuthUser ?? "",
+    handshake_timeout: nanosOf(webSocket.handshakeTimeoutMillis),
+    auth_timeout: client.authTimeoutMillis / 1_000,
+    no_tls: webSocket.tls === null,
+    same_origin: webSocket.sameOrigin,
+    allowed_origins: webSocket.allowedOrigins,
+    compression: webSocket.compression,
+    tls_cert_not_after: timeOrNothing(notAfter.websocket),
   });
 }
 
-function webSocketFields(core: Core, facts: WebSocketFacts): Document {
-  return omitEmpty({
-    host: facts.listen.host,
-    port: facts.listen.port,
-    advertise: facts.advertise,
-    no_auth_user: facts.noAuthUser,
-    handshake_timeout: nanosOf(facts.handshakeTimeoutMillis),
-    auth_timeout: core.options.client.authTimeoutMillis / 1_000,
-    no_tls: facts.noTls,
-    same_origin: facts.sameOrigin,
-    allowed_origins: facts.allowedOrigins,
-    compression: facts.compression,
-    tls_cert_not_after: timeOrNothing(facts.tlsCertNotAfter),
-  });
+/** `host:port`; "" if the listener has no `advertise`. */
+function advertiseText(listener: ListenerAddresses): string {
+  return listener.advertise === null ? "" : urlKey(advertisedAddress(listener));
 }
 
 /** "" for null, so that omitEmpty removes it. */
-function timeOrNothing(at: Millis | null): string {
+function timeOrNothing(at: Millis | null = null): string {
   return at === null ? "" : dateText(at);
 }
 
-function running(source: MonitorSource, leafnodes: number) {
+function activity(source: MonitorSource, leafnodes: number) {
   const { core } = source;
   const now = core.now();
   const { memBytes, cpuPercent, cores } = source.process();

@@ -1,5 +1,6 @@
 // Metrics of the server as a whole: identity, resources, listeners and totals of its connections.
 
+import type { Running } from "../../config/running.ts";
 import { dateOf } from "../../lib/clock.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { Core } from "../../server/core.ts";
@@ -7,7 +8,7 @@ import type { PastTraffic } from "../../server/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { linkedLeafs } from "../documents/connection.ts";
 import { countSubscriptions } from "../documents/subsz.ts";
-import type { MonitorFacts, MonitorListener, MonitorSource } from "../source.ts";
+import type { MonitorListener, MonitorSource } from "../source.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
 
@@ -26,7 +27,7 @@ export function scrapeProcess(
 ): void {
   const { core } = source;
   const { client, gateway } = core.options;
-  const facts = source.facts();
+  const { loadedAt, reloadFailed, notAfter } = source.running();
   const who = {
     server_id: client.serverId,
     server_name: client.serverName,
@@ -37,13 +38,13 @@ export function scrapeProcess(
   scrape.add("isthmus_info", labelsOf(who), 1);
   scrape.add("isthmus_ready", NO_LABELS, source.notReady() === null ? 1 : 0);
   scrape.add("isthmus_start_time_seconds", NO_LABELS, dateOf(core.world.clock, core.startedAt) / 1_000);
-  scrape.add("isthmus_config_load_time_seconds", NO_LABELS, facts.configLoadedAt / 1_000);
-  scrape.add("isthmus_config_reload_failed", NO_LABELS, facts.reloadFailed ? 1 : 0);
+  scrape.add("isthmus_config_load_time_seconds", NO_LABELS, loadedAt / 1_000);
+  scrape.add("isthmus_config_reload_failed", NO_LABELS, reloadFailed ? 1 : 0);
   const { memBytes, cpuPercent, cores } = source.process();
   scrape.add("isthmus_resident_memory_bytes", NO_LABELS, memBytes);
   scrape.add("isthmus_cpu_ratio", NO_LABELS, cpuPercent / 100);
   scrape.add("isthmus_cores", NO_LABELS, cores);
-  scrapeCertificates(scrape, facts);
+  scrapeCertificates(scrape, notAfter);
   for (const [path, count] of listener.requests) {
     scrape.add("isthmus_http_requests_total", labelsOf({ path }), count);
   }
@@ -55,17 +56,8 @@ export function scrapeProcess(
   scrapeConnections(scrape, core, past);
 }
 
-function scrapeCertificates(
-  scrape: OwnMetricsWriter,
-  { clientTls, webSocket, gateway, leaf }: MonitorFacts,
-): void {
-  const ends = {
-    client: clientTls?.certNotAfter,
-    websocket: webSocket?.tlsCertNotAfter,
-    gateway: gateway?.tlsCertNotAfter,
-    leafnode: leaf?.listener?.tlsCertNotAfter,
-  };
-  for (const [listener, at] of Object.entries(ends)) {
+function scrapeCertificates(scrape: OwnMetricsWriter, notAfter: Running["notAfter"]): void {
+  for (const [listener, at] of Object.entries(notAfter)) {
     if (at == null) continue;
     scrape.add("isthmus_certificate_not_after_seconds", labelsOf({ listener }), at / 1_000);
   }

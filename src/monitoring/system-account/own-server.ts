@@ -19,7 +19,7 @@ export class OwnServer {
   /** The properties that request filters match. */
   get self(): ServerProperties {
     const { serverName: name, host, cluster } = this.source.core.options.client;
-    return { name, host, cluster, tags: this.source.facts().tags };
+    return { name, host, cluster, tags: this.source.running().configuration.labels.tags };
   }
 
   /** `ver` is the NATS version announced to peers: tools highlight a server whose version differs from the
@@ -27,7 +27,7 @@ export class OwnServer {
   head(): Document {
     const { core } = this.source;
     const { serverName: name, host, cluster, version } = core.options.client;
-    const { tags, metadata } = this.source.facts();
+    const { tags, metadata } = this.source.running().configuration.labels;
     return {
       name,
       host,
