@@ -2,9 +2,10 @@
 
 import { requestUrl } from "../lib/request-url.ts";
 import { jsonInSlices } from "./answer-text.ts";
-import { ENDPOINTS, type Endpoint } from "./endpoints.ts";
 import { MonitorListeners, withoutBase } from "./listeners.ts";
-import { Query, QueryError } from "./query.ts";
+import { inUrl } from "./options.ts";
+import { QueryError } from "./query.ts";
+import { HttpAnswer, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
 import { errorResponse, LongBodies, response } from "./response.ts";
 import { runAtOnce, type Sliced } from "./slices.ts";
 import type { MonitorSource } from "./source.ts";
@@ -37,10 +38,10 @@ export class MonitorServer extends MonitorListeners {
     const parsed = requestUrl(request);
     const path = withoutBase(parsed.pathname, basePath);
     if (path !== null && Dashboard.owns(path)) return this.#answerDashboard(path, request.headers);
-    const endpoint = path === null ? undefined : ENDPOINTS.get(path);
-    if (endpoint === undefined) return errorResponse(404, "404 page not found\n");
-    this.count(endpoint.counted);
-    const work = () => this.#respond(endpoint, parsed.searchParams);
+    const endpoint = path === null ? undefined : requestAt(path);
+    if (endpoint?.path === undefined) return errorResponse(404, "404 page not found\n");
+    this.count(endpoint.path);
+    const work = () => this.#respond(endpoint, parsed.search);
     if (endpoint.isProbe) return runAtOnce(work());
     const isCrowded = share === this.#budget && this.hasTooManyOpen;
     return (isCrowded ? null : share.run(work)) ?? this.refuse();
@@ -58,16 +59,16 @@ export class MonitorServer extends MonitorListeners {
     }
   }
 
-  *#respond(endpoint: Endpoint, params: URLSearchParams): Sliced<Response> {
+  *#respond(endpoint: MonitorRequest, query: string): Sliced<Response> {
     try {
-      const answer = yield* endpoint.answer(this.source, new Query(params), this.listener);
-      if ("body" in answer) return this.#reply(answer.status ?? 200, answer.body, answer.type);
-      const { status, document, indent } = answer;
-      return this.#reply(status, yield* jsonInSlices(document, indent), "application/json");
+      const context = { listener: this.listener, account: "" };
+      const answer = yield* endpoint.answer(this.source, inUrl(query), context);
+      if (answer instanceof HttpAnswer) return this.#reply(answer.status, answer.body, answer.type);
+      return this.#reply(200, yield* jsonInSlices(answer, 2), JSON_TYPE);
     } catch (error) {
       if (error instanceof QueryError) return errorResponse(400, error.message);
       const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      this.log.error(`Monitoring request ${endpoint.counted} failed: ${why}`);
+      this.log.error(`Monitoring request ${endpoint.path} failed: ${why}`);
       return errorResponse(500, "internal error");
     }
   }

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
-import { accstatz, accstatzOptions } from "../../src/monitoring/documents/accstatz.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { ACCSTATZ_OPTIONS, accstatz } from "../../src/monitoring/documents/accstatz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { ACCSTATZ, expectShape } from "./shape.ts";
 import { MonitoredInstance } from "./support.ts";
@@ -13,9 +13,7 @@ interface Account {
 }
 
 function ask(instance: MonitoredInstance, query = ""): readonly Account[] {
-  const document = runAtOnce(
-    accstatz(instance.source, accstatzOptions(new Query(new URLSearchParams(query)))),
-  );
+  const document = runAtOnce(accstatz(instance.source, ACCSTATZ_OPTIONS.read(inUrl(query))));
   return (document as unknown as { account_statz: readonly Account[] }).account_statz;
 }
 

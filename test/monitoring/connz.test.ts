@@ -1,8 +1,9 @@
 // /connz: clients and leaf nodes, open and closed.
 
 import { describe, expect, test } from "bun:test";
-import { connz, connzOptions } from "../../src/monitoring/documents/connz.ts";
-import { Query, QueryError } from "../../src/monitoring/query.ts";
+import { CONNZ_OPTIONS, connz } from "../../src/monitoring/documents/connz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
+import { QueryError } from "../../src/monitoring/query.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { CONNZ, expectShape } from "./shape.ts";
 import { dialing, MonitoredInstance, START } from "./support.ts";
@@ -24,7 +25,7 @@ interface Shows {
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
-  const document = runAtOnce(connz(instance.source, connzOptions(new Query(new URLSearchParams(query)))));
+  const document = runAtOnce(connz(instance.source, CONNZ_OPTIONS.read(inUrl(query))));
   return JSON.parse(JSON.stringify(document)) as Shows;
 }
 
@@ -34,7 +35,7 @@ function names(instance: MonitoredInstance, query: string): (string | undefined)
 
 function refusal(query: string): string {
   try {
-    connzOptions(new Query(new URLSearchParams(query)));
+    runAtOnce(connz(new MonitoredInstance().source, CONNZ_OPTIONS.read(inUrl(query))));
   } catch (error) {
     if (error instanceof QueryError) return error.message;
     throw error;
@@ -234,7 +235,7 @@ test("TLS is shown while the connection is open, if the transport reports it", (
   const { instance, two } = peopled();
   two.lost("Client Closed", instance.now);
   const tls = () => ({ version: "1.3", cipherSuite: "TLS_AES_128_GCM_SHA256" });
-  const options = connzOptions(new Query(new URLSearchParams("state=all")));
+  const options = CONNZ_OPTIONS.read(inUrl("state=all"));
   const { connections } = runAtOnce(connz({ ...instance.source, tls }, options)) as unknown as Shows;
   const fields = { tls_version: "1.3", tls_cipher_suite: "TLS_AES_128_GCM_SHA256" };
   expect(connections[0]).toMatchObject(fields);

@@ -1,8 +1,8 @@
 // Dates in monitoring after the wall clock was set: they follow it, and durations do not.
 
 import { expect, test } from "bun:test";
-import { ENDPOINTS } from "../../src/monitoring/endpoints.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
+import { HttpAnswer, JSON_TYPE, requestAt } from "../../src/monitoring/requests.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
@@ -27,12 +27,14 @@ const ASKED = [
 function shown(instance: MonitoredInstance): string[] {
   return ASKED.flatMap((asked) => {
     const [path, query = ""] = asked.split("?");
-    const endpoint = ENDPOINTS.get(path!)!;
+    const endpoint = requestAt(path!)!;
     const answer = runAtOnce(
-      endpoint.answer(instance.source, new Query(new URLSearchParams(query)), LISTENER),
+      endpoint.answer(instance.source, inUrl(query), { listener: LISTENER, account: "" }),
     );
-    if ("body" in answer) return Buffer.from(answer.body).toString().split("\n");
-    return JSON.stringify(answer.document, null, 1)
+    const isText = answer instanceof HttpAnswer;
+    const text = isText ? Buffer.from(answer.body).toString() : JSON.stringify(answer);
+    if (isText && answer.type !== JSON_TYPE) return text.split("\n");
+    return JSON.stringify(JSON.parse(text), null, 1)
       .split("\n")
       .map((line) => `${path}${line}`);
   });
@@ -70,7 +72,7 @@ test("dates follow changes of the wall clock, and durations do not", () => {
   }
   const names = moved.map(([line]) => /^\/\w+|^[a-z]+/.exec(line)![0]);
   const documents = ASKED.filter((path) => !path.startsWith("/metrics")).map((path) => path.split("?")[0]!);
-  expect(new Set(names)).toEqual(new Set([...documents, "isthmus", "gnatsd", "nats"]));
+  expect(new Set(names)).toEqual(new Set([...documents, "isthmus", "gnatsd"]));
 });
 
 function numberOf(metric: string): number {

@@ -3,8 +3,8 @@
 
 import { beforeEach, describe, expect, test } from "bun:test";
 import type { Explainz } from "../../src/documents/shapes/explainz.ts";
-import { explainz, explainzOptions } from "../../src/monitoring/documents/explainz.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/documents/explainz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { Count } from "../../src/sessions/common/counters.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
@@ -18,7 +18,7 @@ beforeEach(() => {
 
 /** The response to these parameters. */
 function ask(query: string): Explainz {
-  return runAtOnce(explainz(instance.source, explainzOptions(new Query(new URLSearchParams(query)))));
+  return runAtOnce(explainz(instance.source, EXPLAINZ_OPTIONS.read(inUrl(query))));
 }
 
 const gatewaysOf = (query: string) =>

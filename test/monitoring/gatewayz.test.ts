@@ -1,8 +1,8 @@
 // /gatewayz: the fields of nats-server, and additional ones.
 
 import { describe, expect, test } from "bun:test";
-import { gatewayz, gatewayzOptions } from "../../src/monitoring/documents/gatewayz.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/documents/gatewayz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { expectShape, GATEWAYZ } from "./shape.ts";
 import { MonitoredInstance, OPTIONS, START } from "./support.ts";
@@ -32,9 +32,7 @@ interface Shows {
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
-  const document = runAtOnce(
-    gatewayz(instance.source, gatewayzOptions(new Query(new URLSearchParams(query)))),
-  );
+  const document = runAtOnce(gatewayz(instance.source, GATEWAYZ_OPTIONS.read(inUrl(query))));
   return JSON.parse(JSON.stringify(document)) as Shows;
 }
 
@@ -253,9 +251,7 @@ describe("filters", () => {
     const instance = new MonitoredInstance();
     instance.accepted("__proto__");
     instance.accepted("toString");
-    const text = JSON.stringify(
-      runAtOnce(gatewayz(instance.source, gatewayzOptions(new Query(new URLSearchParams("accs=1"))))),
-    );
+    const text = JSON.stringify(runAtOnce(gatewayz(instance.source, GATEWAYZ_OPTIONS.read(inUrl("accs=1")))));
     expect(text).toContain('"__proto__":[{');
     expect(text).toContain('"toString":[{');
   });
@@ -298,9 +294,7 @@ test("the round-trip time is shown after its first measurement", () => {
 test("TLS is shown if the transport reports it", () => {
   const { instance } = linked();
   const tls = () => ({ version: "1.3", cipherSuite: "TLS_AES_128_GCM_SHA256" });
-  const shown = runAtOnce(
-    gatewayz({ ...instance.source, tls }, gatewayzOptions(new Query(new URLSearchParams()))),
-  );
+  const shown = runAtOnce(gatewayz({ ...instance.source, tls }, GATEWAYZ_OPTIONS.read(inUrl(""))));
   const fields = { tls_version: "1.3", tls_cipher_suite: "TLS_AES_128_GCM_SHA256" };
   expect(shown).toMatchObject({
     outbound_gateways: { EAST: { connection: fields } },

@@ -1,9 +1,9 @@
 // /leafz: the hubs that the appliance dials, and loops.
 
 import { describe, expect, test } from "bun:test";
-import { leafz, leafzOptions } from "../../src/monitoring/documents/leafz.ts";
+import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/documents/leafz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
@@ -20,7 +20,7 @@ interface Shows {
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
-  const document = runAtOnce(leafz(instance.source, leafzOptions(new Query(new URLSearchParams(query)))));
+  const document = runAtOnce(leafz(instance.source, LEAFZ_OPTIONS.read(inUrl(query))));
   return JSON.parse(JSON.stringify(document)) as Shows;
 }
 

@@ -1,8 +1,8 @@
 // /leafz: the fields of nats-server, and additional ones.
 
 import { describe, expect, test } from "bun:test";
-import { leafz, leafzOptions } from "../../src/monitoring/documents/leafz.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/documents/leafz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
@@ -30,7 +30,7 @@ interface Shows {
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
-  const document = runAtOnce(leafz(instance.source, leafzOptions(new Query(new URLSearchParams(query)))));
+  const document = runAtOnce(leafz(instance.source, LEAFZ_OPTIONS.read(inUrl(query))));
   return JSON.parse(JSON.stringify(document)) as Shows;
 }
 
@@ -176,9 +176,7 @@ describe("a leaf node", () => {
     const instance = new MonitoredInstance();
     instance.spoke("edge");
     const tls = () => ({ version: "1.3", cipherSuite: "TLS_AES_128_GCM_SHA256" });
-    const shown = runAtOnce(
-      leafz({ ...instance.source, tls }, leafzOptions(new Query(new URLSearchParams()))),
-    );
+    const shown = runAtOnce(leafz({ ...instance.source, tls }, LEAFZ_OPTIONS.read(inUrl(""))));
     const fields = { tls_version: "1.3", tls_cipher_suite: "TLS_AES_128_GCM_SHA256" };
     expect(shown).toMatchObject({ leafs: [fields] });
   });
@@ -314,8 +312,8 @@ describe("acc", () => {
 
 test("subs=detail is rejected with nats-server's error", () => {
   const text = `Error decoding boolean for 'subs': strconv.ParseBool: parsing "detail": invalid syntax`;
-  expect(() => leafzOptions(new Query(new URLSearchParams("subs=detail")))).toThrow(text);
-  expect(() => leafzOptions(new Query(new URLSearchParams("history=x")))).toThrow("boolean for 'history'");
+  expect(() => LEAFZ_OPTIONS.read(inUrl("subs=detail"))).toThrow(text);
+  expect(() => LEAFZ_OPTIONS.read(inUrl("history=x"))).toThrow("boolean for 'history'");
 });
 
 test("leaf nodes are sorted by id, the oldest first", () => {

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import type { Document } from "../../src/monitoring/documents/document.ts";
-import { ENDPOINTS } from "../../src/monitoring/endpoints.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
+import { requestAt } from "../../src/monitoring/requests.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { MonitoredInstance } from "./support.ts";
 
@@ -26,10 +26,11 @@ const LISTENER = { host: "127.0.0.1", port: 8_222, basePath: "", requests: new M
 
 function ask(instance: MonitoredInstance, path: string): Document {
   const [view, query = ""] = path.split("?");
-  const endpoint = ENDPOINTS.get(`/${view}`)!;
-  const answer = runAtOnce(endpoint.answer(instance.source, new Query(new URLSearchParams(query)), LISTENER));
-  if (!("document" in answer)) throw new Error("no document");
-  return JSON.parse(JSON.stringify(answer.document)) as Document;
+  const endpoint = requestAt(`/${view}`)!;
+  const answer = runAtOnce(
+    endpoint.answer(instance.source, inUrl(query), { listener: LISTENER, account: "" }),
+  );
+  return JSON.parse(JSON.stringify(answer)) as Document;
 }
 
 const outbound = (instance: MonitoredInstance, query: string): Side =>

@@ -7,8 +7,8 @@ import { METRICS_PAGE, metricsPage } from "../../scripts/metrics-doc.ts";
 import { ACCOUNT_SERIES_MAX } from "../../src/monitoring/metrics/accounts.ts";
 import { OWN_METRICS } from "../../src/monitoring/metrics/catalogue.ts";
 import { LEAF_SERIES_MAX } from "../../src/monitoring/metrics/leafs.ts";
-import { metrics, metricsOptions } from "../../src/monitoring/metrics/metrics.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { METRICS_OPTIONS, metrics } from "../../src/monitoring/metrics/metrics.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { type ReadFamily, readPrometheus } from "./prometheus.ts";
 import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";
@@ -24,7 +24,7 @@ class Scraped {
   again(query = ""): this {
     const requests = new Map([["/varz", 3]]);
     const listener = { host: "h", port: 1, basePath: "", requests, refused: 2 };
-    const options = metricsOptions(new Query(new URLSearchParams(query)));
+    const options = METRICS_OPTIONS.read(inUrl(query));
     this.text = new TextDecoder().decode(runAtOnce(metrics(this.instance.source, options, listener)));
     this.families = readPrometheus(this.text);
     return this;

@@ -4,10 +4,10 @@
 import { describe, expect, test } from "bun:test";
 import { jsonInSlices } from "../../src/monitoring/answer-text.ts";
 import { accstatz } from "../../src/monitoring/documents/accstatz.ts";
-import { subsz, subszOptions } from "../../src/monitoring/documents/subsz.ts";
+import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/documents/subsz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { pick } from "../../src/monitoring/pick.ts";
-import { Query } from "../../src/monitoring/query.ts";
 import { MonitorServer } from "../../src/monitoring/server.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
@@ -246,7 +246,7 @@ test("subscriptions that end between two slices are not listed, and neither are 
   const instance = new MonitoredInstance();
   const client = instance.client();
   for (let i = 0; i < 3_000; i++) instance.feed(client, `SUB s.${i}.* ${i}\r\n`);
-  const options = subszOptions(new Query(new URLSearchParams("subs=1&limit=100000")));
+  const options = SUBSZ_OPTIONS.read(inUrl("subs=1&limit=100000"));
   const view = subsz(instance.source, options);
   for (let i = 0; i < 10; i++) view.next();
   const [old] = instance.core.clients;

@@ -3,8 +3,8 @@
 
 import { describe, expect, test } from "bun:test";
 import { SeededRandom } from "../../src/lib/random.ts";
-import { serversz, serverszOptions } from "../../src/monitoring/documents/serversz.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { SERVERSZ_OPTIONS, serversz } from "../../src/monitoring/documents/serversz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { OtherServers } from "../../src/monitoring/system-account/other-servers.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
@@ -265,7 +265,7 @@ describe("the list of other servers", () => {
         servers.tick(now);
       },
       list: () =>
-        runAtOnce(serversz({ ...source, core, servers }, serverszOptions(new Query(new URLSearchParams()))))[
+        runAtOnce(serversz({ ...source, core, servers }, SERVERSZ_OPTIONS.read(inUrl(""))))[
           "servers"
         ] as unknown[],
     };
@@ -297,5 +297,29 @@ describe("the list of other servers", () => {
     at(151_000);
     tells({ id: "new", name: "new" });
     expect(list()).toContainEqual(expect.objectContaining({ id: "new" }));
+  });
+});
+
+describe("a member of a request body", () => {
+  test("is ignored if it is unknown, also with a name that every object has", () => {
+    const [answer] = new Speaking().asks(id("CONNZ"), '{"constructor":1,"__proto__":2,"limit":7}');
+    expect(answer).toHaveProperty("data.limit", 7);
+  });
+
+  test("is refused if its number does not fit Go's type", () => {
+    const [answer] = new Speaking().asks(id("CONNZ"), '{"offset":1e+30}');
+    const description =
+      "json: cannot unmarshal number 1e+30 into Go struct field ConnzEventOptions.ConnzOptions.offset of type int";
+    expect(answer!["error"]).toEqual({ code: 400, description });
+  });
+
+  test("cannot name another account than the subject", () => {
+    const speaking = new Speaking();
+    speaking.server.client({ user: "a", pass: "a" }).send("SUB own 1");
+    const body = '{"acc":"$SYS","account":"$SYS","accounts":["$SYS"],"auth":true}';
+    const data = (name: string) => speaking.asks(`$SYS.REQ.ACCOUNT.ACC.${name}`, body)[0]!["data"];
+    expect(data("CONNZ")).toMatchObject({ connections: [{ account: "ACC" }] });
+    expect(data("SUBSZ")).toMatchObject({ subscriptions_list: [{ subject: "own" }] });
+    expect(data("STATZ")).toMatchObject({ account_statz: [{ acc: "ACC" }] });
   });
 });

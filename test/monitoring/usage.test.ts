@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import type { OutboundGateway } from "../../src/documents/shapes/gatewayz.ts";
-import { gatewayz, gatewayzOptions } from "../../src/monitoring/documents/gatewayz.ts";
-import { Query } from "../../src/monitoring/query.ts";
+import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/documents/gatewayz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { Period } from "../../src/server/wire-usage.ts";
 import type { Encoder } from "../../src/sessions/common/egress.ts";
@@ -34,7 +34,7 @@ function linked(options = OPTIONS) {
 }
 
 function shown(instance: MonitoredInstance, query: string): OutboundGateway {
-  const options = gatewayzOptions(new Query(new URLSearchParams(query)));
+  const options = GATEWAYZ_OPTIONS.read(inUrl(query));
   const document = runAtOnce(gatewayz(instance.source, options));
   return document.outbound_gateways!["EAST"]!;
 }

@@ -3,20 +3,19 @@
 import { describe, expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import { accountz, accountzOptions } from "../../src/monitoring/documents/accountz.ts";
+import { ACCOUNTZ_OPTIONS, accountz } from "../../src/monitoring/documents/accountz.ts";
 import { dateText } from "../../src/monitoring/documents/format.ts";
-import { healthz, healthzOptions } from "../../src/monitoring/documents/healthz.ts";
+import { HEALTHZ_OPTIONS, healthz } from "../../src/monitoring/documents/healthz.ts";
 import { routez } from "../../src/monitoring/documents/routez.ts";
-import { subsz, subszOptions } from "../../src/monitoring/documents/subsz.ts";
+import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/documents/subsz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
+import { inUrl } from "../../src/monitoring/options.ts";
 import { ProcessMeter } from "../../src/monitoring/process-meter.ts";
-import { Query } from "../../src/monitoring/query.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { configuration } from "../config/support.ts";
 import { ACCOUNTZ_DETAIL, expectShape, SUBSZ, VARZ, VARZ_LEAF_REMOTES } from "./shape.ts";
 import { dialing, MonitoredInstance, OPTIONS, RUNNING } from "./support.ts";
 
-const query = (text: string): Query => new Query(new URLSearchParams(text));
 const LISTENER = { host: "127.0.0.1", port: 8_222, basePath: "", requests: new Map([["/varz", 3]]) };
 
 function subscribed(): MonitoredInstance {
@@ -195,7 +194,7 @@ describe("/varz", () => {
 
 describe("/subsz", () => {
   const ask = (instance: MonitoredInstance, text: string) =>
-    runAtOnce(subsz(instance.source, subszOptions(query(text))));
+    runAtOnce(subsz(instance.source, SUBSZ_OPTIONS.read(inUrl(text))));
 
   test("has every field that nats-server shows, with the same type", () => {
     expectShape(ask(subscribed(), "subs=1"), SUBSZ);
@@ -241,14 +240,14 @@ describe("/subsz", () => {
 
   test("rejects a test subject with wildcards", () => {
     const text = "invalid test subject, must be valid publish subject: a.*";
-    expect(() => subszOptions(query("test=a.*"))).toThrow(text);
-    expect(() => subszOptions(query("test=a..b"))).toThrow("invalid test subject");
+    expect(() => SUBSZ_OPTIONS.read(inUrl("test=a.*"))).toThrow(text);
+    expect(() => SUBSZ_OPTIONS.read(inUrl("test=a..b"))).toThrow("invalid test subject");
   });
 });
 
 describe("/healthz", () => {
   const ask = (instance: MonitoredInstance, text: string) =>
-    healthz(instance.source, healthzOptions(query(text)));
+    healthz(instance.source, HEALTHZ_OPTIONS.read(inUrl(text)));
 
   test("is ok while listeners accept connections, whatever the state of remotes", () => {
     const instance = subscribed();
@@ -331,16 +330,16 @@ describe("/accountz", () => {
   test("lists local accounts, but none that only a remote has", () => {
     const instance = subscribed();
     instance.feed(instance.core.outbounds[0]!, "A- THEIRS\r\n");
-    const shown = runAtOnce(accountz(instance.source, accountzOptions(query(""))));
+    const shown = runAtOnce(accountz(instance.source, ACCOUNTZ_OPTIONS.read(inUrl(""))));
     expect(shown).toMatchObject({ system_account: "$SYS", accounts: ["$G", "SHOP", "$SYS"] });
-    expect(() => runAtOnce(accountz(instance.source, accountzOptions(query("acc=THEIRS"))))).toThrow(
+    expect(() => runAtOnce(accountz(instance.source, ACCOUNTZ_OPTIONS.read(inUrl("acc=THEIRS"))))).toThrow(
       "Account THEIRS does not exist",
     );
   });
 
   test("of one account has every field that nats-server shows, with the same type", () => {
     const instance = subscribed();
-    const shown = runAtOnce(accountz(instance.source, accountzOptions(query("acc=$G"))));
+    const shown = runAtOnce(accountz(instance.source, ACCOUNTZ_OPTIONS.read(inUrl("acc=$G"))));
     expectShape(shown, ACCOUNTZ_DETAIL);
     expect(shown).toMatchObject({ account_detail: { client_connections: 1, subscriptions: 2 } });
   });
@@ -349,7 +348,8 @@ describe("/accountz", () => {
     const instance = subscribed();
     instance.feed(instance.spoke("edge"), "LS+ up\r\n");
     instance.spoke("till", "sam");
-    const of = (name: string) => runAtOnce(accountz(instance.source, accountzOptions(query(`acc=${name}`))));
+    const of = (name: string) =>
+      runAtOnce(accountz(instance.source, ACCOUNTZ_OPTIONS.read(inUrl(`acc=${name}`))));
     expect(of("$G")).toMatchObject({
       account_detail: {
         leafnode_connections: 1,
@@ -365,7 +365,11 @@ describe("/accountz", () => {
 
 test("/routez has no routes", () => {
   const { source } = subscribed();
-  expect(runAtOnce(routez(source))).toMatchObject({ server_name: "isthmus", num_routes: 0, routes: [] });
+  expect(runAtOnce(routez(source, { subs: "none" }))).toMatchObject({
+    server_name: "isthmus",
+    num_routes: 0,
+    routes: [],
+  });
 });
 
 test("memory and CPU use are those of this process", () => {

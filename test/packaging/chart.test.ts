@@ -10,7 +10,7 @@ import { parse, parseAllDocuments } from "yaml";
 import { formatFinding } from "../../src/config/finding.ts";
 import { readConfiguration } from "../../src/config/read.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import { ENDPOINTS } from "../../src/monitoring/endpoints.ts";
+import { requestAt } from "../../src/monitoring/requests.ts";
 import { Deployment, whyNoDeployment } from "../support/deployment.ts";
 import { findHelm } from "../support/helm.ts";
 import { reaches } from "../support/messages.ts";
@@ -133,7 +133,7 @@ describe.skipIf(helm === undefined)("the chart", () => {
         expect([path, mounts.some((mount) => path.startsWith(mount))]).toEqual([path, true]);
     }
     for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"] as const)
-      expect(ENDPOINTS.has(containers[0][probe]!.httpGet.path)).toBe(true);
+      expect(requestAt(containers[0][probe]!.httpGet.path)?.isProbe).toBe(true);
   });
 
   test("everything can be changed by a merge", () => {

@@ -10,7 +10,7 @@ import { usage } from "../../src/cli/usage.ts";
 import { formatFinding } from "../../src/config/finding.ts";
 import { readConfiguration } from "../../src/config/read.ts";
 import * as limits from "../../src/lib/limits.ts";
-import { ENDPOINTS } from "../../src/monitoring/endpoints.ts";
+import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { blocksOf, readPage as read } from "../support/page.ts";
 import { filesOf, ROOT } from "../tidy/sources.ts";
 
@@ -127,7 +127,8 @@ test("capacity.md has the CPU times of benchmarks.md", () => {
 
 test("endpoints.md has every endpoint", () => {
   const page = read("docs/reference/endpoints.md");
-  for (const path of ENDPOINTS.keys()) expect([path, page.includes(`\`${path}\``)]).toEqual([path, true]);
+  for (const path of ["/subscriptionsz", ...REQUESTS.flatMap(({ path }) => path ?? [])])
+    expect([path, page.includes(`\`${path}\``)]).toEqual([path, true]);
 });
 
 test("limits.md has the values of src/lib/limits.ts", () => {

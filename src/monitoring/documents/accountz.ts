@@ -2,36 +2,36 @@
 
 import type { AccountDetail, Accountz } from "../../documents/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
+import { declared, text, type ValueOf } from "../options.ts";
 import { pick } from "../pick.ts";
-import { type Query, QueryError } from "../query.ts";
+import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
 import { head } from "./document.ts";
-import { isPaged, type Listing, listingOptions, selectionOf, WHOLE } from "./listing.ts";
+import { isPaged, listingOptions, selectionOf } from "./listing.ts";
 import { countSubscriptions, sublistStats } from "./subsz.ts";
 
-export interface AccountzOptions {
-  /** "": lists all accounts. */
-  readonly account: string;
-  /** Absent: all. */
-  readonly listing?: Listing<"name">;
-}
+const ORDERS = { name: (name: string) => name };
 
-export function accountzOptions(query: Query): AccountzOptions {
-  return { account: query.text("acc"), listing: listingOptions(query, ["name"]) };
-}
+export const ACCOUNTZ_OPTIONS = declared(
+  {
+    /** "": lists all accounts. */
+    account: text("acc", "account"),
+    listing: listingOptions(ORDERS),
+  },
+  "Accountz",
+);
 
-export function* accountz(
-  source: MonitorSource,
-  { account, listing = WHOLE }: AccountzOptions,
-): Sliced<Accountz> {
+type AccountzOptions = ValueOf<typeof ACCOUNTZ_OPTIONS>;
+
+export function* accountz(source: MonitorSource, { account, listing }: AccountzOptions): Sliced<Accountz> {
   const { core } = source;
   const system = core.accounts.text(core.users.system);
   const fields = { ...head(source), system_account: system };
   if (account === "") {
     const names = [...core.users.own].map((id) => core.accounts.text(id));
-    const selection = selectionOf(listing, { name: (name: string) => name }, (name) => [name]);
+    const selection = selectionOf(listing, ORDERS, (name) => [name]);
     const { items, total } = yield* pick(names, selection);
     return { ...fields, accounts: items, ...(items.length < total || isPaged(listing) ? { total } : {}) };
   }

@@ -5,35 +5,47 @@ import type { Core } from "../../server/core.ts";
 import { type AccountFlows, type Direction, Flows, noFlows } from "../../server/flows.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { declared, flag, texts, type ValueOf } from "../options.ts";
 import { pick } from "../pick.ts";
-import type { Query } from "../query.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { head } from "./document.ts";
-import { isPaged, type Listing, listingOptions, selectionOf, WHOLE } from "./listing.ts";
+import { isPaged, listingOptions, selectionOf, WHOLE } from "./listing.ts";
 
-export interface AccstatzOptions {
-  /** Includes accounts without connections. */
-  readonly unused: boolean;
-  /** Absent: all. */
-  readonly listing?: Listing<keyof typeof ORDERS>;
-}
+type Named = readonly [name: string, id: number, connected: Connected];
 
-export function accstatzOptions(query: Query): AccstatzOptions {
-  return { unused: query.flag("unused"), listing: listingOptions(query, ["name", "conns", "subs"]) };
-}
+const ORDERS = {
+  name: ([name]: Named) => name,
+  conns: ([, , { clients, leafs }]: Named) => clients + leafs,
+  subs: ([, , { subscriptions }]: Named) => subscriptions,
+} as const;
+
+export const ACCSTATZ_OPTIONS = declared(
+  {
+    /** Includes accounts without connections. */
+    unused: flag("unused", "include_unused"),
+    /** Empty: all. */
+    accounts: texts("accounts"),
+    listing: listingOptions(ORDERS),
+  },
+  "AccountStatz",
+);
+
+type AccstatzOptions = ValueOf<typeof ACCSTATZ_OPTIONS>;
 
 export function* accstatz(
   source: MonitorSource,
-  { unused, listing = WHOLE }: AccstatzOptions,
+  { unused = false, accounts = [], listing = WHOLE }: Partial<AccstatzOptions>,
 ): Sliced<Accstatz> {
   const { core } = source;
   const connected = yield* connectedByAccount(core);
   const traffic = yield* trafficByAccount(core);
+  const wanted = new Set(accounts);
   const used = [...connected]
     .filter(([, { clients, leafs }]) => unused || clients + leafs > 0)
-    .map(([id, counts]): Named => [core.accounts.text(id), id, counts]);
+    .map(([id, counts]): Named => [core.accounts.text(id), id, counts])
+    .filter(([name]) => wanted.size === 0 || wanted.has(name));
   const selection = selectionOf(listing, ORDERS, ([name]) => [name]);
   const { items, total } = yield* pick(used, selection);
   const account_statz = yield* rowsOf(items, ([name, id, { clients, leafs, subscriptions }]) => ({
@@ -47,14 +59,6 @@ export function* accstatz(
   }));
   return { ...head(source), account_statz, ...(items.length < total || isPaged(listing) ? { total } : {}) };
 }
-
-type Named = readonly [name: string, id: number, connected: Connected];
-
-const ORDERS = {
-  name: ([name]: Named) => name,
-  conns: ([, , { clients, leafs }]: Named) => clients + leafs,
-  subs: ([, , { subscriptions }]: Named) => subscriptions,
-} as const;
 
 interface Connected {
   clients: number;

@@ -15,64 +15,61 @@ import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import { declared, flag, int, type Option, parsed, SUBS, text, uint, type ValueOf } from "../options.ts";
 import { pick } from "../pick.ts";
-import { type Query, QueryError, type Subs } from "../query.ts";
+import { QueryError, type Subs } from "../query.ts";
 import { forEachInSlices, Pace, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
 import { connectionFields, inAccount, linkedLeafs, tlsFields } from "./connection.ts";
 import { Budget, head, omitEmpty, page } from "./document.ts";
 import { timeText } from "./format.ts";
+import { orderNamed } from "./listing.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT, subscriptionLists, subscriptionsIn } from "./subject-list.ts";
 
-export interface ConnzOptions {
-  readonly sort: SortName;
-  readonly auth: boolean;
-  readonly subs: Subs;
-  readonly offset: number;
-  readonly limit: number;
-  /** 0: all. */
-  readonly cid: number;
-  readonly state: "open" | "closed" | "all";
-  /** null: clients and leaf nodes. */
-  readonly kind: typeof Kind.Client | typeof Kind.Leaf | null;
-  /** "" for each of these: all. */
-  readonly user: string;
-  readonly account: string;
-  readonly mqttClient: string;
-  readonly filterSubject: string;
-}
+const STATES = ["open", "closed", "all"] as const;
 
-export function connzOptions(query: Query): ConnzOptions {
-  const sort = query.text("sort");
-  const options = {
-    auth: query.flag("auth"),
-    subs: query.subs(),
-    offset: query.int("offset"),
-    limit: query.int("limit"),
-    cid: query.uint("cid"),
-    state: query.state(),
-    kind: kindOf(query.text("kind")),
-    user: query.text("user"),
-    account: query.text("acc"),
-    mqttClient: query.text("mqtt_client"),
-    filterSubject: query.text("filter_subject"),
-  };
-  const name = sort === "" ? "cid" : sort;
-  if (!isSortName(name)) throw new QueryError(`invalid sorting option: ${sort}`);
-  if ((name === "stop" || name === "reason") && options.state !== "closed") {
-    throw new QueryError(`sort by ${name} only valid on closed connections`);
-  }
-  const filtered = options.filterSubject !== "" && options.filterSubject !== ">";
-  if (filtered && options.account === "") {
+/** A word in a URL, and its index in a body. */
+const STATE: Option<(typeof STATES)[number]> = {
+  members: { state: "int" },
+  read: ({ query, body }) => STATES[Number(body.get("state"))] ?? query.state(),
+};
+
+export const CONNZ_OPTIONS = declared(
+  {
+    auth: flag("auth", "auth"),
+    subs: SUBS,
+    offset: int("offset", "offset"),
+    limit: int("limit", "limit"),
+    /** 0: all. */
+    cid: uint("cid", "cid"),
+    state: STATE,
+    /** null: clients and leaf nodes. */
+    kind: parsed(text("kind"), kindOf),
+    /** "" for each of these four: all. */
+    user: text("user", "user"),
+    account: text("acc", "acc"),
+    mqttClient: text("mqtt_client", "mqtt_client"),
+    filterSubject: parsed(text("filter_subject", "filter_subject"), (subject) =>
+      subject === ">" ? "" : subject,
+    ),
+    sort: parsed(text("sort", "sort"), (name) => orderNamed(name, ORDERS) || "cid"),
+  },
+  "Connz",
+);
+
+type ConnzOptions = ValueOf<typeof CONNZ_OPTIONS>;
+
+function checkCombination({ sort, state, filterSubject, account }: ConnzOptions): void {
+  if ((sort === "stop" || sort === "reason") && state !== "closed")
+    throw new QueryError(`sort by ${sort} only valid on closed connections`);
+  if (filterSubject !== "" && account === "")
     throw new QueryError("filter by subject only valid with account filtering");
-  }
-  return { ...options, sort: name, filterSubject: filtered ? options.filterSubject : "" };
 }
 
 /** The names are those in the field `kind`. */
-function kindOf(name: string): ConnzOptions["kind"] {
+function kindOf(name: string): typeof Kind.Client | typeof Kind.Leaf | null {
   if (name === "") return null;
   if (name === "Client") return Kind.Client;
   if (name === "Leafnode") return Kind.Leaf;
@@ -80,6 +77,7 @@ function kindOf(name: string): ConnzOptions["kind"] {
 }
 
 export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Connz> {
+  checkCombination(options);
   const { core } = source;
   const now = core.now();
   const { offset, limit } = page(options.offset, options.cid > 0 ? 1 : options.limit);
@@ -237,9 +235,3 @@ const ORDERS = {
   reason: ({ reason }) => reason,
   rtt: ({ session }) => session.heartbeat.rttMillis,
 } as const satisfies Record<string, Figure>;
-
-export type SortName = keyof typeof ORDERS;
-
-function isSortName(name: string): name is SortName {
-  return Object.hasOwn(ORDERS, name);
-}

@@ -14,7 +14,7 @@ import type { Remote } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import { omitEmpty } from "./document.ts";
-import type { Cost, ExplainedMessage } from "./explainz.ts";
+import type { Cost, ExplainedMessage } from "./explainz-cost.ts";
 import { remoteState } from "./remote.ts";
 import { costFields } from "./usage.ts";
 

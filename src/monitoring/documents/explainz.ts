@@ -12,7 +12,7 @@ import type {
 } from "../../documents/shapes/explainz.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
-import { MAPPED_BYTES, mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
 import { Resolver } from "../../routing/resolve.ts";
 import type {
@@ -23,13 +23,16 @@ import type {
   RouteTarget,
   TargetSet,
 } from "../../routing/targets.ts";
+import { GLOBAL_ACCOUNT } from "../../server/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
-import { type Query, QueryError } from "../query.ts";
+import { declared, parsed, text, uint, type ValueOf } from "../options.ts";
+import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { head, omitEmpty } from "./document.ts";
+import { Cost, type ExplainedMessage } from "./explainz-cost.ts";
 import { deniedRegions, explainGateways, type Patterns, patternsOf } from "./explainz-remotes.ts";
 import { standbyOf } from "./pair.ts";
 
@@ -47,31 +50,27 @@ const FROM = {
   route: Source.Route,
 } as const;
 
-export interface ExplainzOptions {
-  readonly account: string;
-  readonly subject: string;
+export const EXPLAINZ_OPTIONS = declared({
+  from: parsed(text("from"), (from) => senderOf(from || "client")),
+  account: parsed(text("acc"), (name) => name || GLOBAL_ACCOUNT),
+  subject: parsed(text("subject"), (subject) => literal("subject", subject)),
   /** "": no reply subject. */
-  readonly reply: string;
-  readonly from: keyof typeof FROM;
+  reply: parsed(text("reply"), (reply) => reply && literal("reply", reply)),
   /** Payload size in bytes. */
-  readonly size: number;
+  size: uint("size"),
+});
+
+type ExplainzOptions = ValueOf<typeof EXPLAINZ_OPTIONS>;
+
+function senderOf(from: string): Explainz["from"] {
+  if (Object.hasOwn(FROM, from)) return from as keyof typeof FROM;
+  throw new QueryError(`from must be client, leaf, gateway or route, not ${JSON.stringify(from)}`);
 }
 
-export function explainzOptions(query: Query): ExplainzOptions {
-  const from = query.text("from") === "" ? "client" : query.text("from");
-  if (!isSource(from)) {
-    throw new QueryError(`from must be client, leaf, gateway or route, not ${JSON.stringify(from)}`);
-  }
-  const account = query.text("acc") === "" ? "$G" : query.text("acc");
-  const [subject, reply] = [query.text("subject"), query.text("reply")];
-  if (!isSubject(subject)) throw new QueryError(`subject must be valid and without wildcards: ${subject}`);
-  if (reply !== "" && !isSubject(reply))
-    throw new QueryError(`reply must be valid and without wildcards: ${reply}`);
-  return { account, subject, reply, from, size: query.uint("size") };
-}
-
-function isSource(text: string): text is keyof typeof FROM {
-  return Object.hasOwn(FROM, text);
+function literal(option: string, subject: string): string {
+  const bytes = bytesOf(subject);
+  if (isPublishable(bytes, 0, bytes.length)) return subject;
+  throw new QueryError(`${option} must be valid and without wildcards: ${subject}`);
 }
 
 export function* explainz(source: MonitorSource, options: ExplainzOptions): Sliced<Explainz> {
@@ -295,63 +294,4 @@ function replyFields(reply: string, mapped: boolean): ExplainedReply {
     ? "it matches a recent subscription that remote clusters may not know yet"
     : "remote clusters know the subscription";
   return { subject: reply, mapped, why };
-}
-
-function isSubject(text: string): boolean {
-  const bytes = bytesOf(text);
-  return isPublishable(bytes, 0, bytes.length);
-}
-
-const CRLF_BYTES = 2;
-
-/** The message to explain. */
-export interface ExplainedMessage {
-  readonly reply: Uint8Array;
-  /** Payload size in bytes. */
-  readonly size: number;
-  /** The reply subject gets a routed reply prefix when the message crosses a gateway. */
-  readonly isMapped: boolean;
-}
-
-/** Sums the receivers and the bytes of all lines. */
-export class Cost {
-  receivers = 0;
-  bytes = 0;
-
-  /** `MSG subject sid [reply] size`. */
-  client(subject: string, sid: string, asked: ExplainedMessage): number {
-    return this.#line(["MSG", subject, sid], asked.reply.length, asked);
-  }
-
-  /** `LMSG subject [reply] size`. */
-  leaf(subject: string, asked: ExplainedMessage): number {
-    return this.#line(["LMSG", subject], asked.reply.length, asked);
-  }
-
-  /** `RMSG account subject [reply] size`. */
-  route(account: string, subject: string, asked: ExplainedMessage): number {
-    return this.#line(["RMSG", account, subject], asked.reply.length, asked);
-  }
-
-  /** `RMSG account subject [reply | + reply queues | | queues] size`. */
-  gateway(account: string, subject: string, queues: string, asked: ExplainedMessage): number {
-    const { reply, isMapped } = asked;
-    const replyBytes = reply.length > 0 && isMapped ? reply.length + MAPPED_BYTES : reply.length;
-    return this.#line(["RMSG", account, subject, ...(queues === "" ? [] : ["+", queues])], replyBytes, asked);
-  }
-
-  /** Adds receivers that are not listed, each with this average size. */
-  more(count: number, bytesEach: number): void {
-    this.receivers += count;
-    this.bytes += Math.round(count * bytesEach);
-  }
-
-  #line(words: readonly string[], replyBytes: number, { size }: ExplainedMessage): number {
-    const named = words.reduce((sum, word) => sum + Buffer.byteLength(word) + 1, 0);
-    const line = named + (replyBytes > 0 ? replyBytes + 1 : 0) + String(size).length + CRLF_BYTES;
-    const bytes = line + size + CRLF_BYTES;
-    this.receivers++;
-    this.bytes += bytes;
-    return bytes;
-  }
 }

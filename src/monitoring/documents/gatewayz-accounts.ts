@@ -21,33 +21,28 @@ import type { Subs } from "../query.ts";
 import { Pace, type Sliced } from "../slices.ts";
 import { type Budget, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
-import { isPaged, type Listing, type Orders, selectionOf, WHOLE } from "./listing.ts";
-import { EVERY_SUBJECT, type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";
+import { isPaged, type Listing, type Orders, selectionOf } from "./listing.ts";
+import { type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
-
-/** The sort orders for accounts. */
-export const ACCOUNT_ORDERS = ["name", "messages", "bytes", "suppressed", "refused"] as const;
-
-export type AccountOrder = (typeof ACCOUNT_ORDERS)[number];
 
 type State = OutboundAccount | InboundAccount;
 type Accounts = OutboundAccounts | ReadonlyMap<number, InboundAccount>;
 type Named = readonly [name: string, state: State];
 
-const ORDERS: Orders<Named, AccountOrder> = {
+export const ACCOUNT_ORDERS = {
   name: ([name]) => name,
   messages: ([, { messages }]) => messages,
   bytes: ([, { bytes }]) => bytes,
   suppressed: ([, state]) => ("suppressed" in state ? state.suppressed : state.undelivered),
   refused: ([, { ruleHits }]) => ruleHits.total,
-};
+} as const satisfies Orders<Named, string>;
 
 export interface AccountOptions {
   /** Only this account; "": all. */
   readonly account: string;
   readonly subs: Subs;
-  readonly listing?: Listing<AccountOrder>;
-  readonly subjects?: SubjectOptions;
+  readonly listing: Listing<keyof typeof ACCOUNT_ORDERS>;
+  readonly subjects: SubjectOptions;
 }
 
 /** `accounts`, by default sorted by name, and `accounts_total` if only a page is shown. */
@@ -57,9 +52,9 @@ export function* accountFields(
   options: AccountOptions,
   budget: Budget,
 ): Sliced<GatewayAccounts> {
-  const { listing = WHOLE } = options;
-  const selection = selectionOf(listing, ORDERS, ([name]) => [name]);
-  const order = [...selection.order, ORDERS.name];
+  const { listing } = options;
+  const selection = selectionOf(listing, ACCOUNT_ORDERS, ([name]) => [name]);
+  const order = [...selection.order, ACCOUNT_ORDERS.name];
   const { items, total } = yield* pick(chosen(core, session.accounts, options.account), {
     ...selection,
     order,
@@ -163,7 +158,7 @@ function* subjectLists(
   core: Core,
   session: GatewayOutbound,
   state: OutboundAccount,
-  { subs, subjects = EVERY_SUBJECT }: AccountOptions,
+  { subs, subjects }: AccountOptions,
   budget: Budget,
 ): Sliced<SubjectFields> {
   const wanted = state.plainRows + state.queueRows;

@@ -20,47 +20,45 @@ import type { ModeHistory } from "../../sessions/gateway/mode-history.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { Remote } from "../../sessions/gateway/remotes.ts";
-import type { Query, Subs } from "../query.ts";
+import { declared, flag, SUBS, text, type ValueOf } from "../options.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { connectionFields, noConnection, pendingFields, tlsFields } from "./connection.ts";
 import { Budget, head, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
-import { ACCOUNT_ORDERS, type AccountOrder, accountFields } from "./gatewayz-accounts.ts";
+import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
 import { laneFields } from "./lanes.ts";
-import { type Listing, listingOptions } from "./listing.ts";
+import { listingOptions } from "./listing.ts";
 import { pairDocument } from "./pair.ts";
 import { recentlyClosed } from "./recently-closed.ts";
 import { remoteFields, remoteHistory } from "./remote.ts";
-import { type SubjectOptions, subjectOptions } from "./subject-list.ts";
+import { SUBJECT_OPTIONS } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
 
-export interface GatewayzOptions {
-  /** "": all. */
-  readonly name: string;
-  readonly accounts: boolean;
-  /** "": all. */
-  readonly account: string;
-  /** Only with `accounts`. */
-  readonly subs: Subs;
-  readonly history: boolean;
-  /** The accounts to list per connection; absent: all. */
-  readonly listing?: Listing<AccountOrder>;
-  /** The subjects to list per account; absent: all. */
-  readonly subjects?: SubjectOptions;
-}
+export const GATEWAYZ_OPTIONS = declared(
+  {
+    /** "": all. */
+    name: text("gw_name", "name"),
+    /** Only with `accounts`. */
+    subs: SUBS,
+    /** "": all. A name implies `accounts`. */
+    account: text("acc_name", "account_name"),
+    /** Implies `history`. */
+    accounts: flag("accs", "accounts"),
+    history: flag("history"),
+    /** The accounts to list per connection. */
+    listing: listingOptions(ACCOUNT_ORDERS),
+    /** The subjects to list per account. */
+    subjects: SUBJECT_OPTIONS,
+  },
+  "Gatewayz",
+);
 
-export function gatewayzOptions(query: Query): GatewayzOptions {
-  const subs = query.subs();
-  const account = query.text("acc_name");
-  const accounts = query.flag("accs") || account !== "";
-  const history = query.flag("history") || accounts;
-  const name = query.text("gw_name");
-  const listing = listingOptions(query, ACCOUNT_ORDERS);
-  return { name, accounts, account, subs, history, listing, subjects: subjectOptions(query) };
-}
+type GatewayzOptions = ValueOf<typeof GATEWAYZ_OPTIONS>;
 
-export function* gatewayz(source: MonitorSource, options: GatewayzOptions): Sliced<Gatewayz> {
+export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced<Gatewayz> {
+  const accounts = asked.accounts || asked.account !== "";
+  const options = { ...asked, accounts, history: asked.history || accounts };
   const { core } = source;
   const { gateway } = source.running().configuration;
   if (gateway === null || core.remotes === null || core.options.gateway === null) {

@@ -3,31 +3,34 @@
 
 import type { Healthz } from "../../documents/shapes/servers.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { Query } from "../query.ts";
+import { declared, flag, text } from "../options.ts";
 import type { MonitorSource } from "../source.ts";
 import { type Document, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";
 import { downSince, remoteReason, remoteState } from "./remote.ts";
 
-export interface HealthzOptions {
-  readonly details: boolean;
-}
-
 export interface Health {
   readonly status: number;
   readonly document: Healthz & Document;
 }
 
-/** Parsed only to reject invalid values; without JetStream they have no effect. */
-const JETSTREAM_FLAGS = ["js-enabled", "js-enabled-only", "js-server-only", "js-meta-only"];
+export const HEALTHZ_OPTIONS = declared(
+  {
+    // Without JetStream, all but `details` are only checked.
+    enabled: flag("js-enabled", "js-enabled"),
+    enabledOnly: flag("js-enabled-only", "js-enabled-only"),
+    serverOnly: flag("js-server-only", "js-server-only"),
+    metaOnly: flag("js-meta-only", "js-meta-only"),
+    account: text("account", "account"),
+    stream: text("stream", "stream"),
+    consumer: text("consumer", "consumer"),
+    details: flag("details", "details"),
+  },
+  "Healthz",
+);
 
-export function healthzOptions(query: Query): HealthzOptions {
-  for (const name of JETSTREAM_FLAGS) query.flag(name);
-  return { details: query.flag("details") };
-}
-
-export function healthz(source: MonitorSource, { details }: HealthzOptions): Health {
+export function healthz(source: MonitorSource, { details }: { readonly details: boolean }): Health {
   const error = source.notReady();
   if (error === null) {
     return { status: 200, document: { status: "ok", ...(details ? detailsOf(source) : {}) } };

@@ -13,36 +13,20 @@ import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import { declared, flag, type Option, text, uint, type ValueOf } from "../options.ts";
 import { pick } from "../pick.ts";
-import type { Query } from "../query.ts";
 import { rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { inAccount, linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";
 import { Budget, head, omitEmpty } from "./document.ts";
 import { rttText, timeText, uptimeText } from "./format.ts";
 import { laneFields } from "./lanes.ts";
-import { isPaged, type Listing, listingOptions, type Orders, selectionOf, WHOLE } from "./listing.ts";
+import { isPaged, listingOptions, type Orders, selectionOf } from "./listing.ts";
 import { pairFields } from "./pair.ts";
 import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
 import { recentlyClosed } from "./recently-closed.ts";
 import { remoteFields, remoteHistory, remoteState } from "./remote.ts";
-import { EVERY_SUBJECT, type SubjectOptions, subjectOptions } from "./subject-list.ts";
-
-export interface LeafzOptions {
-  /** A list of subjects; as in nats-server, there is no detailed form. */
-  readonly subs: boolean;
-  /** The local account; "": all. */
-  readonly account: string;
-  readonly history: boolean;
-  /** 0 or absent: all. */
-  readonly id?: number;
-  /** true: only connections dialed by this server; false: only accepted ones; null or absent: all. */
-  readonly solicited?: boolean | null;
-  /** Absent: all. */
-  readonly listing?: Listing<LeafOrder>;
-  /** The subjects to list per connection; absent: all. */
-  readonly subjects?: SubjectOptions;
-}
+import { SUBJECT_OPTIONS } from "./subject-list.ts";
 
 /** Minimum number of remotes shown on a page. */
 const REMOTES_SHOWN = 100;
@@ -60,28 +44,39 @@ const ORDERS = {
   bytes_from: ({ link }) => link.counters[Count.InBytes]!,
 } as const satisfies Orders<Named, string>;
 
-type LeafOrder = keyof typeof ORDERS;
-
 interface Named {
   readonly link: LeafSession;
   readonly account: string;
 }
 
-export function leafzOptions(query: Query): LeafzOptions {
-  return {
-    subs: query.flag("subs"),
-    account: query.text("acc"),
-    history: query.flag("history"),
-    id: query.uint("id"),
-    solicited: query.text("solicited") === "" ? null : query.flag("solicited"),
-    listing: listingOptions(query, Object.keys(ORDERS) as LeafOrder[]),
-    subjects: subjectOptions(query),
-  };
-}
+/** true: only connections that this server dialed; false: only accepted ones; null: all. */
+const SOLICITED: Option<boolean | null> = {
+  members: {},
+  read: ({ query }) => (query.text("solicited") === "" ? null : query.flag("solicited")),
+};
+
+export const LEAFZ_OPTIONS = declared(
+  {
+    /** A list of subjects; as in nats-server, there is no detailed form. */
+    subs: flag("subs", "subscriptions"),
+    /** The local account; "": all. */
+    account: text("acc", "account"),
+    history: flag("history"),
+    /** 0: all. */
+    id: uint("id"),
+    solicited: SOLICITED,
+    listing: listingOptions(ORDERS),
+    /** The subjects to list per connection. */
+    subjects: SUBJECT_OPTIONS,
+  },
+  "Leafz",
+);
+
+type LeafzOptions = ValueOf<typeof LEAFZ_OPTIONS>;
 
 export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Leafz> {
   const { core } = source;
-  const { account, listing = WHOLE, subjects = EVERY_SUBJECT } = options;
+  const { account, listing, subjects } = options;
   const links = chosenLinks(core, options);
   const namesOf = ({ link, account: name }: Named): string[] => [link.remoteName, name, link.cluster];
   const page = yield* pick(links, selectionOf(listing, ORDERS, namesOf));
@@ -110,7 +105,7 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Lea
   };
 }
 
-function chosenLinks(core: Core, { account, id = 0, solicited = null }: LeafzOptions): Named[] {
+function chosenLinks(core: Core, { account, id, solicited }: LeafzOptions): Named[] {
   return linkedLeafs(core)
     .filter(inAccount(core, account))
     .filter((link) => (solicited === null || link.solicited === solicited) && (id === 0 || link.id === id))

@@ -1,8 +1,9 @@
 // Paging, sorting and filtering of long lists of accounts or leaf nodes. Without these parameters an answer
 // equals nats-server's.
 
+import { declared, int, type Option, parsed, text } from "../options.ts";
 import type { Selection, SortKey } from "../pick.ts";
-import { type Query, QueryError } from "../query.ts";
+import { QueryError } from "../query.ts";
 import { LIST_MAX } from "./document.ts";
 
 export interface Listing<Order extends string> {
@@ -21,17 +22,20 @@ export const WHOLE: Listing<never> = { sort: "", filter: "", offset: 0, limit: 0
 /** Sort keys by order name. */
 export type Orders<T, Order extends string> = Readonly<Record<Order, SortKey<T>>>;
 
+/** Only URLs have these options. */
+export function listingOptions<Order extends string>(orders: Orders<never, Order>): Option<Listing<Order>> {
+  return declared({
+    sort: parsed(text("sort"), (name) => orderNamed(name, orders)),
+    filter: parsed(text("filter"), (filter) => filter.toLowerCase()),
+    offset: parsed(int("offset"), (offset) => Math.max(0, offset)),
+    limit: parsed(int("limit"), (limit) => Math.max(0, limit)),
+  });
+}
+
 /** Throws QueryError for an unknown order. */
-export function listingOptions<Order extends string>(query: Query, orders: readonly Order[]): Listing<Order> {
-  const sort = query.text("sort");
-  const known = orders.find((order) => order === sort);
-  if (sort !== "" && known === undefined) throw new QueryError(`invalid sorting option: ${sort}`);
-  return {
-    sort: known ?? "",
-    filter: query.text("filter").toLowerCase(),
-    offset: Math.max(0, query.int("offset")),
-    limit: Math.max(0, query.int("limit")),
-  };
+export function orderNamed<Order extends string>(name: string, orders: Record<Order, unknown>): Order | "" {
+  if (name === "" || Object.hasOwn(orders, name)) return name as Order | "";
+  throw new QueryError(`invalid sorting option: ${name}`);
 }
 
 /** Whether any paging parameter is set; the answer then includes the total. */

@@ -2,14 +2,14 @@
 // nats-server has no such endpoint.
 
 import type { KnownServer, Serversz } from "../../documents/shapes/servers.ts";
+import { declared, parsed, type ValueOf } from "../options.ts";
 import { pick } from "../pick.ts";
-import type { Query } from "../query.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import type { OtherServer } from "../system-account/other-servers.ts";
 import { head, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
-import { type Listing, listingOptions, type Orders, selectionOf } from "./listing.ts";
+import { listingOptions, type Orders, selectionOf } from "./listing.ts";
 
 const ORDERS = {
   // A single server may have no cluster.
@@ -18,14 +18,14 @@ const ORDERS = {
   connections: ({ connections }) => connections,
 } as const satisfies Orders<OtherServer, string>;
 
-type ServerOrder = keyof typeof ORDERS;
+export const SERVERSZ_OPTIONS = declared({
+  listing: parsed(listingOptions(ORDERS), (listing) => ({ ...listing, sort: listing.sort || "cluster" })),
+});
 
-export function serverszOptions(query: Query): Listing<ServerOrder> {
-  const listing = listingOptions(query, Object.keys(ORDERS) as ServerOrder[]);
-  return listing.sort === "" ? { ...listing, sort: "cluster" } : listing;
-}
-
-export function* serversz(source: MonitorSource, listing: Listing<ServerOrder>): Sliced<Serversz> {
+export function* serversz(
+  source: MonitorSource,
+  { listing }: ValueOf<typeof SERVERSZ_OPTIONS>,
+): Sliced<Serversz> {
   const { core, servers: known } = source;
   const now = core.now();
   known.look(now);

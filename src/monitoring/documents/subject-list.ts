@@ -8,7 +8,8 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import type { Query, Subs } from "../query.ts";
+import { declared, int, type Option, parsed, text } from "../options.ts";
+import type { Subs } from "../query.ts";
 import { Pace, type Sliced } from "../slices.ts";
 import type { Budget } from "./document.ts";
 
@@ -28,14 +29,12 @@ export const EVERY_SUBJECT: SubjectOptions = { filter: "", offset: 0, limit: Num
 /** Maximum number of interest entries that a paged answer visits: a bound for its processor time. */
 const PAGE_VISITS_MAX = 100_000;
 
-export function subjectOptions(query: Query): SubjectOptions {
-  const limit = query.int("subs_limit");
-  return {
-    filter: query.text("subs_filter"),
-    offset: Math.max(0, query.int("subs_offset")),
-    limit: limit <= 0 ? Number.POSITIVE_INFINITY : limit,
-  };
-}
+/** Only URLs have these options. */
+export const SUBJECT_OPTIONS: Option<SubjectOptions> = declared({
+  limit: parsed(int("subs_limit"), (limit) => (limit <= 0 ? Number.POSITIVE_INFINITY : limit)),
+  filter: text("subs_filter"),
+  offset: parsed(int("subs_offset"), (offset) => Math.max(0, offset)),
+});
 
 /** Takes subjects one by one and selects those on the page. The filter matches part of the text, or any
  *  subject that overlaps with it. */

@@ -7,22 +7,13 @@ import { matches } from "../../protocol/subject/match.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { type Query, QueryError } from "../query.ts";
+import { declared, flag, int, parsed, text, type ValueOf } from "../options.ts";
+import { QueryError } from "../query.ts";
 import { Pace, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { inAccount, linkedLeafs } from "./connection.ts";
 import { head, page } from "./document.ts";
 import { subscriptionDetail, subscriptionsIn } from "./subject-list.ts";
-
-export interface SubszOptions {
-  readonly subs: boolean;
-  readonly offset: number;
-  readonly limit: number;
-  /** "": all accounts. */
-  readonly account: string;
-  /** A literal subject; lists only subscriptions that match it. "": all. */
-  readonly test: string;
-}
 
 /** Includes nats-server's other index statistics as 0, because exporters read them. */
 export function sublistStats(subscriptions: number): SublistStats {
@@ -38,20 +29,24 @@ export function sublistStats(subscriptions: number): SublistStats {
   };
 }
 
-export function subszOptions(query: Query): SubszOptions {
-  const options = {
-    subs: query.flag("subs"),
-    offset: query.int("offset"),
-    limit: query.int("limit"),
-    account: query.text("acc"),
-    test: query.text("test"),
-  };
-  const bytes = bytesOf(options.test);
-  if (options.test !== "" && !isPublishable(bytes, 0, bytes.length)) {
-    throw new QueryError(`invalid test subject, must be valid publish subject: ${options.test}`);
-  }
-  return options;
-}
+export const SUBSZ_OPTIONS = declared(
+  {
+    subs: flag("subs", "subscriptions"),
+    offset: int("offset", "offset"),
+    limit: int("limit", "limit"),
+    /** "": all accounts. */
+    account: text("acc", "account"),
+    /** A literal subject; lists only subscriptions that match it. "": all. */
+    test: parsed(text("test", "test"), (subject) => {
+      const bytes = bytesOf(subject);
+      if (subject === "" || isPublishable(bytes, 0, bytes.length)) return subject;
+      throw new QueryError(`invalid test subject, must be valid publish subject: ${subject}`);
+    }),
+  },
+  "Subsz",
+);
+
+type SubszOptions = ValueOf<typeof SUBSZ_OPTIONS>;
 
 export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Subsz> {
   const { core } = source;

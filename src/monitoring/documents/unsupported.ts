@@ -1,7 +1,7 @@
 // Answers for features that do not exist here: JetStream, Raft, Go's queues and stacks. They have the
 // shape that a nats-server without these features returns, so that tools can parse them.
 
-import type { Query } from "../query.ts";
+import { declared, flag, int, text } from "../options.ts";
 import type { MonitorSource } from "../source.ts";
 import { type Document, head } from "./document.ts";
 
@@ -28,20 +28,41 @@ export function jsz(source: MonitorSource): Document {
 
 /** Parameters of /jsz have no effect. They are validated in nats-server's order, so that the same invalid
  *  parameter is reported first. */
-export function checkJszQuery(query: Query): void {
-  const before = ["accounts", "streams", "consumers", "direct-consumers", "config"];
-  for (const name of before) query.flag(name);
-  for (const name of ["offset", "limit"]) query.int(name);
-  for (const name of ["leader-only", "raft", "stream-leader-only"]) query.flag(name);
-}
+export const JSZ_OPTIONS = {
+  ...declared(
+    {
+      account: text("acc", "account"),
+      accounts: flag("accounts"),
+      streams: flag("streams"),
+      consumers: flag("consumers"),
+      directConsumers: flag("direct-consumers"),
+      config: flag("config"),
+      offset: int("offset"),
+      limit: int("limit"),
+      leaderOnly: flag("leader-only"),
+      raft: flag("raft"),
+      streamLeaderOnly: flag("stream-leader-only"),
+    },
+    "Jsz",
+  ),
+  inner: "JSzOptions",
+};
 
 /** nats-server's text, sent with status 404. */
 export const NO_RAFT = "No Raft nodes registered";
 
 /** Queues between goroutines: nats-server omits empty ones, and there are none here. */
-export function ipqueuesz(query: Query): Document {
-  query.flag("all");
-  return {};
+export const IPQUEUESZ_OPTIONS = declared({ all: flag("all") });
+
+export const PROFILEZ_OPTIONS = declared(
+  { name: text("name", "name"), debug: int("debug", "debug"), duration: int("duration", "duration") },
+  "Profilez",
+);
+
+/** Profiles belong to the Go runtime. */
+export function profilez(name: string): Document {
+  const error = name === "" ? "Profile name not specified" : `Profile ${JSON.stringify(name)} not found`;
+  return { profile: null, error };
 }
 
 /** The only thread is always answering this request, so there is no other stack to show. */

@@ -65,7 +65,7 @@ export class ExporterScrape {
     yield;
     const all = { subs: false, offset: 0, limit: 0, account: "", test: "" };
     this.#flatten("gnatsd_subsz", yield* subsz(source, all));
-    this.#flatten("gnatsd_routez", yield* routez(source));
+    this.#flatten("gnatsd_routez", yield* routez(source, { subs: "none" }));
     yield;
     this.#connz();
     yield* this.#gateways(links);

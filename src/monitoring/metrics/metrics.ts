@@ -1,6 +1,7 @@
 // /metrics: Isthmus's own metrics, and those of prometheus-nats-exporter.
 
-import { type Query, QueryError } from "../query.ts";
+import { declared, parsed, text, type ValueOf } from "../options.ts";
+import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorListener, MonitorSource } from "../source.ts";
 import { scrapeAccounts } from "./accounts.ts";
@@ -12,25 +13,19 @@ import { scrapeProcess } from "./process.ts";
 import { scrapeRoutes } from "./routes.ts";
 import { MetricsText } from "./text.ts";
 
-export interface MetricsOptions {
+export const METRICS_OPTIONS = declared({
   /** Which metrics: Isthmus's own or the exporter's; "" for both. */
-  readonly only: "" | "isthmus" | "gnatsd";
-}
+  only: parsed(text("only"), (only) => {
+    if (only === "" || only === "isthmus" || only === "gnatsd") return only;
+    throw new QueryError(
+      only === "nats_core"
+        ? "only=nats_core was removed: use only=isthmus or only=gnatsd, or run nats-surveyor with a user of the system account"
+        : "only can be isthmus or gnatsd",
+    );
+  }),
+});
 
-export function metricsOptions(query: Query): MetricsOptions {
-  const only = query.text("only");
-  switch (only) {
-    case "":
-    case "isthmus":
-    case "gnatsd":
-      return { only };
-    case "nats_core":
-      throw new QueryError(
-        "only=nats_core was removed: use only=isthmus or only=gnatsd, or run nats-surveyor with a user of the system account",
-      );
-  }
-  throw new QueryError("only can be isthmus or gnatsd");
-}
+type MetricsOptions = ValueOf<typeof METRICS_OPTIONS>;
 
 /** A connection may close between two slices. Each series therefore adds up the closed and the open
  *  connections in one step, so that no counter ever decreases. */

@@ -7,9 +7,9 @@ import { clientInfoLine } from "../../sessions/client/info.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
-import { RequestError, readValues, type Shape } from "./request-body.ts";
+import { type BodyShape, RequestError, readValues } from "./request-body.ts";
 
-const KICK: Shape = { outer: "KickClientReq", inner: "KickClientReq", fields: { cid: "uint64" } };
+const KICK: BodyShape = { outer: "KickClientReq", inner: "KickClientReq", members: { cid: "uint64" } };
 
 /** Each command throws RequestError on failure. */
 export class Commands {

@@ -3,7 +3,6 @@
 // because tools show them. Source: nats-server 2.15, events.go, monitor.go.
 
 import { ApplianceError } from "../../lib/errors.ts";
-import { Query } from "../query.ts";
 
 /** The request cannot be answered; status and text become part of the answer. */
 export class RequestError extends ApplianceError {
@@ -17,22 +16,22 @@ export class RequestError extends ApplianceError {
   }
 }
 
-export type FieldKind = "string" | "bool" | "int" | "uint64" | "[]string";
-type Fields = Readonly<Record<string, FieldKind>>;
+export type GoType = "string" | "bool" | "int" | "uint64" | "[]string";
+export type BodyMembers = Readonly<Record<string, GoType>>;
 
 /** The options of one kind of request, with Go's type names for error texts. */
-export interface Shape {
+export interface BodyShape {
   /** Such as ConnzEventOptions. */
   readonly outer: string;
-  /** Such as ConnzOptions; "" without options of its own. */
+  /** Such as ConnzOptions. */
   readonly inner: string;
-  readonly fields: Fields;
+  readonly members: BodyMembers;
 }
 
-export type Values = ReadonlyMap<string, unknown>;
+export type BodyValues = ReadonlyMap<string, unknown>;
 
 /** Options that select servers; a server that does not match sends no answer. */
-const FILTER: Fields = {
+const FILTER: BodyMembers = {
   server_name: "string",
   cluster: "string",
   host: "string",
@@ -45,7 +44,7 @@ const FILTER: Fields = {
 const BODY_BYTES_MAX = 65_536;
 
 /** The known members of the body, with validated types. Throws RequestError. */
-export function readValues(payload: Uint8Array, { outer, inner, fields }: Shape): Values {
+export function readValues(payload: Uint8Array, { outer, inner, members }: BodyShape): BodyValues {
   const values = new Map<string, unknown>();
   if (payload.length === 0) return values;
   const parsed = parse(payload);
@@ -56,12 +55,13 @@ export function readValues(payload: Uint8Array, { outer, inner, fields }: Shape)
       `json: cannot unmarshal ${kindOf(parsed)} into Go value of type server.${outer}`,
     );
   }
+  const types = new Map(Object.entries({ ...FILTER, ...members }));
   for (const [written, value] of Object.entries(parsed)) {
     const name = written.toLowerCase();
-    const kind = fields[name] ?? FILTER[name];
+    const kind = types.get(name);
     if (kind === undefined || value === null) continue;
     if (!isOfKind(value, kind)) {
-      const owner = fields[name] === undefined ? "EventFilterOptions" : inner;
+      const owner = members[name] === undefined ? "EventFilterOptions" : inner;
       throw new RequestError(
         400,
         `json: cannot unmarshal ${kindOf(value, kind)} into Go struct field ${outer}.${owner}.${name} of type ${kind}`,
@@ -99,14 +99,14 @@ function quoted(character: string): string {
 }
 
 /** For a number of the wrong range, Go's text includes the value. */
-function kindOf(value: unknown, wanted?: FieldKind): string {
+function kindOf(value: unknown, wanted?: GoType): string {
   if (Array.isArray(value)) return "array";
   if (typeof value === "boolean") return "bool";
   const isTold = typeof value === "number" && (wanted === "int" || wanted === "uint64");
   return isTold ? `number ${value}` : typeof value;
 }
 
-function isOfKind(value: unknown, kind: FieldKind): boolean {
+function isOfKind(value: unknown, kind: GoType): boolean {
   switch (kind) {
     case "bool":
       return typeof value === "boolean";
@@ -115,9 +115,9 @@ function isOfKind(value: unknown, kind: FieldKind): boolean {
     case "[]string":
       return Array.isArray(value) && value.every((each) => typeof each === "string");
     case "int":
-      return Number.isInteger(value);
+      return Number.isInteger(value) && Math.abs(value as number) <= 2 ** 63;
     case "uint64":
-      return Number.isInteger(value) && (value as number) >= 0;
+      return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 2 ** 64;
   }
 }
 
@@ -130,7 +130,7 @@ export interface ServerProperties {
 }
 
 /** Whether the filter selects this server. */
-export function isSelected(values: Values, self: ServerProperties): boolean {
+export function isSelected(values: BodyValues, self: ServerProperties): boolean {
   const exact = values.get("exact_match") === true;
   const fits = (name: string, own: string): boolean => {
     const wanted = (values.get(name) as string | undefined) ?? "";
@@ -142,29 +142,6 @@ export function isSelected(values: Values, self: ServerProperties): boolean {
   if (!tags.every((tag) => self.tags.includes(tag.trim().toLowerCase()))) return false;
   // There is no JetStream, so no domain matches.
   return ((values.get("domain") as string | undefined) ?? "") === "";
-}
-
-/** Options whose name in a URL differs. */
-const IN_URLS: Readonly<Record<string, string>> = {
-  account_name: "acc_name",
-  accounts: "accs",
-  include_unused: "unused",
-};
-
-const STATES = ["open", "closed", "all"];
-
-/** The equivalent URL query. `more` overrides the body. */
-export function queryOf(values: Values, more: Readonly<Record<string, string>> = {}): Query {
-  const params = new URLSearchParams();
-  for (const [name, value] of values) {
-    if (name in FILTER) continue;
-    if (name === "state") params.set("state", STATES[value as number] ?? "open");
-    else params.set(IN_URLS[name] ?? name, String(value));
-  }
-  if (values.get("subscriptions") === true) params.set("subs", "1");
-  if (values.get("subscriptions_detail") === true) params.set("subs", "detail");
-  for (const [name, value] of Object.entries(more)) params.set(name, value);
-  return new Query(params);
 }
 
 type Parsed = Readonly<Record<string, unknown>>;

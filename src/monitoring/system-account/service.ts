@@ -9,7 +9,9 @@ import { Kind } from "../../sessions/common/kind.ts";
 import { jsonInSlices } from "../answer-text.ts";
 import type { Document } from "../documents/document.ts";
 import { timeText } from "../documents/format.ts";
+import { inBody, NO_OPTIONS } from "../options.ts";
 import { QueryError } from "../query.ts";
+import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { inOneStep, type Sliced } from "../slices.ts";
 import type { MonitorListener, MonitorSource } from "../source.ts";
 import { SYSTEM_CLOCK, TimeBudget } from "../time-budget.ts";
@@ -17,9 +19,8 @@ import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";
 import { countSubscribers, requestedAccount, userInfo } from "./lookups.ts";
 import { OwnServer } from "./own-server.ts";
-import { isSelected, RequestError, readValues, type Shape, type Values } from "./request-body.ts";
+import { isSelected, RequestError, readValues } from "./request-body.ts";
 import { Statsz } from "./statsz.ts";
-import { ACCOUNT_VIEWS, PING_STATZ, SERVER_VIEWS } from "./views.ts";
 
 export interface SystemOptions {
   readonly source: MonitorSource;
@@ -30,9 +31,6 @@ export interface SystemOptions {
 }
 
 const INBOX_CHARACTERS = 22;
-
-/** For requests with only a server filter. */
-const FILTER: Shape = { outer: "EventFilterOptions", inner: "EventFilterOptions", fields: {} };
 
 /** Subscribes and publishes from its construction on. */
 export class SystemService {
@@ -49,6 +47,7 @@ export class SystemService {
     this.#statsz = statsz;
     this.#events = new ConnectionEvents(options, this.#server);
     this.#commands = new Commands(core);
+    for (const request of REQUESTS) this.#subscribeDocument(request);
     this.#subscribeServerRequests();
     this.#subscribeAccountRequests();
     this.#subscribeServerEvents();
@@ -89,14 +88,19 @@ export class SystemService {
     system.subscribe(`$SYS.REQ.SERVER.PING.${name}`, handler);
   }
 
+  #subscribeDocument(request: MonitorRequest): void {
+    const { server, account } = request;
+    if (server !== undefined)
+      this.#subscribeServerRequest(server, (message) => this.#answer(message, request, ""));
+    if (account === undefined) return;
+    this.options.source.core.system.subscribe(`$SYS.REQ.ACCOUNT.${account}`, (message) =>
+      this.#answer(message, request, requestedAccount(message.subject)),
+    );
+  }
+
   #subscribeServerRequests(): void {
     const { source } = this.options;
     const { system } = source.core;
-    for (const [name, { shape, show }] of Object.entries(SERVER_VIEWS)) {
-      this.#subscribeServerRequest(name, (message) =>
-        this.#answer(message, shape, (values) => show(source, values, this.options.listener())),
-      );
-    }
     const { id, self } = this.#server;
     this.#subscribeServerRequest("IDZ", ({ reply }) => {
       if (reply.length > 0) system.publish(reply, JSON.stringify({ name: self.name, host: self.host, id }));
@@ -115,16 +119,6 @@ export class SystemService {
     const { source } = this.options;
     const { core } = source;
     const { system } = core;
-    for (const [name, { shape, show }] of Object.entries(ACCOUNT_VIEWS)) {
-      system.subscribe(`$SYS.REQ.ACCOUNT.*.${name}`, (message) =>
-        this.#answer(message, shape, (values) => show(source, values, requestedAccount(message.subject))),
-      );
-    }
-    system.subscribe("$SYS.REQ.ACCOUNT.PING.STATZ", (message) =>
-      this.#answer(message, PING_STATZ.shape, (values) =>
-        PING_STATZ.show(source, values, this.options.listener()),
-      ),
-    );
     system.subscribe("$SYS.REQ.ACCOUNT.*.CONNS", (message) =>
       this.#defer(message, () => this.#events.answerCount(requestedAccount(message.subject), message.reply)),
     );
@@ -149,25 +143,22 @@ export class SystemService {
     if (message.reply.length === 0) return this.#statsz.publish(true);
     const { system } = this.options.source.core;
     const answer = (): void => {
-      if (isSelected(readValues(message.payload, FILTER), this.#server.self))
+      if (isSelected(readValues(message.payload, NO_OPTIONS), this.#server.self))
         system.publish(message.reply, this.#statsz.text());
     };
     this.#defer(message, () => inOneStep(answer));
   }
 
-  #answer(message: InternalMessage, shape: Shape, show: (values: Values) => Sliced<object | null>): void {
+  #answer(message: InternalMessage, request: MonitorRequest, account: string): void {
     if (message.reply.length === 0) return;
-    this.#defer(message, () => this.#documentAnswer(message, shape, show));
+    this.#defer(message, () => this.#documentAnswer(message, request, account));
   }
 
-  *#documentAnswer(
-    message: InternalMessage,
-    shape: Shape,
-    show: (values: Values) => Sliced<object | null>,
-  ): Sliced<void> {
-    const values = readValues(message.payload, shape);
+  *#documentAnswer(message: InternalMessage, request: MonitorRequest, account: string): Sliced<void> {
+    const values = readValues(message.payload, request.body);
     if (!isSelected(values, this.#server.self)) return;
-    const data = yield* show(values);
+    const context = { listener: this.options.listener(), account };
+    const data = yield* request.answer(this.options.source, inBody(values), context);
     if (data === null) return;
     const text = yield* jsonInSlices({ server: this.#server.head(), data }, 0);
     this.options.source.core.system.publish(message.reply, text);
@@ -179,7 +170,7 @@ export class SystemService {
     };
     try {
       const { payload, subject } = message;
-      if (payload.length > 0 && !isSelected(readValues(payload, FILTER), this.#server.self)) return;
+      if (payload.length > 0 && !isSelected(readValues(payload, NO_OPTIONS), this.#server.self)) return;
       const what = `${subject.split(".").at(-1)} ${keptText(textOf(payload))}`.trimEnd();
       this.options.source.core.world.log.info(`System account request ${what} from ${senderOf(message)}`);
       const running = run(payload);

@@ -1,0 +1,193 @@
+// The table of monitoring requests, over HTTP and in the system account. Source: nats-server 2.15, monitor.go
+// and events.go.
+
+import type { Accstatz } from "../documents/shapes/clients.ts";
+import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./documents/accountz.ts";
+import { ACCSTATZ_OPTIONS, accstatz } from "./documents/accstatz.ts";
+import { CONNZ_OPTIONS, connz } from "./documents/connz.ts";
+import { EXPLAINZ_OPTIONS, explainz } from "./documents/explainz.ts";
+import { GATEWAYZ_OPTIONS, gatewayz } from "./documents/gatewayz.ts";
+import { HEALTHZ_OPTIONS, type Health, healthz, livez, readyz } from "./documents/healthz.ts";
+import { LEAFZ_OPTIONS, leafz } from "./documents/leafz.ts";
+import { ROUTEZ_OPTIONS, routez } from "./documents/routez.ts";
+import { SERVERSZ_OPTIONS, serversz } from "./documents/serversz.ts";
+import { SUBSZ_OPTIONS, subsz } from "./documents/subsz.ts";
+import {
+  debugVars,
+  IPQUEUESZ_OPTIONS,
+  JSZ_OPTIONS,
+  jsz,
+  NO_RAFT,
+  PROFILEZ_OPTIONS,
+  profilez,
+  STACKS,
+} from "./documents/unsupported.ts";
+import { varz } from "./documents/varz.ts";
+import { METRICS_OPTIONS, metrics } from "./metrics/metrics.ts";
+import { METRICS_TYPE } from "./metrics/text.ts";
+import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./options.ts";
+import type { Sliced } from "./slices.ts";
+import type { MonitorListener, MonitorSource } from "./source.ts";
+import { type BodyShape, RequestError } from "./system-account/request-body.ts";
+import { DASHBOARD_PATH } from "./ui.ts";
+
+/** The ways to ask for a document. */
+interface RequestNames {
+  /** Over HTTP, without the base path. */
+  readonly path?: string;
+  /** Its link on the index page. */
+  readonly title?: string;
+  /** An orchestrator restarts the server when a probe fails, so probes are never rejected or delayed. */
+  readonly isProbe?: boolean;
+  /** What follows `$SYS.REQ.SERVER.<id>.` and `$SYS.REQ.SERVER.PING.`. */
+  readonly server?: string;
+  /** What follows `$SYS.REQ.ACCOUNT.`; `*` stands for an account. */
+  readonly account?: string;
+}
+
+/** How a request arrived. */
+interface RequestContext {
+  readonly listener: MonitorListener;
+  /** The account in the subject; "" if the request has none. */
+  readonly account: string;
+}
+
+export interface MonitorRequest extends RequestNames {
+  readonly body: BodyShape;
+  /** Returns a document, an HttpAnswer, or in the system account null for no answer. Throws QueryError or
+   *  RequestError. */
+  answer(source: MonitorSource, given: GivenOptions, context: RequestContext): Sliced<object | null>;
+}
+
+/** An answer over HTTP that is not an indented document with status 200. */
+export class HttpAnswer {
+  constructor(
+    readonly body: string | Uint8Array<ArrayBuffer>,
+    readonly type: string,
+    readonly status = 200,
+  ) {}
+}
+
+const HTML = "text/html; charset=utf-8";
+const TEXT = "text/plain; charset=utf-8";
+export const JSON_TYPE = "application/json";
+
+export const REQUESTS: readonly MonitorRequest[] = [
+  row({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
+  row({ path: "/varz", title: "General", server: "VARZ" }, declared({}, "Varz"), (source, _, { listener }) =>
+    varz(source, listener),
+  ),
+  row({ path: "/gatewayz", title: "Gateways", server: "GATEWAYZ" }, GATEWAYZ_OPTIONS, gatewayz),
+  row({ path: "/connz", title: "Connections", server: "CONNZ" }, CONNZ_OPTIONS, connz),
+  row({ path: "/subsz", title: "Subscriptions", server: "SUBSZ" }, SUBSZ_OPTIONS, subsz),
+  row({ path: "/accountz", title: "Accounts", server: "ACCOUNTZ" }, ACCOUNTZ_OPTIONS, accountz),
+  row({ path: "/accstatz", title: "Account statistics" }, ACCSTATZ_OPTIONS, accstatz),
+  row({ server: "ACCSTATZ", account: "PING.STATZ" }, ACCSTATZ_OPTIONS, accstatzUnlessEmpty),
+  row({ path: "/routez", title: "Routes", server: "ROUTEZ" }, ROUTEZ_OPTIONS, routez),
+  row({ path: "/leafz", title: "Leaf nodes", server: "LEAFZ" }, LEAFZ_OPTIONS, leafz),
+  row({ path: "/serversz", title: "Servers of the super-cluster" }, SERVERSZ_OPTIONS, serversz),
+  row({ path: "/explainz", title: "Who gets a subject" }, EXPLAINZ_OPTIONS, explainz),
+
+  // These belong to JetStream or the Go runtime, so the answers are empty.
+  row({ path: "/jsz", title: "JetStream", server: "JSZ" }, JSZ_OPTIONS, jsz),
+  row({ path: "/raftz", title: "Raft" }, NO_OPTIONS, () => new HttpAnswer(NO_RAFT, TEXT, 404)),
+  row({ server: "RAFTZ" }, NO_OPTIONS, () => ({})),
+  row({ path: "/ipqueuesz", title: "Queues", server: "IPQUEUESZ" }, IPQUEUESZ_OPTIONS, () => ({})),
+  // The body is text, but nats-server sends this content type.
+  row({ path: "/stacksz", title: "Stacks" }, NO_OPTIONS, () => new HttpAnswer(STACKS, JSON_TYPE)),
+  row({ path: "/debug/vars", title: "Variables", server: "EXPVARZ" }, NO_OPTIONS, debugVars),
+  row({ server: "PROFILEZ" }, PROFILEZ_OPTIONS, (_source, { name }) => profilez(name)),
+
+  probe({ path: "/healthz", title: "Health" }, HEALTHZ_OPTIONS, healthz),
+  probe({ path: "/livez", title: "Alive" }, NO_OPTIONS, livez),
+  probe({ path: "/readyz", title: "Ready" }, NO_OPTIONS, readyz),
+  row({ server: "HEALTHZ" }, HEALTHZ_OPTIONS, (source, options) => {
+    const { status, document } = healthz(source, options);
+    return { ...document, status_code: status };
+  }),
+  row({ path: "/metrics", title: "Metrics" }, METRICS_OPTIONS, function* (source, options, { listener }) {
+    return new HttpAnswer(yield* metrics(source, options, listener), METRICS_TYPE);
+  }),
+
+  ofAccount("CONNZ", CONNZ_OPTIONS, connz),
+  ofAccount("LEAFZ", LEAFZ_OPTIONS, leafz),
+  ofAccount("SUBSZ", SUBSZ_OPTIONS, (source, options) => subsz(source, { ...options, subs: true })),
+  ofAccount("INFO", NO_OPTIONS, ({ core }, { account }) => accountDetail(core, account)),
+  // PING has its own row.
+  ofAccount("STATZ", ACCSTATZ_OPTIONS, (source, { account, unused }) =>
+    account === "PING" ? null : accstatzUnlessEmpty(source, { unused, accounts: [account] }),
+  ),
+  ofAccount("JSZ", JSZ_OPTIONS, () => {
+    throw new RequestError(500, "jetstream not enabled");
+  }),
+];
+
+/** `path`: without the base path. */
+export function requestAt(path: string): MonitorRequest | undefined {
+  const name = path === "/subscriptionsz" ? "/subsz" : path;
+  return REQUESTS.find((request) => request.path === name);
+}
+
+/** A document with a long list is made in slices; the others are plain functions. */
+type Show<T> = (
+  source: MonitorSource,
+  options: T,
+  context: RequestContext,
+) => Sliced<object | null> | object | null;
+
+function row<T>(names: RequestNames, options: Option<T> & BodyShape, show: Show<NoInfer<T>>): MonitorRequest {
+  return {
+    ...names,
+    body: options,
+    *answer(source, given, context) {
+      const shown = show(source, options.read(given), context);
+      return shown instanceof Iterator ? yield* shown as Sliced<object | null> : shown;
+    },
+  };
+}
+
+function probe<T>(
+  names: RequestNames,
+  options: Option<T> & BodyShape,
+  check: (source: MonitorSource, options: T) => Health,
+): MonitorRequest {
+  return row({ ...names, isProbe: true }, options, (source, read) => {
+    const { status, document } = check(source, read);
+    return new HttpAnswer(JSON.stringify(document), JSON_TYPE, status);
+  });
+}
+
+/** The account in the subject replaces one in the body: a user may only ask about its own account. */
+function ofAccount<T>(
+  name: string,
+  options: Option<T> & BodyShape,
+  show: Show<NoInfer<T> & { readonly account: string }>,
+): MonitorRequest {
+  return row({ account: `*.${name}` }, options, (source, read, context) =>
+    show(source, { ...read, account: context.account }, context),
+  );
+}
+
+/** In the system account, a server stays silent if it has none of the accounts in use. */
+function* accstatzUnlessEmpty(
+  source: MonitorSource,
+  options: { readonly unused: boolean; readonly accounts: readonly string[] },
+): Sliced<Accstatz | null> {
+  const shown = yield* accstatz(source, options);
+  return shown.account_statz.length > 0 || options.unused ? shown : null;
+}
+
+/** The base path is validated with the configuration; it is escaped here as a second defence. */
+function indexPage(basePath: string): HttpAnswer {
+  const titled = [{ path: DASHBOARD_PATH, title: "Dashboard" }, ...REQUESTS].filter(({ title }) => title);
+  const links = titled.map(
+    ({ path, title }) => `<li><a href="${Bun.escapeHTML(basePath + path)}">${title}</a></li>`,
+  );
+  const page = `<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Monitoring</title>
+<link rel="icon" href="${Bun.escapeHTML(`${basePath}${DASHBOARD_PATH}icon.svg`)}" type="image/svg+xml"></head>
+<body><ul>
+${links.join("\n")}
+</ul></body></html>
+`;
+  return new HttpAnswer(page, HTML);
+}
