@@ -523,3 +523,10 @@ test("request_isolation gives a warning to any server with gateways", () => {
   expect(isolationOf("", "request_isolation: true")).toEqual([]);
   expect(isolationOf("gateway: {name: a}\n", "request_isolation: true, disabled: true")).toEqual([]);
 });
+
+test("gateway.pair is refused with what to do instead", () => {
+  expect(findings("gateway: {name: a, host: localhost, pair: east}")).toEqual([
+    "isthmus.yaml:1:37 gateway.pair: no longer supported: accounts spread over a pair; remove this key, " +
+      "the servers beside a cluster find each other without it",
+  ]);
+});

@@ -102,7 +102,14 @@ export const GATEWAY = block(
       "Remote clusters to connect to. An entry for this cluster itself is ignored.",
     ),
   },
-  { write_timeout: SLOW_WRITES },
+  {
+    write_timeout: SLOW_WRITES,
+    pair: {
+      what: "accounts spread over a pair",
+      advice: "remove this key, the servers beside a cluster find each other without it",
+      isRemoved: true,
+    },
+  },
 );
 
 export type GatewaySettings = NonNullable<Settings["gateway"]>;

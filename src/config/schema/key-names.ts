@@ -54,7 +54,11 @@ export function reportOtherKey(block: Block, entry: WrittenEntry, path: Path, pl
     places.at(entry.place, here, `without effect: ${isIgnored ? what : `${what} is disabled`}`, "warning");
     return false;
   }
-  places.at(entry.place, here, `not supported yet: ${what}${advice === undefined ? "" : `; ${advice}`}`);
+  places.at(
+    entry.place,
+    here,
+    `${unsupported.isRemoved ? "no longer supported" : "not supported yet"}: ${what}${advice === undefined ? "" : `; ${advice}`}`,
+  );
   return true;
 }
 

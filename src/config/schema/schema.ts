@@ -95,11 +95,13 @@ export interface Key<T = unknown> extends KeyOptions {
 
 export type Keys = Readonly<Record<string, Key>>;
 
-/** A nats-server key that is not supported here: its description, and the values that mean "off". */
+/** A key that is not supported here: its description, and the values that mean "off". */
 export interface Unsupported {
   readonly what: string;
   /** What to do instead. */
   readonly advice?: string;
+  /** It is a key of an earlier version of Isthmus, not of nats-server. */
+  readonly isRemoved?: true;
   readonly off?: readonly unknown[];
   /** The key gets a warning instead of an error, see `ignored`. */
   readonly isIgnored?: true;
