@@ -34,10 +34,9 @@ import type { Address, Session } from "../sessions/common/session.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import type { DialRequest, Remotes } from "../sessions/gateway/remotes.ts";
+import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
-import type { LeafSolicited } from "../sessions/leaf/solicited.ts";
 import { AccountConnections } from "./account-connections.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
 import { deadlineOf, tickAll } from "./deadlines.ts";
@@ -181,7 +180,7 @@ export class Core implements ClientHost, RoutingHost {
 
   /** A connection to a hub is open. */
   leafDialed(
-    request: LeafDialRequest<LeafSolicited>,
+    request: LeafDialRequest,
     remote: Address,
     now: Millis,
     transport: SessionTransport,
@@ -189,8 +188,8 @@ export class Core implements ClientHost, RoutingHost {
     return this.opened(this.leafs!.dialed(this.nextId(), request, remote, transport, now));
   }
 
-  leafDialFailed(request: LeafDialRequest<LeafSolicited>, why: string, now: Millis): void {
-    this.leafs!.remotes.dialFailed(request.remote, why, now);
+  leafDialFailed(request: LeafDialRequest, why: string, now: Millis): void {
+    if (request.replaces === undefined) this.leafs!.remotes.dialFailed(request.remote, why, now);
   }
 
   /** An outbound gateway connection failed; `why` is a readable reason. */
@@ -351,7 +350,7 @@ export class Core implements ClientHost, RoutingHost {
     return this.gateways !== null;
   }
 
-  get remotes(): Remotes | null {
+  get remotes(): GatewayRemotes | null {
     return this.gateways?.remotes ?? null;
   }
 

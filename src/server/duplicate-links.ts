@@ -7,7 +7,6 @@ import { digest } from "../lib/digest.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
 import type { LeafRemotes } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
-import type { LeafSolicited } from "../sessions/leaf/solicited.ts";
 import type { Core } from "./core.ts";
 
 /** Interval between checks of the interest of other regions. */
@@ -40,7 +39,7 @@ export class DuplicateLinks {
 
   constructor(
     private readonly core: Core,
-    private readonly remotes: LeafRemotes<LeafSolicited>,
+    private readonly remotes: LeafRemotes,
   ) {}
 
   joined(session: LeafSession): void {

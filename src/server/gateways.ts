@@ -16,30 +16,16 @@ import type { GatewayHost } from "../sessions/gateway/host.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { type GatewayOptions, optionsOf, urlKey } from "../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import { type DialRequest, Remotes } from "../sessions/gateway/remotes.ts";
+import { type DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import { rulesFor } from "../sessions/gateway/rules.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { BRIDGE_WAITS } from "./bridge.ts";
 import type { Core } from "./core.ts";
 import type { Waiter } from "./password-checks.ts";
-import { PausedGateways } from "./paused-gateways.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { closeOlderInbounds } from "./returning-peers.ts";
+import { Takeovers } from "./takeovers.ts";
 import { WireUsage } from "./wire-usage.ts";
-
-/** How long connections with a silent server are refused: until it has noticed itself that it has lost its
- *  cluster, see src/sessions/leaf/pulse.ts. */
-const SILENT_MILLIS = 3_000;
-
-/** How late an active server with a standby answers PINGs: more than the distances of the two differ, and
- *  less than those of most regions. */
-const LATE_PONG_MILLIS: Millis = 20;
-/** The same for Isthmus servers. They compare the shortest of several round trips, and compress links on
- *  which it is above 5 ms. */
-const LATE_PONG_STREAM_MILLIS: Millis = 2;
-/** A server that took over from a silent one answers at once for this time. By then, nats-servers have closed
- *  their connections to the silent one, which takes them up to 46 seconds. */
-const AT_ONCE_MILLIS: Millis = 60_000;
 
 /** In milliseconds, more than any round trip. */
 const UNREACHABLE_DISTANCE: Millis = 1e9;
@@ -48,37 +34,25 @@ const UNREACHABLE_DISTANCE: Millis = 1e9;
 const LEAF_HANDSHAKE_MILLIS: Millis = 10_000;
 
 export class Gateways implements GatewayHost {
-  readonly remotes: Remotes;
+  readonly remotes: GatewayRemotes;
   readonly inbounds = new Set<GatewayInbound>();
   /** Outbound connections whose handshake is done, nearest first. */
   readonly outbounds: GatewayOutbound[] = [];
-  readonly paused: PausedGateways;
+  readonly takeovers = new Takeovers(this.inbounds, this.outbounds);
   readonly regions: ReachedRegions;
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   /** Up to date after `countUsage`. */
   readonly usage: WireUsage;
-  /** Clusters that were replaced because they were silent, and until when they are refused. */
-  readonly #silent = new Map<string, Millis>();
-  /** Until then, PINGs are answered at once. */
-  #atOnceUntil: Millis = 0;
 
   constructor(
     private readonly core: Core,
     public options: GatewayOptions,
   ) {
-    const { random, log } = core.world;
     this.startWriter = new CommandWriter(options.identity.gateway, 2);
     this.completeWriter = new CommandWriter(options.identity.gateway, 3);
     this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
-    this.remotes = new Remotes(
-      options,
-      random,
-      log,
-      (request) => core.world.dial(request),
-      (name) => this.regions.connectsHere(name),
-    );
-    this.paused = new PausedGateways(this, core.world.log);
+    this.remotes = new GatewayRemotes(core.world, options, (name) => this.regions.connectsHere(name));
     this.regions = new ReachedRegions(core, this);
   }
 
@@ -119,16 +93,16 @@ export class Gateways implements GatewayHost {
       now,
     );
     const known = remotes.all.get(name);
-    if (known === undefined || known.state === "connected") session.close("Duplicate Remote Gateway");
-    else if (known.session === null) remotes.opened(known, session);
-    if (core.routes.bridge?.isActive === false) session.close("Bridge Waits");
+    if (known?.state === "dialing" && known.next === null) remotes.opened(known, session);
+    else session.close("Duplicate Remote Gateway");
     return session;
   }
 
   /** `why` is a readable reason. */
   dialFailed(request: DialRequest, why: string, now: Millis): void {
     this.core.world.log.debug(`Error trying to connect to gateway "${request.remote}": ${why}`);
-    this.remotes.dialFailed(request.remote, why, now);
+    const remote = this.remotes.all.get(request.remote);
+    if (remote !== undefined) this.remotes.dialFailed(remote, why, now);
   }
 
   /** Closes connections to removed remotes, connections that the new options would refuse, and those with
@@ -138,7 +112,7 @@ export class Gateways implements GatewayHost {
     const before = this.options;
     this.options = options;
     for (const session of this.inbounds) this.#askAgain(session, before);
-    const gone = this.remotes.reconfigure(options, now);
+    const gone = this.remotes.reconfigure(options);
     for (const session of this.core.sessions.values()) {
       if (session.kind !== Kind.GatewayInbound && session.kind !== Kind.GatewayOutbound) continue;
       session.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
@@ -271,7 +245,7 @@ export class Gateways implements GatewayHost {
   }
 
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
-    if (this.#isSilent(session.gateway, now)) return session.close("Stale Connection");
+    if (this.takeovers.isSilent(session.gateway, now)) return session.close("Stale Connection");
     this.core.world.log.info(
       `${session.name} - Inbound gateway connection from "${session.gateway}" (${info.serverId}) registered`,
       { ...session.fields, peer: session.gateway },
@@ -300,7 +274,7 @@ export class Gateways implements GatewayHost {
   outboundReady(session: GatewayOutbound, info: GatewayInfo, now: Millis): boolean {
     const remote = this.remotes.all.get(session.gateway);
     if (remote === undefined || remote.session !== session) return false;
-    if (this.#isSilent(session.gateway, now)) {
+    if (this.takeovers.isSilent(session.gateway, now)) {
       session.close("Stale Connection");
       return false;
     }
@@ -318,9 +292,8 @@ export class Gateways implements GatewayHost {
 
   outboundConfirmed(session: GatewayOutbound, now: Millis): void {
     session.confirmed = true;
-    this.paused.confirmed(session);
-    const remote = this.remotes.all.get(session.gateway);
-    if (remote?.session === session) this.remotes.ready(remote, now);
+    this.takeovers.replaced.delete(session.gateway);
+    this.remotes.ready(session, now);
     this.core.world.log.info(
       `${session.name} - Outbound gateway connection to "${session.gateway}" (${session.serverId}) registered`,
       { ...session.fields, peer: session.gateway },
@@ -333,10 +306,16 @@ export class Gateways implements GatewayHost {
     this.remotes.tick(now);
   }
 
-  /** Leaf nodes that connected meanwhile have not received the region's loop detection subjects. */
-  regionResumed(awaySince: Millis): void {
+  outboundPaused(session: GatewayOutbound, why: string, now: Millis): void {
+    if (this.takeovers.replaced.has(session.gateway)) session.close("Not Resumed", null, true);
+    else this.remotes.paused(session, why, now);
+  }
+
+  outboundResumed(session: GatewayOutbound, now: Millis): void {
+    this.remotes.resumed(session, now);
+    // Leaf nodes that connected meanwhile have not received the region's loop detection subjects.
     for (const leaf of this.core.leafs?.all ?? [])
-      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= awaySince) leaf.sendInterestAgain();
+      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.awaySince) leaf.sendInterestAgain();
   }
 
   reachabilityChanged(): void {
@@ -351,17 +330,12 @@ export class Gateways implements GatewayHost {
     if (before !== this.outbounds.map(({ id }) => id).join()) this.core.generations.moved();
   }
 
-  /** A server gives a message for a queue group to the nearest region that has the group: the one that
-   *  answered its last PING fastest. It goes on for up to 46 seconds when that one is silent. So an active
-   *  server with a standby answers late: if it freezes, the standby is the nearer one. */
-  inboundPinged({ egress, heartbeat, login }: GatewayInbound, now: Millis): void {
+  inboundPinged(session: GatewayInbound, now: Millis): void {
     const { leafs, world } = this.core;
-    const hasStandby = leafs?.hasStandby === true;
-    if (!hasStandby || now < this.#atOnceUntil || heartbeat.owesPong) return egress.text("PONG\r\n");
-    const isStream = login !== null && login.asked.streamVersion > 0;
-    const late = isStream ? LATE_PONG_STREAM_MILLIS : LATE_PONG_MILLIS;
-    heartbeat.answerAt(now + late);
-    world.wakeIn?.(late);
+    const delay = leafs?.hasStandby === true ? this.takeovers.pongDelayOf(session, now) : 0;
+    if (delay === 0) return session.egress.text("PONG\r\n");
+    session.heartbeat.answerAt(now + delay);
+    world.wakeIn?.(delay);
   }
 
   inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void {
@@ -382,9 +356,7 @@ export class Gateways implements GatewayHost {
     this.core.cleanup.removeGateway(session.id, session.accounts.keys(), (account) =>
       this.core.accounts.release(account),
     );
-    const remote = this.remotes.all.get(session.gateway);
-    if (remote?.session === session) this.remotes.lost(remote, reason, session.lastError, now);
-    else this.remotes.dialFailed(session.gateway, session.lastError || reason, now);
+    this.remotes.ended(session, reason, now);
     this.#ended(session, reason, now);
   }
 
@@ -398,24 +370,6 @@ export class Gateways implements GatewayHost {
     if (session.ready) this.core.leafs?.regionsChanged();
     // Cache entries still refer to the session for a while.
     session.accounts.clear();
-  }
-
-  /** Closes the connections to an appliance that no longer answers, and refuses others for a while. It may
-   *  still believe that it is connected to its hub. We are about to join that in its place, and would get the
-   *  hub's interest, with the loop detection subjects, from two sides. */
-  closeSilent(gateway: string): void {
-    const now = this.core.now();
-    this.#silent.set(gateway, now + SILENT_MILLIS);
-    this.#atOnceUntil = now + AT_ONCE_MILLIS;
-    for (const session of [...this.inbounds, ...this.outbounds]) {
-      if (session.gateway === gateway) session.close("Stale Connection", null, true);
-    }
-  }
-
-  #isSilent(gateway: string, now: Millis): boolean {
-    if (now < (this.#silent.get(gateway) ?? now)) return true;
-    this.#silent.delete(gateway);
-    return false;
   }
 
   /** The account has leaf nodes now: sends its whole interest to all gateways, and asks for theirs. Source:

@@ -10,10 +10,10 @@ import type { LineReader } from "../protocol/line-reader.ts";
 import type { RegionLink } from "../sessions/common/choice.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { Address } from "../sessions/common/session.ts";
-import type { StreamOptions } from "../sessions/common/stream.ts";
+import { isPlain, type StreamOptions } from "../sessions/common/stream.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
-import type { LeafHost, StandbyOf } from "../sessions/leaf/host.ts";
+import type { LeafHost } from "../sessions/leaf/host.ts";
 import { type Mark, type RegionServers, regionsIn } from "../sessions/leaf/marks.ts";
 import {
   gatewayOf,
@@ -28,7 +28,6 @@ import { LeafSolicited } from "../sessions/leaf/solicited.ts";
 import type { ConnectingPeer } from "./configured-users.ts";
 import type { Core } from "./core.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
-import { LeafStreams } from "./leaf-streams.ts";
 import type { AskPassword } from "./password-checks.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
 import { admitted } from "./review-users.ts";
@@ -37,11 +36,13 @@ import { admitted } from "./review-users.ts";
 const LOOP_CHARACTERS = 22;
 const NONCE_CHARACTERS = 15;
 
+/** With more leaf nodes, new connections are plain: each stream can take 2 MB for its compression. */
+const STREAM_LEAFS_MAX = 500;
+
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
-  readonly remotes: LeafRemotes<LeafSolicited>;
+  readonly remotes: LeafRemotes;
   readonly duplicates: DuplicateLinks;
-  readonly streams: LeafStreams;
   /** Connections by id, until their last interest row is removed. */
   readonly #byId = new Map<number, LeafSession>();
   /** Connections whose handshake is done, by account. */
@@ -58,14 +59,19 @@ export class Leafs implements LeafHost {
     private readonly core: Core,
     private options: LeafOptions,
   ) {
-    const { random, log } = core.world;
-    this.remotes = new LeafRemotes(options.remotes, random, log, (request) => core.world.dialLeaf(request));
+    this.remotes = new LeafRemotes(core.world, options.remotes);
     this.duplicates = new DuplicateLinks(core, this.remotes);
-    this.streams = new LeafStreams(core, this);
   }
 
   get streamOptions(): StreamOptions {
     return this.options.stream;
+  }
+
+  get offersStream(): boolean {
+    if (isPlain(this.streamOptions)) return false;
+    let count = 0;
+    for (const { length } of this.#ready.values()) count += length;
+    return count <= STREAM_LEAFS_MAX;
   }
 
   // ---- called by the network driver, through the core ----
@@ -91,7 +97,7 @@ export class Leafs implements LeafHost {
 
   dialed(
     id: number,
-    request: LeafDialRequest<LeafSolicited>,
+    request: LeafDialRequest,
     remote: Address,
     transport: SessionTransport,
     now: Millis,
@@ -117,8 +123,8 @@ export class Leafs implements LeafHost {
       this.core.accounts.idOf(options.account),
       now,
       replaces,
-      to.silent,
-      to.awaited,
+      to.pair.silent,
+      to.pair.awaited,
     );
     if (replaces !== null) return this.#open(session);
     if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
@@ -137,8 +143,8 @@ export class Leafs implements LeafHost {
     this.options = options;
     const isSame = (one: LeafRemoteOptions, other: LeafRemoteOptions): boolean =>
       isDeepStrictEqual({ ...one, index: 0 }, { ...other, index: 0 });
-    for (const { session, earlier } of this.remotes.reconfigure(options.remotes, isSame, now)) {
-      for (const each of [session, earlier]) each?.close("Configuration Changed");
+    for (const { session, next } of this.remotes.reconfigure(options.remotes, isSame)) {
+      for (const each of [session, next]) each?.close("Configuration Changed");
     }
     const { pendingMax, pingMillis, pingMax, link } = options.limits;
     for (const session of this.all) {
@@ -246,8 +252,7 @@ export class Leafs implements LeafHost {
     if (this.#closesLoop(session)) return session.closeForLoop();
     this.#refusedSizes.apply(peerOf(session), session.payload, now);
     this.#ready.set(account, [...this.leafsOf(account), session]);
-    const remote = this.#remoteOf(session);
-    if (remote !== undefined) this.remotes.ready(remote, this.options.identity.serverName, now);
+    this.remotes.ready(session, this.options.identity.serverName, now);
     const role = session.isHub ? "hub" : "spoke";
     this.core.world.log.info(
       `${session.name} - Leafnode connection ${session.solicited ? "created" : "accepted"} for account ` +
@@ -302,19 +307,18 @@ export class Leafs implements LeafHost {
     return this.core.fastPath?.fromLeaf(session, input, now) ?? 0;
   }
 
-  hubUrls(session: LeafSession, urls: readonly string[], now: Millis): void {
-    const remote = this.#remoteOf(session);
-    if (remote !== undefined) this.remotes.discovered(remote, urls, now);
+  leafPaused(session: LeafSession, why: string, now: Millis): void {
+    this.duplicates.left(session);
+    this.remotes.paused(session, why, now);
+  }
+
+  leafResumed(session: LeafSession, now: Millis): void {
+    this.duplicates.joined(session);
+    this.remotes.resumed(session, now);
   }
 
   get hubConnections(): number {
     return this.remotes.all.length;
-  }
-
-  standsBy(session: LeafSession, of: StandbyOf, now: Millis): void {
-    const remote = this.#remoteOf(session);
-    const moves = remote !== undefined && this.remotes.standsBy(remote, of, now);
-    if (moves) session.close("Standby Moves");
   }
 
   mayHandOver(account: number, heir = ""): boolean {
@@ -332,9 +336,9 @@ export class Leafs implements LeafHost {
   }
 
   joins(session: LeafSession, mark: Mark): void {
-    const remote = this.#remoteOf(session);
+    const remote = this.remotes.remoteOf(session);
     if (remote === undefined) return;
-    remote.awaited = { mark, hubsLeft: remote.order.length };
+    remote.pair.awaited = { mark, hubsLeft: remote.urls.order.length };
   }
 
   /** Lets the standbys of hub connections take over, and returns their accounts. The connections stay open
@@ -356,13 +360,13 @@ export class Leafs implements LeafHost {
   }
 
   takesOver({ gateway }: Mark): void {
-    this.core.gateways?.paused.replaced(gateway, this.core.now());
+    this.core.gateways?.takeovers.replace(gateway, this.core.now());
   }
 
   replaceSilent(session: LeafSession, active: Mark): void {
-    const remote = this.#remoteOf(session);
+    const remote = this.remotes.remoteOf(session);
     if (remote !== undefined) this.remotes.replace(remote, active);
-    this.core.gateways?.closeSilent(active.gateway);
+    this.core.gateways?.takeovers.closeSilent(active.gateway, this.core.now());
   }
 
   payloadRefused(session: LeafSession): void {
@@ -384,11 +388,9 @@ export class Leafs implements LeafHost {
     this.all.delete(session);
     this.duplicates.left(session);
     if (session instanceof LeafAccepted) this.core.connections.remove(session);
-    if (this.streams.ended(session)) return void this.core.sessions.delete(session.id);
-    const remote = this.#remoteOf(session);
-    if (remote !== undefined) {
-      const { delayMillis, lastError } = session as LeafSolicited;
-      this.remotes.lost(remote, reason, lastError, delayMillis, now);
+    if (session.isReplaced) return void this.core.sessions.delete(session.id);
+    if (session instanceof LeafSolicited) {
+      this.remotes.ended(session, reason, now);
       this.remotes.tick(now);
     }
     const account = session.account === 0 ? "" : this.core.accounts.text(session.account);
@@ -398,9 +400,5 @@ export class Leafs implements LeafHost {
     this.core.world.log.info(`${session.name} - Leafnode connection closed: ${reason}${said}`, fields);
     this.core.ended("leafs", session, reason, now);
     this.core.cleanup.continueTurn();
-  }
-
-  #remoteOf(session: LeafSession) {
-    return session.solicited ? this.remotes.all.find((remote) => remote.session === session) : undefined;
   }
 }

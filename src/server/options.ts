@@ -10,7 +10,6 @@ import type { GatewayOptions } from "../sessions/gateway/options.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import type { LeafOptions } from "../sessions/leaf/options.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
-import type { LeafSolicited } from "../sessions/leaf/solicited.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 import type { AccountsOptions } from "./configured-users.ts";
@@ -55,7 +54,7 @@ export interface Environment {
   readonly random: Random;
   readonly log: Log;
   dial(request: DialRequest): void;
-  dialLeaf(request: LeafDialRequest<LeafSolicited>): void;
+  dialLeaf(request: LeafDialRequest): void;
   dialRoute(remote: RouteRemote): void;
   readonly passwordMatches: PasswordMatches;
   /** How many passwords are checked in parallel, on other threads; absent: one. */

@@ -4,7 +4,7 @@
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOptions } from "../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import type { Remotes } from "../sessions/gateway/remotes.ts";
+import type { GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import { rulesOf } from "../sessions/gateway/rules.ts";
 import { digestOfRegions, type RegionServers } from "../sessions/leaf/marks.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
@@ -12,7 +12,7 @@ import type { Core } from "./core.ts";
 
 interface Owner {
   readonly options: GatewayOptions;
-  readonly remotes: Remotes;
+  readonly remotes: GatewayRemotes;
   readonly inbounds: ReadonlySet<GatewayInbound>;
   readonly outbounds: readonly GatewayOutbound[];
 }

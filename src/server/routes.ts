@@ -43,8 +43,7 @@ export class Routes implements RouteHost, RouteTable {
     /** null: this server is alone in its cluster. */
     private options: RouteOptions | null,
   ) {
-    const { world } = core;
-    this.remotes = new RouteRemotes(options, world.random, world.log, (remote) => world.dialRoute(remote));
+    this.remotes = new RouteRemotes(core.world, options);
     this.bridge = options === null || options.bridge === null ? null : new Bridge(core);
   }
 
@@ -80,7 +79,7 @@ export class Routes implements RouteHost, RouteTable {
     const isOther = !isDeepStrictEqual(rules(this.options), rules(options));
     const known = this.options?.password ?? null;
     this.options = options;
-    for (const { session } of this.remotes.reconfigure(options, now)) session?.close("Configuration Changed");
+    for (const { session } of this.remotes.reconfigure(options)) session?.close("Configuration Changed");
     for (const session of [...this.ready, ...this.#waiting]) {
       if (options === null || isOther) session.close("Configuration Changed");
       else {
@@ -293,8 +292,7 @@ export class Routes implements RouteHost, RouteTable {
     const url = parseRouteUrl(text);
     if (url === null || serverId === identity.serverId || this.#isConnected(serverId)) return;
     const login = authRequired ? { user, password: password && currentOf(password) } : {};
-    this.remotes.learn({ url: { ...url, ...login }, isExplicit: false, gossipMode, slot: 0 }, now);
-    this.remotes.tick(now);
+    this.remotes.learn({ ...url, ...login }, gossipMode, now);
   }
 
   interestFor(
@@ -340,7 +338,7 @@ export class Routes implements RouteHost, RouteTable {
     if (ready && !this.#isConnected(serverId)) this.#membersChanged(session.addresses, now);
     const hasLeft = ready && !isServed && !this.#isConnected(serverId);
     if (hasLeft && reason !== "Server Shutdown") this.bridge?.serverLeft(serverId, now);
-    this.remotes.lost(session, reason, isServed, now);
+    this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;
     const line = `${name} - Route connection closed: ${reason}${said}`;

@@ -21,7 +21,6 @@ import type { DialRequest } from "../../src/sessions/gateway/remotes.ts";
 import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LeafDialRequest } from "../../src/sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
-import type { LeafSolicited } from "../../src/sessions/leaf/solicited.ts";
 import { configuration } from "../config/support.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
@@ -192,7 +191,7 @@ export class MonitoredInstance {
   dateAhead = 0;
   readonly core: Core;
   readonly dials: DialRequest[] = [];
-  readonly leafDials: LeafDialRequest<LeafSolicited>[] = [];
+  readonly leafDials: LeafDialRequest[] = [];
   readonly source: MonitorSource;
   notReady: string | null = null;
   #port = 40_000;

@@ -287,7 +287,7 @@ test("a hub's INFO has no effect after its connection closed", () => {
   const hub = server.hub("east");
   hub.disconnect();
   hub.sendRaw(`${leafInfoOf("east", { leafnode_urls: ["x:1"] })}\r\n`);
-  expect(server.core.leafs!.remotes.all[0]!.discovered.map(({ host }) => host)).toEqual(["east"]);
+  expect(server.core.leafs!.remotes.all[0]!.urls.discovered.map(({ host }) => host)).toEqual(["east"]);
 });
 
 test("a server without a cluster name accepts leaf nodes and hubs without one", () => {

@@ -362,7 +362,7 @@ export class PairWorld {
 
   /** The server of the cluster to which it is connected. */
   hubOf(one: Instance): number {
-    return Number(one.server.core.leafs!.remotes.all[0]!.url!.host.slice(1));
+    return Number(one.server.core.leafs!.remotes.all[0]!.urls.current!.host.slice(1));
   }
 
   /** Kills a server of the cluster, or starts it again. */

@@ -24,7 +24,6 @@ import type { DialRequest } from "../../src/sessions/gateway/remotes.ts";
 import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LeafDialRequest } from "../../src/sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
-import type { LeafSolicited } from "../../src/sessions/leaf/solicited.ts";
 import type { RouteOptions } from "../../src/sessions/route/options.ts";
 import type { RouteRemote } from "../../src/sessions/route/remotes.ts";
 import type { RouteSession } from "../../src/sessions/route/session.ts";
@@ -238,7 +237,7 @@ export class TestServer {
   /** Gateway dials that the core requested and that have no result yet. */
   readonly dials: DialRequest[] = [];
   /** The same for dials of leaf node hubs. */
-  readonly leafDials: LeafDialRequest<LeafSolicited>[] = [];
+  readonly leafDials: LeafDialRequest[] = [];
   /** The same for dials of routes. */
   readonly routeDials: RouteRemote[] = [];
   /** Public keys of the accounts that the core asked for. */
@@ -362,7 +361,7 @@ export class TestServer {
   }
 
   /** A hub that the appliance has dialed, by default with its first dial; it has sent nothing. */
-  rawHub(dialed?: LeafDialRequest<LeafSolicited>): Peer<LeafSession> {
+  rawHub(dialed?: LeafDialRequest): Peer<LeafSession> {
     if (dialed === undefined && this.leafDials.length === 0) this.core.start(this.now);
     const request = dialed ?? this.leafDials.shift();
     if (request === undefined) throw new Error("no dial of a hub waits");

@@ -10,7 +10,7 @@ import type { Core } from "../../server/core.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundMode, shownMode } from "../../sessions/gateway/outbound-account.ts";
-import type { Remote } from "../../sessions/gateway/remotes.ts";
+import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import { omitEmpty } from "./document.ts";
@@ -90,7 +90,7 @@ export function deniedRegions(
   });
 }
 
-function connected(core: Core, { session }: Remote): GatewayOutbound | null {
+function connected(core: Core, { session }: GatewayRemote): GatewayOutbound | null {
   return session !== null && core.outbounds.includes(session) ? session : null;
 }
 

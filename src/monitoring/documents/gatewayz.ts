@@ -19,7 +19,7 @@ import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { ModeHistory } from "../../sessions/gateway/mode-history.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { Remote } from "../../sessions/gateway/remotes.ts";
+import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { declared, flag, SUBS, text, type ValueOf } from "../options.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
@@ -94,7 +94,7 @@ class GatewayView {
   }
 
   /** As in nats-server, null if the requested gateway is unknown. */
-  *outbounds(remotes: readonly Remote[]): Sliced<Gatewayz["outbound_gateways"]> {
+  *outbounds(remotes: readonly GatewayRemote[]): Sliced<Gatewayz["outbound_gateways"]> {
     const { name } = this.options;
     const shown = remotes.filter((remote) => name === "" || remote.name === name);
     if (name !== "" && shown.length === 0) return null;
@@ -125,7 +125,11 @@ class GatewayView {
     return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  #outbound(remote: Remote, connected: GatewayOutbound | null, accounts: GatewayAccounts): OutboundGateway {
+  #outbound(
+    remote: GatewayRemote,
+    connected: GatewayOutbound | null,
+    accounts: GatewayAccounts,
+  ): OutboundGateway {
     return {
       configured: remote.explicit,
       ...omitEmpty({ resumptions: remote.resumptions }),

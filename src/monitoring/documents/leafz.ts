@@ -194,13 +194,16 @@ function peerKey(account: number, remoteName: string): string {
 }
 
 function leafRemoteDocument(clock: Clock, remote: LeafRemote, history: boolean): LeafRemoteInfo {
-  const { options, url } = remote;
+  const {
+    options,
+    urls: { current: url },
+  } = remote;
   return {
     remote: options.index,
     name: remote.name,
     is_spoke: !options.hub,
     account: options.account,
-    ...remoteFields(clock, remote, [...options.urls, ...remote.discovered].map(leafUrlText)),
+    ...remoteFields(clock, remote, [...options.urls, ...remote.urls.discovered].map(leafUrlText)),
     ...pairFields(clock, remote),
     attempts: remote.outage.attempts,
     loops: remote.loops,

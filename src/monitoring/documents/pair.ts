@@ -11,7 +11,7 @@ import { omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 
 /** The server that is active for this entry of `remotes`; null if no other one has been seen there. */
-export function activeOf({ active, session }: LeafRemote): ActiveServer | null {
+export function activeOf({ pair: { active }, session }: LeafRemote): ActiveServer | null {
   const isAlone =
     active.changes === 0 && session?.isStandby !== true && (session?.standbys ?? []).length === 0;
   return isAlone ? null : active.server;
@@ -37,7 +37,7 @@ export function standbyOf({ leafs, routes }: Core, account: string | null): stri
   if (routes.bridge !== null) return routes.bridge.older?.serverName ?? "";
   const isHere = ({ options, session }: LeafRemote): boolean =>
     (account ?? options.account) === options.account && session?.isStandby === true;
-  return leafs?.remotes.all.find(isHere)?.active.server?.name ?? "";
+  return leafs?.remotes.all.find(isHere)?.pair.active.server?.name ?? "";
 }
 
 /** By account. Empty if this server is alone. */

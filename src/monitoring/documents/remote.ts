@@ -5,13 +5,13 @@ import type { RemoteEvent, RemoteFields } from "../../documents/shapes/parts.ts"
 import { type Clock, NEVER } from "../../lib/clock.ts";
 import type { DownReason } from "../../sessions/common/close.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { Remote } from "../../sessions/gateway/remotes.ts";
-import type { LeafRemote, LeafRemoteState } from "../../sessions/leaf/remotes.ts";
+import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
+import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import { omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 
 /** A connection counts as connected only after the peer accepted it. */
-export function remoteState(remote: Remote | LeafRemote): LeafRemoteState | "standby" {
+export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["state"] | "standby" {
   const { session } = remote;
   // While it logs in again, or was refused, messages use the connection that it has.
   if (session instanceof GatewayOutbound && session.confirmed && session.awaySince === NEVER)
@@ -24,12 +24,12 @@ export function remoteState(remote: Remote | LeafRemote): LeafRemoteState | "sta
 
 /** Why the remote is not connected, one of the reasons in docs/operate/troubleshooting.md. Empty while it is
  *  connected. */
-export function remoteReason(remote: Remote | LeafRemote): { reason?: DownReason } {
+export function remoteReason(remote: GatewayRemote | LeafRemote): { reason?: DownReason } {
   return remoteState(remote) === "connected" ? {} : { reason: remote.reason };
 }
 
 /** Since when it is down, however often it was tried since. Nothing while it is connected. */
-export function downSince(clock: Clock, remote: Remote | LeafRemote): { down_since?: string } {
+export function downSince(clock: Clock, remote: GatewayRemote | LeafRemote): { down_since?: string } {
   const { since } = remote.outage;
   return since === null || remoteState(remote) === "connected" ? {} : { down_since: timeText(clock, since) };
 }
@@ -37,7 +37,7 @@ export function downSince(clock: Clock, remote: Remote | LeafRemote): { down_sin
 /** `urls` are shown as they are: without credentials, please. */
 export function remoteFields(
   clock: Clock,
-  remote: Remote | LeafRemote,
+  remote: GatewayRemote | LeafRemote,
   urls: readonly string[],
 ): RemoteFields {
   const { state, nextAt, lastClose } = remote;
@@ -57,7 +57,7 @@ export function remoteFields(
 }
 
 /** Oldest first. */
-export function remoteHistory(clock: Clock, remote: Remote | LeafRemote): RemoteEvent[] {
+export function remoteHistory(clock: Clock, remote: GatewayRemote | LeafRemote): RemoteEvent[] {
   return remote.history
     .toArray()
     .map(({ at, what, why }) => ({ at: timeText(clock, at), event: what, ...omitEmpty({ reason: why }) }));

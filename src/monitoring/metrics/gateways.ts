@@ -14,7 +14,7 @@ import {
 } from "../../server/totals.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";
-import type { Remote } from "../../sessions/gateway/remotes.ts";
+import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { remoteState } from "../documents/remote.ts";
 import type { Sliced } from "../slices.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
@@ -30,7 +30,7 @@ const STATES = ["waiting", "dialing", "connected"] as const;
 /** One remote cluster, configured or discovered, and its connections that completed the handshake. */
 export interface GatewayLink {
   readonly name: string;
-  readonly remote: Remote | null;
+  readonly remote: GatewayRemote | null;
   readonly sessions: Readonly<Record<Direction, readonly GatewaySession[]>>;
 }
 

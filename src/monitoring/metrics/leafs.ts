@@ -133,7 +133,7 @@ function scrapeRemote(scrape: OwnMetricsWriter, remote: LeafRemote): void {
     );
   }
   scrape.add("isthmus_leaf_remote_standbys", of, remote.session?.standbys.length ?? 0);
-  scrape.add("isthmus_leaf_remote_active_changes_total", of, remote.active.changes);
+  scrape.add("isthmus_leaf_remote_active_changes_total", of, remote.pair.active.changes);
   scrape.add("isthmus_leaf_remote_reconnects_total", of, remote.reconnects);
   scrape.add("isthmus_leaf_remote_resumptions_total", of, remote.resumptions);
   scrape.add("isthmus_leaf_remote_failed_attempts", of, remote.outage.attempts);

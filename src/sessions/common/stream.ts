@@ -21,10 +21,6 @@ export interface StreamOptions {
 /** After this time without a connection, nobody waits for answers of the peer. */
 export const UNREACHABLE_MILLIS: Millis = 1_000;
 
-/** Several processes may listen at one address, and the system chooses one of them for each connection. This
- *  many attempts find one of eight with 98 percent. */
-export const DETOURS_MAX = 30;
-
 /** Connections are plain, as with every other server. */
 export const NO_STREAM: StreamOptions = {
   awayMillisMax: 0,
@@ -32,12 +28,6 @@ export const NO_STREAM: StreamOptions = {
   compression: "off",
   isMetered: false,
 };
-
-/** Closes a new connection that does not lead to the peer's stream. The earlier session keeps the stream. */
-export function closeReplaced(session: Session): void {
-  session.isReplaced = true;
-  session.close("Not Resumed", null, true);
-}
 
 export function isPlain({ awayMillisMax, compression }: StreamOptions): boolean {
   return awayMillisMax === 0 && compression === "off";

@@ -9,24 +9,7 @@ import type { StreamOptions } from "../common/stream.ts";
 import type { GatewayLogin, GatewayRefusal } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOutbound } from "./outbound.ts";
-
-/** What becomes of connections that broke and may go on. */
-export interface PausedHost {
-  /** Returns the session of this cluster whose stream lost its connection, if the connected server has that
-   *  stream; else null. "elsewhere": another process at the same address has it, and this connection is
-   *  closed. */
-  earlierSession(
-    session: GatewayOutbound,
-    info: GatewayInfo,
-    now: Millis,
-  ): GatewayOutbound | "elsewhere" | null;
-  /** The session's stream lost its connection, or an attempt to continue it failed. */
-  lost(session: GatewayOutbound, why: string, now: Millis): void;
-  /** The region refused another login. The stream goes on as it was. */
-  refused(session: GatewayOutbound, why: string, now: Millis): void;
-  /** The stream goes on over a new connection. */
-  resumed(session: GatewayOutbound, now: Millis): void;
-}
+import type { GatewayRemotes } from "./remotes.ts";
 
 export interface GatewayHost {
   /** Writers of the commands around an interest list, shared by all connections. */
@@ -66,7 +49,11 @@ export interface GatewayHost {
 
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
   outboundReady(session: GatewayOutbound, info: GatewayInfo, now: Millis): boolean;
-  readonly paused: PausedHost;
+  readonly remotes: GatewayRemotes;
+  /** The session's stream lost its connection, or an attempt to continue it failed. */
+  outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
+  /** Its stream continues on a new connection. */
+  outboundResumed(session: GatewayOutbound, now: Millis): void;
   /** `isUnreachable` of a session changed. */
   reachabilityChanged(): void;
   /** The remote accepted the connection; sets `confirmed` on the session. */

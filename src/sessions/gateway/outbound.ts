@@ -271,11 +271,11 @@ export class GatewayOutbound extends Session {
     this.headers = info.headers;
     this.peerInterestOnly = info.interestOnly;
     this.newReplyPrefix = info.newReplyPrefix;
-    const earlier = this.host.paused.earlierSession(this, info, now);
+    const isStream = info.streamVersion > 0 && !isPlain(this.host.streamOptions(this.gateway));
+    const earlier = this.host.remotes.earlierSession(this, isStream, now);
     if (earlier === "elsewhere") return;
     if (earlier === null && !this.host.outboundReady(this, info, now))
       return this.close("Duplicate Remote Gateway");
-    const isStream = info.streamVersion > 0 && !isPlain(this.host.streamOptions(this.gateway));
     const { url, options } = this;
     this.egress.text(connectLine(options.identity, ...loginFor(url, options), isStream));
     if (isStream) this.#requestStream(info.streamVersion, earlier);
@@ -313,15 +313,15 @@ export class GatewayOutbound extends Session {
 
   override streamPaused(why: string, now: Millis): void {
     super.streamPaused(why, now);
-    this.host.paused.lost(this, why, now);
+    this.host.outboundPaused(this, why, now);
   }
 
   override streamRefused(why: string, now: Millis): void {
-    this.host.paused.refused(this, why, now);
+    this.host.remotes.refused(this, why, now);
   }
 
   override streamResumed(now: Millis): void {
-    this.host.paused.resumed(this, now);
+    this.host.outboundResumed(this, now);
     super.streamResumed(now);
     if (this.isUnreachable) this.#reaches(true);
   }

@@ -11,12 +11,11 @@ import { type GatewayUrl, parseGatewayUrl, urlKey } from "./options.ts";
 export type UrlSource = "region" | "gossip";
 
 export class RegionUrls {
+  configured: readonly GatewayUrl[] = [];
   readonly #learned: Record<UrlSource, GatewayUrl[]> = { region: [], gossip: [] };
   /** The first host name among the URLs. It outlasts its URL: regions often announce only IP addresses, and
    *  have certificates for the name. */
   #hostName: string | null = null;
-
-  constructor(public configured: readonly GatewayUrl[]) {}
 
   /** Configured URLs first, without duplicates. */
   get all(): GatewayUrl[] {
@@ -41,10 +40,9 @@ export class RegionUrls {
     this.add("region", texts);
   }
 
-  /** Forgets those of these URLs that only gossip has named. */
-  forgetGossip(failed: readonly GatewayUrl[]): void {
-    const keys = new Set(failed.map(urlKey));
-    this.#learned.gossip = this.#learned.gossip.filter((url) => !keys.has(urlKey(url)));
+  /** Forgets the URL if only gossip has named it. */
+  forgetGossip(failed: GatewayUrl): void {
+    this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) !== urlKey(failed));
   }
 
   /** Returns the name for the TLS handshake with this URL, like `tlsNameOf`. */

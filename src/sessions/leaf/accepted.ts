@@ -47,7 +47,7 @@ export class LeafAccepted extends LeafSession {
   /** null: not a user of operator mode. */
   identity: Identity | null = null;
   #connected = false;
-  readonly #offersStream = !this.transport.webSocket && this.host.streams.isOffered;
+  readonly #offersStream = !this.transport.webSocket && this.host.offersStream;
   /** The accepted login, until the stream begins. */
   #admitted: readonly [LeafConnect, Login] | null = null;
 
@@ -191,7 +191,7 @@ export class LeafAccepted extends LeafSession {
     if (asked.streamVersion === 0 || !this.#offersStream) return this.#begin(asked, login, now);
     this.#admitted = [asked, login];
     const owner = ownerOf(asked, login, this.certificate);
-    const options = (): StreamOptions => this.host.streams.options;
+    const options = (): StreamOptions => this.host.streamOptions;
     this.requestStream(this.reader, {
       side: "acceptor",
       version: asked.streamVersion,

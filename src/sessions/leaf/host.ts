@@ -9,6 +9,7 @@ import type { CloseReason } from "../common/close.ts";
 import type { StreamOptions } from "../common/stream.ts";
 import type { LeafAccepted } from "./accepted.ts";
 import type { Mark, RegionServers } from "./marks.ts";
+import type { LeafRemotes } from "./remotes.ts";
 import type { LeafSession } from "./session.ts";
 
 /** The appliance that is active while a connection is its standby. */
@@ -20,24 +21,16 @@ export interface StandbyOf {
   readonly isBeside: boolean;
 }
 
-/** Connections that are streams, and what becomes of those that broke. */
-export interface LeafStreamHost {
-  /** How streams are used now. */
-  readonly options: StreamOptions;
-  /** Whether a leaf node that connects now may use a stream. */
-  readonly isOffered: boolean;
-  /** Returns the session that this connection to a hub continues; null: a new one begins. "elsewhere":
-   *  another process at the same address has it, and this connection is closed. `hasStream`: the hub offers
-   *  streams. */
-  earlierSession(session: LeafSession, hasStream: boolean, now: Millis): LeafSession | "elsewhere" | null;
-  /** The session's stream lost its connection, or an attempt to continue it failed. */
-  lost(session: LeafSession, why: string, now: Millis): void;
-  /** The stream goes on over a new connection. */
-  resumed(session: LeafSession, now: Millis): void;
-}
-
 export interface LeafHost {
-  readonly streams: LeafStreamHost;
+  readonly remotes: LeafRemotes;
+  /** How streams are used now. */
+  readonly streamOptions: StreamOptions;
+  /** Whether a leaf node that connects now may use a stream. */
+  readonly offersStream: boolean;
+  /** The session's stream lost its connection, or an attempt to continue it failed. */
+  leafPaused(session: LeafSession, why: string, now: Millis): void;
+  /** Its stream continues on a new connection. */
+  leafResumed(session: LeafSession, now: Millis): void;
   /** The `$LDS.` subject that detects our own interest when it comes back. */
   loopSubject(account: number): Uint8Array;
   /** Cluster names by server id: this server first, then the servers of regions that
@@ -69,14 +62,10 @@ export interface LeafHost {
   leafMessages(session: LeafSession, input: LineReader, now: Millis): number;
   /** The number of configured connections to hubs, in all accounts. */
   readonly hubConnections: number;
-  /** The connection is the standby of another appliance now. */
-  standsBy(session: LeafSession, of: StandbyOf, now: Millis): void;
   /** This server is about to join the hub's cluster in place of this other appliance. */
   takesOver(active: Mark): void;
   /** Makes the hub close the connection of another appliance that is silent. */
   replaceSilent(session: LeafSession, active: Mark): void;
-  /** URLs at which the hub can be reached, as it announced them. */
-  hubUrls(session: LeafSession, urls: readonly string[], now: Millis): void;
   /** The peer closes the connection because a message was larger than it accepts. */
   payloadRefused(session: LeafSession): void;
   /** Schedules the removal of a closed connection's interest. */

@@ -339,7 +339,7 @@ export abstract class LeafSession extends CompressibleSession {
     super.streamPaused(why, now);
     if (this.ready && this.closing === null) {
       this.#awayQueues.paused(this.awaySince);
-      return this.host.streams.lost(this, why, now);
+      return this.host.leafPaused(this, why, now);
     }
     this.close("Client Closed");
     this.abort = true;
@@ -348,7 +348,7 @@ export abstract class LeafSession extends CompressibleSession {
 
   override streamResumed(now: Millis): void {
     this.#awayQueues.resumed();
-    this.host.streams.resumed(this, now);
+    this.host.leafResumed(this, now);
     super.streamResumed(now);
   }
 

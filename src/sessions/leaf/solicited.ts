@@ -22,7 +22,7 @@ import type { LeafHost } from "./host.ts";
 import { HubSession } from "./hub-session.ts";
 import type { HubLogin } from "./marks.ts";
 import type { LeafIdentity, LeafLimits, LeafRemoteOptions, LeafUrl } from "./options.ts";
-import type { Awaited } from "./remotes.ts";
+import type { Awaited } from "./pair-memory.ts";
 import type { LeafSession } from "./session.ts";
 
 /** What the handshake waits for. info: the hub's first INFO. tls: the TLS handshake. compressed: the INFO
@@ -143,7 +143,7 @@ export class LeafSolicited extends HubSession {
     if (this.#step === "compressed") return this.#connect(info, now);
     if (this.#step === "tls") return this.protocolFault("verb-unknown");
     this.#permit(info);
-    this.#discover(info, now);
+    this.#discover(info);
     if (this.#step === "accepted" && info.connectInfo) this.#up(info, now);
   }
 
@@ -170,7 +170,7 @@ export class LeafSolicited extends HubSession {
    *  standby, which waits until the hub notices that the connection is lost. */
   #isStream({ streamVersion }: LeafInfo): boolean {
     const isPossible = streamVersion > 0 && this.encoder === null && !this.transport.webSocket;
-    return isPossible && !this.core.hasGateways && !isPlain(this.host.streams.options);
+    return isPossible && !this.core.hasGateways && !isPlain(this.host.streamOptions);
   }
 
   #compressOrConnect(info: LeafInfo, now: Millis): void {
@@ -213,9 +213,9 @@ export class LeafSolicited extends HubSession {
     const seed = credentials?.seed ?? nkeySeed;
     const isToken = url.user !== null && url.password === null;
     const beginsStream = this.#isStream(info);
-    const earlier = this.host.streams.earlierSession(this, beginsStream, now);
+    const earlier = this.host.remotes.earlierSession(this, beginsStream, now);
     if (earlier === "elsewhere") return;
-    if (beginsStream) this.compression = nameOf(this.host.streams.options);
+    if (beginsStream) this.compression = nameOf(this.host.streamOptions);
     this.egress.text(
       leafConnectLine({
         version: identity.version,
@@ -240,14 +240,14 @@ export class LeafSolicited extends HubSession {
     if (beginsStream) this.#requestStream(info.streamVersion, earlier);
     this.allowLargeBlocks(); // The hub's next lines are a list of all its interest.
     this.#permit({ ...info, import: null, export: null });
-    this.#discover(info, now);
+    this.#discover(info);
     if (!info.infoOnConnect) return this.#up(info, now);
     this.#step = "accepted";
     this.stepDeadline = now + CONNECT_INFO_MILLIS;
   }
 
   #requestStream(version: number, earlier: LeafSession | null): void {
-    const options = (): StreamOptions => this.host.streams.options;
+    const options = (): StreamOptions => this.host.streamOptions;
     const id = makeStreamId(this.core.random);
     this.requestStream(this.reader, { side: "dialer", version, id, earlier, options });
   }
@@ -276,10 +276,10 @@ export class LeafSolicited extends HubSession {
     this.interestSender.again();
   }
 
-  #discover(info: LeafInfo, now: Millis): void {
+  #discover(info: LeafInfo): void {
     const urls = this.transport.webSocket ? info.webSocketUrls : (info.urls ?? []);
     // Only the first INFO of a connection says by an empty list that there are no other URLs.
-    if (urls.length > 0 || !this.isKnown) this.host.hubUrls(this, urls, now);
+    if (urls.length > 0 || !this.isKnown) this.host.remotes.discovered(this, urls);
   }
 }
 

@@ -110,7 +110,7 @@ export class StandbyRole {
     if (appliance === marks.appliance) warnOf(`server_name "${appliance}"`);
     if (this.#hasOurGateway(rival.mark)) warnOf(`gateway.name "${gateway}"`);
     const why = whyStandby(rival, accountName);
-    host.standsBy(session, { active: appliance, why, isBeside: hub === marks.place.hub }, now);
+    host.remotes.standsBy(session, { active: appliance, why, isBeside: hub === marks.place.hub }, now);
     return new PulseWatch(rival.mark, pulseMillis(host.hubConnections), now);
   }
 

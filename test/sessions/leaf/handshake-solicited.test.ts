@@ -322,7 +322,7 @@ describe("timeouts", () => {
 
 describe("URLs in a hub's INFO", () => {
   const known = (server: TestServer): string[] =>
-    server.core.leafs!.remotes.all[0]!.discovered.map(({ host, port }) => `${host}:${port}`);
+    server.core.leafs!.remotes.all[0]!.urls.discovered.map(({ host, port }) => `${host}:${port}`);
 
   test("are learned from each INFO and replaced by the next list", () => {
     const server = serverOf();

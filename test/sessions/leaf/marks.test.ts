@@ -259,7 +259,7 @@ test("marks that stay after an active appliance stopped responding are ignored",
   hub.send(`LS+ ${mark("B", "other")}`, "PONG", `LS+ ${signal("B", "other", "7")}`);
   isthmus.wait(4_000);
   expect(hub.ended).toBe("Standby Takes Over");
-  expect([...isthmus.core.leafs!.remotes.all[0]!.silent]).toEqual(["other"]);
+  expect([...isthmus.core.leafs!.remotes.all[0]!.pair.silent]).toEqual(["other"]);
 });
 
 test("an appliance that replaced a silent one asks for its pulse, and notices when it comes back", () => {
@@ -384,7 +384,7 @@ test("an active appliance answers PINGs of regions late, so that its standby see
   isthmus.wait(20);
   expect(inbound.received().filter((line) => line === "PONG")).toHaveLength(2);
 
-  isthmus.core.gateways!.closeSilent("silent");
+  isthmus.core.gateways!.takeovers.closeSilent("silent", isthmus.now);
   expect(answer()).toBe(0);
   isthmus.wait(60_000);
   expect(answer()).toBe(20);

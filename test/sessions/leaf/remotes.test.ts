@@ -6,17 +6,8 @@ import { SeededRandom } from "../../../src/lib/random.ts";
 import type { CloseReason } from "../../../src/sessions/common/close.ts";
 import { parseLeafUrl } from "../../../src/sessions/leaf/leaf-url.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
-import {
-  type LeafDialRequest,
-  type LeafRemote,
-  LeafRemotes,
-  type SolicitedLink,
-} from "../../../src/sessions/leaf/remotes.ts";
-
-interface FakeSession extends SolicitedLink {
-  ready: boolean;
-  standbys: string[];
-}
+import { type LeafDialRequest, type LeafRemote, LeafRemotes } from "../../../src/sessions/leaf/remotes.ts";
+import type { LeafSolicited } from "../../../src/sessions/leaf/solicited.ts";
 
 function optionsOf(
   urls: readonly string[],
@@ -52,19 +43,17 @@ function optionsOf(
 /** Remotes in virtual time, with their recorded dials and log lines. */
 class Bench {
   now = 1_000_000;
-  readonly dials: LeafDialRequest<FakeSession>[] = [];
+  readonly dials: LeafDialRequest[] = [];
   readonly logged: string[] = [];
-  readonly remotes: LeafRemotes<FakeSession>;
+  readonly remotes: LeafRemotes;
+  /** The last session, with the fields that remotes read. */
+  session = {} as LeafSolicited;
 
   constructor(options: readonly LeafRemoteOptions[], seed = 1) {
     const sink = { write: (_: string, __: number, message: string) => void this.logged.push(message) };
     const log = new Log(sink, { now: () => this.now });
-    this.remotes = new LeafRemotes(
-      options,
-      new SeededRandom(seed),
-      log,
-      (request) => void this.dials.push(request),
-    );
+    const dialLeaf = (request: LeafDialRequest) => void this.dials.push(request);
+    this.remotes = new LeafRemotes({ random: new SeededRandom(seed), log, dialLeaf }, options);
   }
 
   static dialing(urls: readonly string[], more: Partial<LeafRemoteOptions> = {}, seed = 1): Bench {
@@ -74,7 +63,7 @@ class Bench {
     return bench;
   }
 
-  get remote(): LeafRemote<FakeSession> {
+  get remote(): LeafRemote {
     return this.remotes.all[0]!;
   }
 
@@ -90,7 +79,7 @@ class Bench {
   }
 
   /** The only dial in progress. */
-  take(): LeafDialRequest<FakeSession> {
+  take(): LeafDialRequest {
     if (this.dials.length !== 1) throw new Error(`${this.dials.length} dials`);
     return this.dials.pop()!;
   }
@@ -104,23 +93,16 @@ class Bench {
   open(isReady = true, hasMet = false): string {
     const { remote, url } = this.take();
     const times = { startedAt: this.now, lastActivity: this.now };
-    const session: FakeSession = {
-      ready: false,
-      isStandby: false,
-      isAnswered: false,
-      standbys: [],
-      cluster: "",
-      hasMet,
-      ...times,
-    };
-    this.remotes.opened(remote, session);
-    session.ready = isReady;
-    if (isReady) this.remotes.ready(remote, "isthmus-1", this.now);
+    const fields = { ready: isReady, isStandby: false, standbys: [], cluster: "", hasMet, ...times };
+    this.session = fields as Partial<LeafSolicited> as LeafSolicited;
+    this.remotes.opened(remote, this.session);
+    if (isReady) this.remotes.ready(this.session, "isthmus-1", this.now);
     return url.host;
   }
 
   lose(reason: CloseReason = "Client Closed", error = "", extraMillis = 0): void {
-    this.remotes.lost(this.remote, reason, error, extraMillis, this.now);
+    Object.assign(this.session, { lastError: error, delayMillis: extraMillis });
+    this.remotes.ended(this.session, reason, this.now);
   }
 
   /** Milliseconds until the next dial. */
@@ -240,7 +222,7 @@ describe("the delay before a dial", () => {
     ] as const) {
       const bench = Bench.dialing(["nats://a", "nats://b"]);
       bench.open();
-      bench.remote.session!.standbys.push(...standbys);
+      Object.assign(bench.session, { standbys });
       bench.wait(5_000);
       bench.lose("Read Error");
       inRange(bench.pause(), pause, pause + 50);
@@ -387,7 +369,7 @@ describe("the state of a remote", () => {
 describe("URLs learned from the hub", () => {
   /** Fails as many dials as there are URLs, and returns these as `scheme://host:port`. */
   function round(bench: Bench): string[] {
-    return Array.from({ length: bench.remote.order.length }, () => {
+    return Array.from({ length: bench.remote.urls.order.length }, () => {
       if (bench.dials.length === 0) bench.pause();
       const { url } = bench.dials[0]!;
       bench.fail();
@@ -395,30 +377,30 @@ describe("URLs learned from the hub", () => {
     });
   }
 
-  const told = (bench: Bench, ...urls: string[]) => bench.remotes.discovered(bench.remote, urls, bench.now);
+  const told = (bench: Bench, ...urls: string[]) => bench.remote.urls.announced(urls);
 
   test("are tried before the configured ones, and replace those learned before", () => {
     const bench = Bench.dialing(["nats://a:1", "nats://b:1"]);
     told(bench, "x:1", "y:1");
     expect(round(bench)).toEqual(["nats://a:1", "nats://x:1", "nats://y:1", "nats://b:1"]);
     told(bench, "y:1", "z:1");
-    expect(bench.remote.discovered.map(({ host }) => host)).toEqual(["y", "z"]);
+    expect(bench.remote.urls.discovered.map(({ host }) => host)).toEqual(["y", "z"]);
     expect(round(bench).toSorted()).toEqual(["nats://a:1", "nats://b:1", "nats://y:1", "nats://z:1"]);
   });
 
   test("keep their order if the hub sends the same ones in another order", () => {
     const bench = Bench.dialing(["nats://a:1"]);
     told(bench, "x:1", "y:1", "z:1");
-    const { order } = bench.remote;
+    const { order } = bench.remote.urls;
     told(bench, "z:1", "y:1", "x:1", "y:1");
-    expect(bench.remote.order).toBe(order);
+    expect(bench.remote.urls.order).toBe(order);
   });
 
   test("are not added if they are configured already", () => {
     const bench = Bench.dialing(["nats://u:p@Hub.example:7422/", "nats://b:1"]);
     told(bench, "hub.EXAMPLE:7422", "b:1", "b:1", "c:1");
-    expect(bench.remote.discovered.map(({ host }) => host)).toEqual(["c"]);
-    expect(bench.remote.order).toHaveLength(3);
+    expect(bench.remote.urls.discovered.map(({ host }) => host)).toEqual(["c"]);
+    expect(bench.remote.urls.order).toHaveLength(3);
   });
 
   test("are in random order, as the configured ones", () => {
@@ -426,7 +408,7 @@ describe("URLs learned from the hub", () => {
     for (let seed = 1; seed <= 30; seed++) {
       const bench = new Bench([optionsOf(["nats://a:1"], { noRandomize: false })], seed);
       told(bench, "x:1", "y:1", "z:1");
-      firsts.add(bench.remote.order[0]!.host);
+      firsts.add(bench.remote.urls.order[0]!.host);
     }
     expect([...firsts].sort()).toEqual(["x", "y", "z"]);
   });
@@ -434,7 +416,7 @@ describe("URLs learned from the hub", () => {
   test("are not used if ignore_discovered_servers is set", () => {
     const bench = Bench.dialing(["nats://a:1"], { ignoreDiscovered: true });
     told(bench, "x:1");
-    expect(bench.remote.discovered).toEqual([]);
+    expect(bench.remote.urls.discovered).toEqual([]);
     expect(round(bench)).toEqual(["nats://a:1"]);
   });
 
@@ -455,7 +437,9 @@ describe("URLs learned from the hub", () => {
     const schemes = (url: string, more: Partial<LeafRemoteOptions> = {}) => {
       const bench = new Bench([optionsOf([url], more)]);
       told(bench, "x:1", "wss://y:1", "y:1/path", "z:1");
-      return bench.remote.discovered.map(({ scheme, host, path }) => `${scheme}://${host}${path}`).join(" ");
+      return bench.remote.urls.discovered
+        .map(({ scheme, host, path }) => `${scheme}://${host}${path}`)
+        .join(" ");
     };
     expect(schemes("nats://a")).toBe("nats://x nats://z");
     expect(schemes("tls://a")).toBe("tls://x tls://z");
@@ -481,11 +465,11 @@ describe("URLs learned from the hub", () => {
       "@",
     ];
     told(bench, ...nonsense, "good:1", "fine");
-    expect(bench.remote.discovered.map(({ host }) => host)).toEqual(["good", "fine"]);
+    expect(bench.remote.urls.discovered.map(({ host }) => host)).toEqual(["good", "fine"]);
     told(bench, ...nonsense);
-    expect(bench.remote.discovered).toEqual([]);
+    expect(bench.remote.urls.discovered).toEqual([]);
     told(bench, ...Array.from({ length: 5_000 }, (_, at) => `h${at}:1`));
-    expect(bench.remote.discovered).toHaveLength(1_000);
+    expect(bench.remote.urls.discovered).toHaveLength(1_000);
     expect(bench.open()).toBe("a");
   });
 
@@ -509,8 +493,8 @@ describe("URLs learned from the hub", () => {
 describe("the host name that a certificate is checked against", () => {
   function tlsNames(urls: readonly string[], discovered: readonly string[] = []): string[] {
     const bench = Bench.dialing(urls);
-    bench.remotes.discovered(bench.remote, discovered, bench.now);
-    const names = Array.from({ length: bench.remote.order.length }, () => {
+    bench.remote.urls.announced(discovered);
+    const names = Array.from({ length: bench.remote.urls.order.length }, () => {
       const { url, tlsName } = bench.dials[0]!;
       bench.fail();
       bench.pause();

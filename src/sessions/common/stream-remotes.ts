@@ -1,0 +1,175 @@
+// Regions and hubs, whose sessions can outlast a connection: decides whether a new connection continues the
+// stream of the session before.
+//
+// When the connection of a stream breaks, `remote.session` stays, and the remote is dialed again. The new
+// connection has a session of its own for the handshake, `remote.next`. If it reaches the same process, it
+// hands its connection to the stream and ends. If it reaches another one, it takes the place of the session.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { HISTORY_MAX } from "../../lib/limits.ts";
+import { Ring } from "../../lib/ring.ts";
+import { type CloseReason, reasonOfError } from "./close.ts";
+import { Remote, Remotes } from "./remotes.ts";
+import type { Session } from "./session.ts";
+
+/** Several processes may listen at one address, and the system chooses one of them for each connection. This
+ *  many attempts find one of eight with 98 percent. */
+const DETOURS_MAX = 30;
+
+/** An entry in the history of a remote, for monitoring. */
+export interface RemoteEvent {
+  readonly at: Millis;
+  readonly what: "connected" | "standby" | "closed" | "dial failed" | "paused" | "resumed";
+  readonly why: string;
+}
+
+/** The server that a session reached, by its INFO. It has a new id after each start. */
+export interface ReachedServer {
+  readonly id: string;
+  readonly name: string;
+  /** The dialed `host:port`. */
+  readonly address: string;
+}
+
+export abstract class StreamRemote<S, More extends string = never> extends Remote<S, More> {
+  /** The session that tries to continue the stream of `session`, until the peer has answered. The state is
+   *  "dialing" meanwhile. */
+  next: S | null = null;
+  /** Connections since the last cut that another process at the same address answered. */
+  detours = 0;
+  everConnected = false;
+  /** Number of sessions after the first one. */
+  reconnects = 0;
+  /** Number of connections that continued a stream. */
+  resumptions = 0;
+  /** Why and when the last session ended; "" if none has. */
+  lastClose = "";
+  lastCloseAt: Millis = 0;
+  readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
+}
+
+export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S, string>> extends Remotes<
+  S,
+  R
+> {
+  protected abstract serverOf(session: S): ReachedServer;
+  /** What the log calls the connection and its peer. */
+  protected abstract wordsFor(session: S): { readonly connection: string; readonly peer: string };
+  /** The remote's session has ended, and no dial is under way: plans the next one. */
+  protected abstract lost(remote: R, session: S, now: Millis): void;
+
+  /** Returns undefined for a session that we did not dial, or no longer need. */
+  remoteOf(session: Session): R | undefined {
+    for (const remote of this.all.values()) {
+      if (remote.session === session || remote.next === session) return remote;
+    }
+    return undefined;
+  }
+
+  override opened(remote: R, session: S): void {
+    remote.next = remote.session === null ? null : session;
+    if (remote.next === null) super.opened(remote, session);
+    else remote.enter("dialing");
+  }
+
+  /** A dialed server has sent its INFO. Returns the session whose stream the connection continues; null if
+   *  it begins anew; "elsewhere" if another server has the stream, and `session` is now closed.
+   *  `hasStream`: both ends want a stream. */
+  earlierSession(session: S, hasStream: boolean, now: Millis): S | "elsewhere" | null {
+    const remote = this.remoteOf(session);
+    if (remote?.next !== session) return null;
+    const earlier = remote.session!;
+    const [wanted, reached] = [this.serverOf(earlier), this.serverOf(session)];
+    if (hasStream && reached.id === wanted.id) return earlier;
+    const hasRestarted = reached.name === wanted.name;
+    const what = hasRestarted ? "was started again" : `does not answer, but "${reached.name}" does`;
+    const why = `"${wanted.name}" ${what}`;
+    const isDetour = !hasRestarted && reached.address === wanted.address && ++remote.detours <= DETOURS_MAX;
+    remote.next = null;
+    // A stream that only needs a new login still has its connection, and keeps it.
+    if (isDetour || earlier.awaySince === NEVER) {
+      session.isReplaced = true;
+      session.close("Not Resumed", null, true);
+      if (isDetour) this.attempt(remote, now);
+      else this.dialFailed(remote, why, now);
+      return "elsewhere";
+    }
+    earlier.refuse("Not Resumed", why, null);
+    earlier.lastError = why;
+    super.opened(remote, session);
+    return null;
+  }
+
+  /** The session's stream lost its connection, or an attempt to continue it failed. */
+  paused(session: Session, why: string, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote?.session !== session) return;
+    if (session.awaySince === now) {
+      const { connection, peer } = this.wordsFor(remote.session);
+      const text = `${connection} is lost: ${why} - messages wait for the next one`;
+      this.log.warn(`${session.name} - ${text}`, { ...session.fields, peer, reason: why });
+    }
+    if (remote.next?.isReplaced === true) return this.refused(session, why, now);
+    remote.outage.closed(why, session.lastActivity, now);
+    remote.reason = reasonOfError(why) ?? "Read Error";
+    remote.history.pushOver({ at: now, what: "paused", why });
+    this.renew(remote, now);
+  }
+
+  /** Dials the stream's server at once: after a cut, or to log in again while the connection works. */
+  renew(remote: R, now: Millis): void {
+    if (remote.state === "dialing") return;
+    remote.detours = 0;
+    remote.enter("waiting", now);
+    this.tick(now);
+  }
+
+  /** The connection that was to continue a stream has failed. The stream stays as it is. */
+  refused(session: Session, why: string, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    remote.next = null;
+    this.dialFailed(remote, why, now);
+  }
+
+  /** The session's stream continues on a new connection. Call it before `awaySince` is reset. */
+  resumed(session: Session, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote?.session !== session) return;
+    const { name, awaySince, fields } = session;
+    const { connection, peer } = this.wordsFor(remote.session);
+    const seconds = ((now - awaySince) / 1_000).toFixed(1);
+    const what = awaySince === NEVER ? "logged in again" : `resumed after ${seconds} s`;
+    this.log.info(`${name} - ${connection} ${what}`, { ...fields, peer });
+    remote.next = null;
+    remote.enter("connected");
+    remote.resumptions++;
+    remote.lastError = "";
+    remote.outage.end(now);
+    remote.history.pushOver({ at: now, what: "resumed", why: "" });
+  }
+
+  /** A session has ended. Not for one that handed its connection to a stream (`isReplaced`). */
+  ended(session: S, reason: CloseReason, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    const { next, state } = remote;
+    if (session === next) return this.refused(session, session.lastError || reason, now);
+    remote.next = null;
+    remote.lastClose = reason;
+    remote.lastCloseAt = now;
+    this.closed(remote, session, reason, now);
+    // A dial or handshake that is under way now leads to a new session. A connection that was already handed
+    // to the stream has ended with it.
+    if (state !== "dialing" || next?.isReplaced === true) this.lost(remote, session, now);
+    else if (next !== null) this.opened(remote, next);
+  }
+
+  /** `detail` is for the history. */
+  protected override connected(remote: R, now: Millis, detail = ""): void {
+    super.connected(remote, now);
+    if (remote.everConnected) remote.reconnects++;
+    remote.everConnected = true;
+    remote.history.pushOver({ at: now, what: "connected", why: detail });
+  }
+}

@@ -1,0 +1,70 @@
+// A stream has lost its connection, and the remote is dialed again. Whatever ends first, there is exactly one
+// dial or session afterwards. Regions stand for hubs too: they share the code.
+
+import { expect, test } from "bun:test";
+import { streamField } from "../../../src/protocol/stream-field.ts";
+import { NO_STREAM } from "../../../src/sessions/common/stream.ts";
+import { infoOf, TestServer, url } from "../../support/test-server.ts";
+
+/** A server whose stream to region B was just cut. Its first dial is under way. */
+function cut() {
+  const streams = { others: { ...NO_STREAM, awayMillisMax: 30_000 }, remotes: new Map() };
+  const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }], streams } });
+  const away = server.outbound("B");
+  away.session.streamPaused("Read Error", server.now);
+  server.wait(1);
+  /** The dial reaches the same process, and hands its connection to the stream, as the network does. */
+  const handOver = (): void => {
+    const next = server.rawOutbound("B");
+    next.send(infoOf("B", streamField(true)));
+    expect(next.session.streamRequest).toHaveProperty("earlier.id", away.session.id);
+    next.session.isReplaced = true;
+    next.disconnect();
+  };
+  return { server, away, handOver, remote: server.core.remotes!.all.get("B")! };
+}
+
+test("a failed handshake and a refused stream are failed dials, and the stream continues after them", () => {
+  const { server, away, handOver, remote } = cut();
+  server.rawOutbound("B").disconnect();
+  server.wait(250);
+  handOver();
+  away.session.streamPaused("Read Error", server.now);
+  expect([remote.state, remote.outage.attempts, remote.lastClose]).toEqual(["waiting", 2, ""]);
+  server.wait(250);
+  handOver();
+  away.session.streamResumed(server.now);
+  expect([remote.state, remote.resumptions, remote.reconnects]).toEqual(["connected", 1, 0]);
+});
+
+test("a stream that ends during the dial causes no second dial", () => {
+  const { server, away, remote } = cut();
+  away.disconnect();
+  server.wait(1_500);
+  expect(server.dials).toHaveLength(1);
+  server.outbound("B");
+  expect([remote.state, remote.reconnects]).toEqual(["connected", 1]);
+});
+
+test("a stream that ends during the handshake leaves its place to the new session", () => {
+  const { server, away, remote } = cut();
+  const next = server.rawOutbound("B");
+  away.disconnect();
+  next.send(infoOf("B"), "PING");
+  expect([next.ended, remote.state, remote.reconnects]).toEqual([null, "connected", 1]);
+});
+
+test("a stream that ends while it waits for the peer's answer is followed by a new dial", () => {
+  const { server, away, handOver } = cut();
+  handOver();
+  away.disconnect();
+  server.wait(1_100);
+  expect(server.dials).toHaveLength(1);
+});
+
+test("another process at the same address is turned away thirty times, and then accepted", () => {
+  const { server, away } = cut();
+  const answer = () => server.outbound("B", { server_id: "N2", server_name: "second" }).ended;
+  expect(Array.from({ length: 31 }, answer)).toEqual([...Array(30).fill("Not Resumed"), null]);
+  expect([away.ended, server.dials]).toEqual(["Not Resumed", []]);
+});
