@@ -19,8 +19,8 @@ import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { LINE_BYTES, writeClient, writeLeaf, writeOrigin, writeRemote } from "./encode.ts";
 import { type MessageView, type MessageViews, type ReplyRoute, viewAs } from "./message-view.ts";
+import { isFrom, isOfOrigin, isWanted } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
-import { isFrom, isOfOrigin, isWanted } from "./resolve.ts";
 import type { ReplyPrefixes } from "./routed-replies/reply-router.ts";
 import {
   countFlow,

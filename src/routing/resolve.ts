@@ -1,24 +1,23 @@
-// Finds the receivers of a subject in an account, for one kind of source. The results are cached. Only this
-// file decides who gets messages from whom: a message from a gateway never goes to another gateway, and one
-// from another server of the cluster only to clients and leaf nodes of this server, and through a bridge to
-// regions. A leaf node's message has the same receivers as a client's, except those of its own origin, which
-// are skipped on delivery.
+// Finds the receivers of a subject in an account: the matching interest, limited by the sender's row in
+// src/sessions/common/receivers.ts and by the receivers' permissions. The result is cached for all senders of
+// a kind, so delivery.ts skips the sender itself.
 
 import { MatchList } from "../interest/store.ts";
-import { bytesOf, rangeEquals, textOf } from "../lib/bytes.ts";
+import { rangeEquals } from "../lib/bytes.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { isAnsweredInAccount, isSystemSubject } from "../protocol/subject/reserved.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription } from "../sessions/client/subscriptions.ts";
-import { InterestKind, Kind, SENT_TO_GATEWAYS, Source } from "../sessions/common/kind.ts";
+import { InterestKind, Kind, Source } from "../sessions/common/kind.ts";
+import { type Holders, hasHolder, RECEIVERS, receiversOf } from "../sessions/common/receivers.ts";
 import type { Session } from "../sessions/common/session.ts";
-import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import type { OutboundAccount } from "../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import { crossesBridge } from "./bridge.ts";
+import { bridgingOf } from "./bridge.ts";
 import type { RoutingHost } from "./host.ts";
+import { isFrom, isOfOrigin } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
+import { addRegions, type SubjectMatch } from "./region-targets.ts";
 import { SharedSets } from "./shared-sets.ts";
 import { RESPONSES_TAG } from "./system-subscriptions.ts";
 import {
@@ -27,7 +26,6 @@ import {
   type LeafTarget,
   type QueueTarget,
   type RouteTarget,
-  type ServerMember,
   TargetSet,
 } from "./targets.ts";
 
@@ -35,19 +33,12 @@ const DOLLAR = 0x24;
 const NO_NAMES = new Uint8Array(0);
 
 /** The state while one subject is resolved. */
-interface Work {
-  readonly account: number;
+interface Work extends SubjectMatch {
   readonly set: TargetSet;
-  readonly groups: Map<number, QueueTarget>;
   readonly leafs: Map<number, LeafTarget | null>;
   readonly routes: Map<RouteSession, RouteTarget>;
-  /** Gateways with plain interest, and the groups of each gateway, by session id. */
-  readonly wanted: Set<number>;
-  readonly remote: Map<number, Set<number>>;
-  readonly source: Source;
-  readonly buf: Uint8Array;
-  readonly from: number;
-  readonly to: number;
+  /** The holders that may get the message. */
+  readonly receivers: Holders;
   /** Sessions of the same origin as this one are not members of any group. */
   readonly except: Session | null;
 }
@@ -72,7 +63,7 @@ export class Resolver {
     except: Session | null = null,
   ): TargetSet {
     this.host.store.match(account, buf, from, to, this.#matched);
-    // Subjects of servers are checked by name.
+    // Reserved subjects begin with $, and have rules that depend on the subject itself.
     const mayShare = except === null && buf[from] !== DOLLAR;
     const known = mayShare ? this.#shared.find(account, source, this.#matched) : undefined;
     if (known !== undefined) return known;
@@ -90,10 +81,8 @@ export class Resolver {
     return this.#shared.find(account, source, this.#matched);
   }
 
-  /** Returns the gateways that get the frame's message from this session. These are the gateways of the
-   *  set, unless all members of a group on this side are the source or share its origin: then the remote
-   *  cluster that serves this group is included. A leaf node's message is only for groups that the frame
-   *  names. */
+  /** Returns the regions that get the frame's message. These are those of the set, with one exception: if
+   *  the sender or its cluster has all members of a queue group on this side, a region serves that group. */
   gatewaysFor(frame: Frame, set: TargetSet, from: ClientSession | LeafSession): readonly GatewayTarget[] {
     const { queues, gateways, imports } = set;
     if (queues.length === 0 || (from.kind === Kind.Client && from.echo)) return gateways;
@@ -130,9 +119,9 @@ export class Resolver {
       groups: new Map(),
       leafs: new Map(),
       routes: new Map(),
-      wanted: new Set(),
-      remote: new Map(),
-      source,
+      plainRegions: new Set(),
+      regionGroups: new Map(),
+      receivers: receiversOf(source, bridgingOf(this.host, account, buf, from, to)).messages,
       buf,
       from,
       to,
@@ -142,21 +131,16 @@ export class Resolver {
     set.queues.push(...work.groups.values());
     for (const target of work.leafs.values()) if (target !== null) set.leafs.push(target);
     set.routes.push(...work.routes.values());
-    const mayLeave = source !== Source.Gateway && (source !== Source.Route || this.#reachesRegions(work));
-    if (mayLeave) this.#addGateways(account, work);
-    if (isSystemSubject(buf, from, to)) this.#addSystemServices(account, work);
+    // Regions in optimistic mode get messages without any matching row.
+    if (hasHolder(work.receivers, InterestKind.Gateway) && addRegions(this.host, set, work))
+      this.#dependsOnSubject = true;
+    if (source === Source.Local && isSystemSubject(buf, from, to)) this.#addSystemServices(work);
     return set;
-  }
-
-  /** Whether regions get the message if another server of this cluster sent it. */
-  #reachesRegions({ account, buf, from, to }: Work): boolean {
-    return this.host.routes.isActiveBridge && crossesBridge(this.host, account, buf, from, to);
   }
 
   /** Adds internal handlers for requests of local clients and leaf nodes. Other servers do not receive
    *  interest in these. */
-  #addSystemServices(account: number, { set, source, buf, from, to }: Work): void {
-    if (source !== Source.Local) return;
+  #addSystemServices({ account, set, buf, from, to }: Work): void {
     const { system } = this.host;
     for (const handler of system.localOnly(account, buf, from, to)) importsOf(set).handlers.push(handler);
     const service = system.service(account, buf, from, to);
@@ -169,7 +153,8 @@ export class Resolver {
     const { store } = this.host;
     const queue = store.groupQueue(group);
     const holder = store.groupClass(group);
-    if (queue === 0 && (SENT_TO_GATEWAYS & (1 << holder)) !== 0) work.set.isTold = true;
+    if (queue === 0 && hasHolder(RECEIVERS.region.interest, holder)) work.set.isTold = true;
+    if (!hasHolder(work.receivers, holder)) return;
     for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
       if (holder === InterestKind.Client) this.#addClient(work, store.rowTag(row), queue);
       else if (holder === InterestKind.Route)
@@ -177,8 +162,8 @@ export class Resolver {
       else if (holder > InterestKind.Hub) this.#addImport(work, holder, row, queue);
       else if (holder !== InterestKind.Gateway)
         this.#addLeaf(work, store.rowOwner(row), queue, store.rowWeight(row));
-      else if (queue === 0) work.wanted.add(store.rowOwner(row));
-      else upsert(work.remote, store.rowOwner(row), () => new Set()).add(queue);
+      else if (queue === 0) work.plainRegions.add(store.rowOwner(row));
+      else upsert(work.regionGroups, store.rowOwner(row), () => new Set()).add(queue);
     }
   }
 
@@ -197,12 +182,11 @@ export class Resolver {
       this.#addLeafToGroup(work, work, target, queue, weight);
   }
 
-  /** Adds another server of this cluster. Messages make one hop between them. */
+  /** Adds another server of this cluster. */
   #addRoute(work: Work, owner: number, queue: number, weight: number): void {
     const { routes } = this.host;
-    const source = work.source === Source.Route ? undefined : routes.source(owner);
+    const source = routes.source(owner);
     if (source === undefined || source.session.closing !== null) return;
-    if (work.source === Source.Gateway && routes.isActiveBridge && !this.#reachesRegions(work)) return;
     const { session, origin } = source;
     if (!session.out.isOpen) {
       this.#dependsOnSubject = true;
@@ -219,7 +203,7 @@ export class Resolver {
       this.#groupOf(work, queue).leafs.push({ target, weight, origin });
   }
 
-  /** `there` is the message as the leaf node would get it. */
+  /** The second argument has the subject as the leaf node gets it, which an import may have changed. */
   #addLeafToGroup(
     work: Work,
     { buf, from, to }: Work,
@@ -252,10 +236,7 @@ export class Resolver {
     else if (holder !== InterestKind.Service) this.#addImported(work, tag, queue, store.rowWeight(row));
     else {
       const service = traffic.service(tag);
-      // Requests are imported by the server at which they are published, so messages of gateways and routes
-      // have been imported.
-      const isImported = work.source === Source.Gateway || work.source === Source.Route;
-      if (service === undefined || isImported) return;
+      if (service === undefined) return;
       const isForSystem = this.host.isSystem(service.exporter);
       if (isForSystem && isAnsweredInAccount(work.buf, work.from, work.to)) return;
       const subject = service.subjectOf(work.buf, work.from, work.to);
@@ -317,54 +298,6 @@ export class Resolver {
       leafs: [],
     }));
   }
-
-  /** Adds the gateways. Groups with members on this side are served here, the others by the nearest cluster
-   *  that has members. */
-  #addGateways(account: number, { set, groups, wanted, remote, buf, from, to }: Work): void {
-    const served = new Set(groups.keys());
-    const partner = this.host.choices.get(account)?.partner;
-    const subject = (): string => textOf(buf, from, to);
-    for (const session of this.host.outbounds) {
-      if (session.serverName === partner) continue;
-      if (this.#isRefused(set, session.state(account), buf, from, to)) continue;
-      const own = [...(remote.get(session.id) ?? [])].filter((queue) => !served.has(queue));
-      if (isOptimistic(session.state(account))) this.#dependsOnSubject = true;
-      const plain = session.wants(account, subject, wanted.has(session.id));
-      if (plain || own.length > 0) this.#addGateway(set, session, account, plain, own);
-      else set.suppressed.push(session.state(account));
-      for (const queue of own) served.add(queue);
-    }
-  }
-
-  #isRefused(set: TargetSet, state: OutboundAccount, buf: Uint8Array, from: number, to: number): boolean {
-    if (state.out.isOpen) return false;
-    this.#dependsOnSubject = true;
-    if (state.out.passes(buf, from, to)) return false;
-    set.refused.push({ state, rule: state.out.denyingRule(buf, from, to) });
-    return true;
-  }
-
-  #addGateway(
-    set: TargetSet,
-    session: GatewayOutbound,
-    account: number,
-    plain: boolean,
-    groups: number[],
-  ): void {
-    const names = groups.map((queue) => this.host.queues.text(queue)).join(" ");
-    set.gateways.push({
-      session,
-      state: session.state(account),
-      account: bytesOf(`${this.host.accounts.text(account)} `),
-      plain,
-      queues: groups.length === 0 ? null : bytesOf(names),
-    });
-  }
-}
-
-/** True if the remote gets every subject for which it has not sent "no interest". */
-function isOptimistic({ mode, optimistic }: OutboundAccount): boolean {
-  return optimistic && (mode === "Optimistic" || mode === "Transitioning");
 }
 
 function importsOf(set: TargetSet): ImportTargets {
@@ -374,24 +307,6 @@ function importsOf(set: TargetSet): ImportTargets {
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return rangeEquals(a, 0, a.length, b);
-}
-
-/** @hot Reports whether the connection is the source itself or has the same origin. Source: leafnode.md
- *  §18. */
-export function isOfOrigin(link: LeafSession, source: Session | null): boolean {
-  return link === source || (source !== null && link.originKey === source.originKey);
-}
-
-/** @hot Whether clients of the other server want the message, or leaf nodes of another cluster than the one
- *  it comes from. */
-export function isWanted({ origins }: RouteTarget, from: string): boolean {
-  for (const origin of origins) if (origin === "" || origin !== from) return true;
-  return false;
-}
-
-/** @hot The same for a member of a queue group, here or behind another server. */
-export function isFrom({ target, origin }: ServerMember, source: Session | null): boolean {
-  return target.session === source || (source !== null && origin !== "" && origin === source.originKey);
 }
 
 function upsert<K, V>(map: Map<K, V>, key: K, make: () => V): V {

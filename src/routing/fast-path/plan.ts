@@ -13,8 +13,8 @@ import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import { isFrom, isOfOrigin, isWanted } from "../origin.ts";
 import { isListed, longListOf, type QueueList } from "../queue-list.ts";
-import { isFrom, isOfOrigin, isWanted } from "../resolve.ts";
 import type { Flow, GatewayTarget, LeafTarget, RouteTarget, ServerMember, TargetSet } from "../targets.ts";
 
 export interface FastPathTarget {

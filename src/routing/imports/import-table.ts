@@ -8,12 +8,10 @@ import { InterestKind } from "../../sessions/common/kind.ts";
 import { internalInterest } from "../system-subscriptions.ts";
 import { Mapping, ServiceImport, StreamImport } from "./imports.ts";
 import type { ImportOptions } from "./options.ts";
-import { Shadows } from "./shadows.ts";
+import { SHADOWED, Shadows } from "./shadows.ts";
 
 /** Tag of rows that only announce interest and have no service. */
 const INTEREST_ONLY = 0;
-
-const SHADOWED: number = (1 << InterestKind.Client) | (1 << InterestKind.Spoke) | (1 << InterestKind.Hub);
 
 interface Account {
   readonly options: ImportOptions;

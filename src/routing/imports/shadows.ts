@@ -6,6 +6,10 @@ import type { Interest, SharedInterest } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { StreamImport } from "./imports.ts";
 
+/** The holders whose interest a stream import repeats in the exporting account, as bits. */
+export const SHADOWED: number =
+  (1 << InterestKind.Client) | (1 << InterestKind.Spoke) | (1 << InterestKind.Hub);
+
 /** The subscription behind a shadow row. */
 export interface Shadow {
   readonly import: StreamImport;

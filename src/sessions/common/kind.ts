@@ -23,17 +23,16 @@ export const KIND_WORDS = {
   [Kind.Route]: "route",
 } as const;
 
-/** The kind of source for which the receivers of a message are looked up. */
+/** The kind of source for which the receivers of a message are looked up; see receivers.ts. */
 export const Source = {
-  /** A client or leaf node of this server: all receivers may get the message. */
+  /** A client or leaf node of this server. */
   Local: 0,
-  /** A remote cluster: the message is not sent to other clusters. */
+  /** A remote cluster. */
   Gateway: 1,
   /** A routed reply addressed to this cluster (gateway.md §4.5). Receivers are all local ones, queue groups
    *  without a list, and gateways with interest. */
   MappedReply: 2,
-  /** Another server of this cluster: only this server's clients and leaf nodes get the message, and regions
-   *  if this server is a bridge. */
+  /** Another server of this cluster. */
   Route: 3,
 } as const;
 
@@ -49,40 +48,15 @@ export const InterestKind = {
   Hub: 3,
   /** Interest of a client or spoke in another account, by a stream import. */
   Import: 4,
-  /** The same for a hub in another account. It is sent to spokes only. */
+  /** The same for a hub in another account. */
   HubImport: 5,
   /** Internal subscriptions of this server: for responses to imported requests, and for requests to the
    *  system account. */
   Internal: 6,
-  /** Subjects that service imports and mappings take. They are sent to leaf nodes only. */
+  /** Subjects that service imports and mappings take. */
   Service: 7,
   /** Interest of another server's clients and leaf nodes, in the same cluster. */
   Route: 8,
 } as const;
 
 export type InterestKind = (typeof InterestKind)[keyof typeof InterestKind];
-
-/** Holders whose interest is sent to gateways, as bits: everything on this side, including the hub and the
- *  other servers of the cluster. Source: gateway.md §7.10, and
- *  docs/develop/decisions/0004-interest-between-hubs-and-gateways.md. */
-export const SENT_TO_GATEWAYS =
-  (1 << InterestKind.Client) |
-  (1 << InterestKind.Spoke) |
-  (1 << InterestKind.Hub) |
-  (1 << InterestKind.Import) |
-  (1 << InterestKind.Internal) |
-  (1 << InterestKind.Route);
-
-const OWN =
-  (1 << InterestKind.Client) |
-  (1 << InterestKind.Spoke) |
-  (1 << InterestKind.Hub) |
-  (1 << InterestKind.Import) |
-  (1 << InterestKind.Internal);
-
-/** Returns the holders whose interest is sent to the other servers of the cluster: what only this server
- *  knows. No other one is connected to our hubs. A bridge is the only one that knows the regions. Source:
- *  gateway.md §7.10. */
-export function sentToRoutes(isBridge: boolean): number {
-  return isBridge ? OWN | (1 << InterestKind.Gateway) : OWN;
-}

@@ -11,7 +11,7 @@ import { isMappedSpace } from "../../protocol/subject/reserved.ts";
 import type { GroupChange } from "../common/choice.ts";
 import type { Egress } from "../common/egress.ts";
 import { writeSlice } from "../common/interest-slice.ts";
-import { SENT_TO_GATEWAYS } from "../common/kind.ts";
+import { RECEIVERS } from "../common/receivers.ts";
 import { SubjectGroups } from "../common/subject-groups.ts";
 import type { SubjectRules } from "./rules.ts";
 
@@ -61,7 +61,12 @@ export class InterestSender {
     const { egress } = this;
     const room = LISTING_SLICE_BYTES - egress.pendingBytes;
     if (!this.isIdle || !rules.isOpen || room <= 0) return false;
-    const lines = this.store.writeAccounts(account, this.accounts.bytes(account), SENT_TO_GATEWAYS, room);
+    const lines = this.store.writeAccounts(
+      account,
+      this.accounts.bytes(account),
+      RECEIVERS.region.interest,
+      room,
+    );
     if (lines === null) return false;
     if (lines.length > 0) egress.bytes(lines);
     return true;
@@ -117,7 +122,7 @@ export class InterestSender {
     const lines = this.store.writeList(
       cursor,
       name,
-      SENT_TO_GATEWAYS,
+      RECEIVERS.region.interest,
       LISTING_SLICE_BYTES - egress.pendingBytes,
     );
     if (rules.isOpen) return egress.bytes(lines);
@@ -130,7 +135,7 @@ export class InterestSender {
   }
 
   #queuesOf({ account, rules, what, group }: Job, node: number): void {
-    const queues = this.#groups.queuesAt(node, SENT_TO_GATEWAYS);
+    const queues = this.#groups.queuesAt(node, RECEIVERS.region.interest);
     if (queues.length === 0) return;
     const length = this.#groups.copySubject(node);
     const { subject } = this.#groups;
@@ -163,7 +168,7 @@ export class InterestSender {
     queue: number,
     group: number,
   ): void {
-    if (!added && this.#groups.hasOther(account, subject, from, to, queue, SENT_TO_GATEWAYS)) return;
+    if (!added && this.#groups.hasOther(account, subject, from, to, queue, RECEIVERS.region.interest)) return;
     this.write(added, account, subject, from, to, group);
   }
 

@@ -7,7 +7,7 @@ import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import { routeInterestLineBytes, writeRouteInterest } from "../../protocol/route-writer.ts";
 import type { SessionCore } from "../common/core.ts";
 import { writeSlice } from "../common/interest-slice.ts";
-import { sentToRoutes } from "../common/kind.ts";
+import { RECEIVERS } from "../common/receivers.ts";
 import { SubjectGroups } from "../common/subject-groups.ts";
 import type { RouteHost } from "./host.ts";
 import type { RouteSession } from "./session.ts";
@@ -74,7 +74,7 @@ export class RouteInterestSender {
   #node(node: number): void {
     const { egress } = this.session;
     const account = this.core.store.nodeAccount(node);
-    const holders = sentToRoutes(this.session.isBridge);
+    const holders = (this.session.isBridge ? RECEIVERS.routeOfBridge : RECEIVERS.route).interest;
     for (const queue of this.#groups.queuesAt(node, holders)) {
       const length = this.#groups.copySubject(node);
       const { subject } = this.#groups;

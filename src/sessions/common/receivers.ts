@@ -1,0 +1,92 @@
+// The table of who gets messages from which kind of sender. A sender receives the interest of its receivers,
+// so the table decides both ways: src/routing/resolve.ts reads it for messages, and src/routing/propagate.ts
+// for interest. Sources: gateway.md §7.10, leafnode.md §18, route.md §4, and
+// docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
+
+import { InterestKind, Source } from "./kind.ts";
+
+/** Leaf nodes of another server of the cluster. The store files their interest under InterestKind.Route. */
+export const ROUTED_LEAF = 9;
+
+/** A set of interest holders: bit n stands for InterestKind n, or for ROUTED_LEAF. */
+export type Holders = number;
+
+const { Client, Import, Internal, Spoke, Hub, Route, Gateway, Service, HubImport } = InterestKind;
+
+/** The receivers, in the order of the table's columns. */
+export const COLUMNS = {
+  local: setOf(Client, Import, Internal),
+  spoke: setOf(Spoke),
+  hub: setOf(Hub),
+  route: setOf(Route),
+  routedLeaf: setOf(ROUTED_LEAF),
+  region: setOf(Gateway),
+  service: setOf(Service),
+  hubImport: setOf(HubImport),
+} as const;
+
+/** yes: the receiver gets the sender's messages, and the sender gets the receiver's interest.
+ *  hidden: the receiver gets the messages that arrive anyway, but the sender does not get its interest.
+ *  no: neither. */
+type Cell = "yes" | "hidden" | "no";
+
+/** One row of the table. */
+export interface Receivers {
+  /** These get the sender's messages. */
+  readonly messages: Holders;
+  /** The sender gets the interest of these. */
+  readonly interest: Holders;
+}
+
+/** By sender. A message crosses at most one gateway, and never two routes in a row. The server at which a
+ *  request is published applies the service imports. Clients have no use for interest. */
+// biome-ignore format: a table
+export const RECEIVERS = {
+  //                 local  spoke     hub       route  routedLeaf region service hubImport
+  client:        row("yes", "yes",    "yes",    "yes", "yes",     "yes", "yes",  "yes"),
+  spoke:         row("yes", "yes",    "yes",    "yes", "yes",     "yes", "yes",  "yes"),
+  isolatedSpoke: row("yes", "hidden", "yes",    "yes", "hidden",  "yes", "yes",  "yes"),
+  hub:           row("yes", "yes",    "hidden", "yes", "yes",     "yes", "yes",  "hidden"),
+  isolatedHub:   row("yes", "hidden", "hidden", "yes", "hidden",  "yes", "yes",  "hidden"),
+  route:         row("yes", "yes",    "yes",    "no",  "no",      "no",  "no",   "hidden"),
+  routeOfBridge: row("yes", "yes",    "yes",    "no",  "no",      "yes", "no",   "hidden"),
+  region:        row("yes", "yes",    "yes",    "yes", "yes",     "no",  "no",   "hidden"),
+} as const;
+
+/** What a bridge does with a subject between its cluster and the regions. none: this is no active bridge. */
+export type Bridging = "none" | "passes" | "blocks";
+
+const REGION_WITHOUT_CLUSTER: Receivers = {
+  messages: RECEIVERS.region.messages & ~(COLUMNS.route | COLUMNS.routedLeaf),
+  interest: RECEIVERS.region.interest,
+};
+
+/** Returns the row for a source of messages. Leaf nodes share the cached receivers of clients: their rows
+ *  differ in interest only. */
+export function receiversOf(source: Source, bridging: Bridging): Receivers {
+  if (source === Source.Route) return bridging === "passes" ? RECEIVERS.routeOfBridge : RECEIVERS.route;
+  if (source === Source.Gateway) return bridging === "blocks" ? REGION_WITHOUT_CLUSTER : RECEIVERS.region;
+  return RECEIVERS.client;
+}
+
+/** Returns the holders whose interest a leaf node connection gets. `isHub`: this server is the hub, so the
+ *  peer is a spoke. Hubs get each other's loop detection subjects, or they would miss a ring. */
+export function interestForLeaf(isHub: boolean, isIsolated: boolean, isLoopSubject: boolean): Holders {
+  if (isHub) return (isIsolated ? RECEIVERS.isolatedSpoke : RECEIVERS.spoke).interest;
+  if (isIsolated) return RECEIVERS.isolatedHub.interest;
+  return RECEIVERS.hub.interest | (isLoopSubject ? COLUMNS.hub : 0);
+}
+
+export function hasHolder(holders: Holders, holder: number): boolean {
+  return (holders & (1 << holder)) !== 0;
+}
+
+function setOf(...holders: readonly number[]): Holders {
+  return holders.reduce((set, holder) => set | (1 << holder), 0);
+}
+
+function row(...cells: readonly Cell[]): Receivers {
+  const columnsWith = (wanted: Cell): Holders =>
+    Object.values(COLUMNS).reduce((set, column, i) => (cells[i] === wanted ? set | column : set), 0);
+  return { messages: columnsWith("yes") | columnsWith("hidden"), interest: columnsWith("yes") };
+}
