@@ -240,7 +240,7 @@ gateway:
   # Connects a cluster whose other servers have no gateways to the regions, under its own gateway.name.
   #bridge: false
 
-  # Port to listen on for routes, usually 6222; -1 selects a free port (default: no routes).
+  # Port to listen on for routes, usually 6222; -1 selects a free port (default: no listener).
   #port: 6222
 
   # Address to listen on for routes (default: 127.0.0.1). Also: net.
@@ -343,7 +343,7 @@ gateway:
 
 # Leaf node connections: incoming, and outgoing to hubs (default: none). Also: leaf. Example:
 #leafnodes:
-  # Port to listen on for leaf nodes, usually 7422; -1 selects a free port (default: no listener).
+  # Port to listen on for leaf node connections, usually 7422; -1 selects a free port (default: no listener).
   #port: 7422
 
   # Address to listen on for leaf node connections (default: 127.0.0.1). Also: net.
@@ -660,7 +660,7 @@ listen: 127.0.0.1:4222
 # Also accepts clients without TLS when tls is set.
 #allow_non_tls: false
 
-# Maximum number of new client connections per second; others are closed (default: no limit). Example:
+# Maximum number of new clients per second; others are closed (default: no limit). Example:
 #connection_rate: 500
 
 # Maximum number of client connections; 0 and -1 allow none. Also: max_conn.
@@ -936,7 +936,7 @@ http: 127.0.0.1:8222
 
 # ── The process ──────────────────────────────────────────────────────────────────────────────────────
 
-# Number of processes that share the load, as one cluster; auto: one for each processor core.
+# Number of servers to start from this file, as one cluster; auto: one for each processor core.
 #processes: 1
 
 # Unix socket for commands such as reload, stop and tap (default: none). The path alone is also accepted.

@@ -10,7 +10,6 @@ import { buildLog, LOGGING } from "./blocks/logging.ts";
 import { buildMonitor, checkMonitoring, MONITORING } from "./blocks/monitoring.ts";
 import { OPERATOR_KEYS, type OperatorConfiguration } from "./blocks/operator.ts";
 import { OTHER_KEYS } from "./blocks/other-keys.ts";
-import { checkOthers } from "./blocks/other-secrets.ts";
 import { checkPermissions } from "./blocks/permissions.ts";
 import { buildProcess, checkProcess, PROCESS } from "./blocks/process.ts";
 import { MAPPINGS } from "./blocks/traffic.ts";
@@ -87,7 +86,6 @@ export type Settings = ValueOf<typeof SETTINGS>;
 
 /** Adds a finding to `places` for every conflict between keys. */
 export function checkRules(settings: Settings, places: Places): void {
-  checkOthers(settings, [], places);
   checkProcess(settings, places);
   checkClients(settings, places);
   checkClientTls(settings, places);

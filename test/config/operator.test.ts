@@ -280,7 +280,7 @@ test("a URL resolver may have its own client certificate and certificate authori
     insecure: false,
   });
   expect(read({ ...at, resolver_tls: { cert_file: "c" } })).toEqual([
-    "resolver_tls: cert_file and key_file must both be set",
+    "resolver_tls.cert_file: cert_file needs key_file beside it",
   ]);
 });
 

@@ -43,9 +43,13 @@ test.each([
   expect(found[0]).toContain(`authorization.password: ${message}`);
 });
 
+test("a name that begins with other_ is no second secret", () => {
+  expect(findings("accounts: {other_team: {}}")).toEqual([]);
+});
+
 test("a second password alone has no effect, and is an error", () => {
   expect(findings("gateway: {name: A, authorization: {user: u, other_password: a}}")).toContain(
-    "isthmus.yaml:1:45 gateway.authorization.other_password: without effect alone; write password beside it",
+    "isthmus.yaml:1:45 gateway.authorization.other_password: other_password needs password beside it",
   );
 });
 

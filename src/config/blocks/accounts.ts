@@ -141,6 +141,7 @@ export const AUTHORIZATION = block(
     other_token: key(
       secret("a token in quotes"),
       "Another token with which logins are accepted, to change the token without a cut.",
+      { needs: "token" },
     ),
     users: key(USERS, "Users of account $G."),
     default_permissions: key(

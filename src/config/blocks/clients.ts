@@ -2,18 +2,16 @@
 
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import { advertise, count, duration, flag, HOUR_MILLIS, host, listen, port, size } from "../schema/kinds.ts";
+import { advertise, count, duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
-import { authTimeout, connectionRate, LOOPBACK, listenAddress, writtenHost } from "./listener.ts";
+import { authTimeout, LOOPBACK, listenAddress, listenerKeys, writtenHost } from "./listener.ts";
 import { buildTcpTls, CLIENT_TLS, checkListenerTls } from "./tls.ts";
 import { checkMapping } from "./users.ts";
 
 const INT32_MAX = 2 ** 31 - 1;
 
 export const CLIENTS = {
-  host: key(host(), "Address to listen on for clients (default: 127.0.0.1).", { aliases: ["net"] }),
-  port: key(port(), "Port to listen on for clients; -1 selects a free port.", { default: 4222 }),
-  listen: key(listen(), "host:port to listen on for clients, instead of host and port."),
+  ...listenerKeys("clients", { default: 4222 }),
   client_advertise: key(advertise(), "host or host:port announced to clients (default: the listen address)."),
   tls: key(CLIENT_TLS, "TLS settings for client connections and https monitoring (default: no TLS)."),
   allow_non_tls: key(flag(), "Also accepts clients without TLS when tls is set.", { default: false }),
@@ -21,10 +19,6 @@ export const CLIENTS = {
     count("connections", { min: -1, max: INT32_MAX }),
     "Maximum number of client connections; 0 and -1 allow none.",
     { default: "64Ki", aliases: ["max_conn"] },
-  ),
-  connection_rate: key(
-    connectionRate(),
-    "Maximum number of new client connections per second; others are closed (default: no limit).",
   ),
   max_payload: key(
     size({ min: 1, max: INT32_MAX }),

@@ -8,10 +8,7 @@ import {
   count,
   duration,
   flag,
-  host,
-  listen,
   name,
-  port,
   SLOW_WRITES,
   secret,
   subject,
@@ -20,7 +17,7 @@ import {
 import { block, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
-import { authTimeout, checkListener, connectionRate, listenAddress } from "./listener.ts";
+import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import { rule, ruleOf } from "./permissions.ts";
 import { buildTls, checkCertificate, HANDSHAKE_TIME, ROUTE_TLS } from "./tls.ts";
@@ -90,12 +87,7 @@ export const CLUSTER = block(
       "Connects a cluster whose other servers have no gateways to the regions, under its own gateway.name.",
       { default: false, restart: true },
     ),
-    host: key(host(), "Address to listen on for routes (default: 127.0.0.1).", { aliases: ["net"] }),
-    port: key(
-      port(),
-      "Port to listen on for routes, usually 6222; -1 selects a free port (default: no routes).",
-    ),
-    listen: key(listen(), "host:port to listen on for routes, instead of host and port."),
+    ...listenerKeys("routes", {}, 6222),
     advertise: key(
       advertise(),
       "host or host:port for other servers of the cluster (default: the address that they see).",
@@ -104,10 +96,6 @@ export const CLUSTER = block(
     no_advertise: key(flag(), "Does not tell clients the addresses of the other servers.", {
       default: false,
     }),
-    connection_rate: key(
-      connectionRate(),
-      "Maximum number of new routes per second; others are closed (default: no limit).",
-    ),
     authorization: key(AUTHORIZATION, "Login of the cluster's servers at each other."),
     permissions: key(PERMISSIONS, "Subjects that may cross the routes of this server, in all accounts."),
     tls: key(ROUTE_TLS, "TLS for routes. Both sides verify each other's certificate."),

@@ -11,7 +11,7 @@ import type { GatewaySettings } from "./gateway.ts";
 import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
 import { RULES, rulesOf } from "./gateway-subjects.ts";
 import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
-import { buildTls, checkPair, REMOTE_TLS } from "./tls.ts";
+import { buildTls, REMOTE_TLS } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
 import { allAccounts } from "./users.ts";
 
@@ -24,6 +24,7 @@ export const REMOTE = block({
   name: key(
     name("the name of a remote gateway", "region-b"),
     "Name of the remote cluster: the gateway.name in its own configuration.",
+    { required: "a remote gateway needs a name; write name: region-b" },
   ),
   url: key(gatewayUrl(), "URL of a server in the remote cluster. Can be combined with urls."),
   urls: key(
@@ -53,12 +54,7 @@ export function checkRemotes(settings: Settings, gateway: GatewaySettings, place
   checkRepeated(gateway.gateways ?? [], places);
   for (const [at, remote] of (gateway.gateways ?? []).entries()) {
     const path = ["gateway", "gateways", at];
-    if (places.isMissing([...path, "name"]))
-      places.onValue([...path, "name"], "a remote gateway needs a name; write name: region-b");
-    if (remote.tls !== undefined) {
-      checkPair([...path, "tls"], places);
-      checkChoices(remote.tls, [...path, "tls"], places);
-    }
+    if (remote.tls !== undefined) checkChoices(remote.tls, [...path, "tls"], places);
     if (remote.name !== ALL_OTHERS) checkUrls(gateway, remote, path, places);
     else if (urlsOf(remote).length > 0) places.onValue(path, 'the entry "*" holds rules only, and no URL');
     checkAccounts(settings, remote, path, places);

@@ -3,18 +3,7 @@
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
-import {
-  advertise,
-  count,
-  duration,
-  flag,
-  host,
-  listen,
-  name,
-  port,
-  SLOW_WRITES,
-  size,
-} from "../schema/kinds.ts";
+import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
 import { block, key, list } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";
 import { AUTHORIZATION, checkLogin, loginOf } from "./gateway-login.ts";
@@ -29,7 +18,7 @@ import {
 } from "./gateway-remotes.ts";
 import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
 import { streamOf } from "./link-stream.ts";
-import { authTimeout, checkListener, connectionRate, listenAddress } from "./listener.ts";
+import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
@@ -44,22 +33,12 @@ export const GATEWAY = block(
     name: key(
       name("the name of this cluster", "region-a"),
       "Name of this cluster in the super-cluster. Required, and unique for each cluster.",
-      { restart: true },
+      { restart: true, required: "the gateway has no name; write name: region-a" },
     ),
-    host: key(host(), "Address to listen on for gateway connections (default: 127.0.0.1).", {
-      aliases: ["net"],
-    }),
-    port: key(port(), "Port to listen on for gateway connections; -1 selects a free port.", {
-      default: GATEWAY_PORT,
-    }),
-    listen: key(listen(), "host:port to listen on for gateway connections, instead of host and port."),
+    ...listenerKeys("gateway connections", { default: GATEWAY_PORT }),
     advertise: key(
       advertise(),
       "host or host:port for other clusters (default: listen address; for 0.0.0.0 one of the machine).",
-    ),
-    connection_rate: key(
-      connectionRate(),
-      "Maximum number of new gateway connections per second; others are closed (default: no limit).",
     ),
     authorization: key(
       AUTHORIZATION,
@@ -121,18 +100,12 @@ const HASHED = /^\$2[abxy]\$/;
 export function checkGateway(settings: Settings, places: Places): void {
   const { gateway } = settings;
   if (gateway === undefined) return;
-  checkName(gateway, places);
+  if (gateway.name === RESERVED_CLUSTER_NAME) places.onValue([...HERE, "name"], "the name _ is reserved");
   checkListener(gateway, { path: HERE, at: HERE, who: "gateways are accepted" }, places);
   checkAuthorization(gateway, places);
   checkTls(gateway, places);
   checkLink(settings, gateway.link, [...HERE, "link"], places);
   checkRemotes(settings, gateway, places);
-}
-
-function checkName(gateway: GatewaySettings, places: Places): void {
-  const path = [...HERE, "name"];
-  if (places.isMissing(path)) places.onValue(path, "the gateway has no name; write name: region-a");
-  if (gateway.name === RESERVED_CLUSTER_NAME) places.onValue(path, "the name _ is reserved");
 }
 
 function checkAuthorization(gateway: GatewaySettings, places: Places): void {

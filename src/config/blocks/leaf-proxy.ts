@@ -5,7 +5,7 @@ import type { Path, Places } from "../finding.ts";
 import { isSecure, type Parsed, parseProxyUrl } from "../schema/address.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, scalar, type ValueOf } from "../schema/schema.ts";
-import { callerTls, checkPair, TIME, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
+import { callerTls, TIME, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
 import { CHOICES, checkChoices } from "./tls-choices.ts";
 
 function proxyUrl() {
@@ -24,9 +24,11 @@ const PROXY_TLS = block(
 export const WAIT = { min: 1, max: 3_600_000 };
 
 export const PROXY = block({
-  url: key(proxyUrl(), "URL of the proxy: http://host:port or https://host:port. Required."),
-  username: key(text("a user name", "proxy"), "User name for the proxy."),
-  password: key(secret("a password in quotes"), "Password for the proxy."),
+  url: key(proxyUrl(), "URL of the proxy: http://host:port or https://host:port. Required.", {
+    required: "a proxy needs a URL; write url: http://host:3128",
+  }),
+  username: key(text("a user name", "proxy"), "User name for the proxy.", { needs: "password" }),
+  password: key(secret("a password in quotes"), "Password for the proxy.", { needs: "username" }),
   timeout: key(duration(WAIT), "Time limit for the proxy to connect to the hub (default: dial_timeout)."),
   tls: key(PROXY_TLS, "TLS settings for a proxy with an https:// URL."),
 });
@@ -34,28 +36,11 @@ export const PROXY = block({
 type ProxySettings = ValueOf<typeof PROXY>;
 
 export function checkProxy(proxy: ProxySettings | undefined, path: Path, places: Places): void {
-  if (proxy === undefined) return;
+  if (proxy?.tls === undefined) return;
   const here = [...path, "proxy"];
-  if (places.isMissing([...here, "url"])) {
-    places.onValue([...here, "url"], "a proxy needs a URL; write url: http://host:3128");
-  }
-  checkTogether("username", "password", here, places);
-  if (proxy.tls === undefined) return;
-  checkPair([...here, "tls"], places);
   checkChoices(proxy.tls, [...here, "tls"], places);
   if (proxy.url === undefined || isSecure(proxy.url)) return;
   places.onKey([...here, "tls"], "needs a proxy whose URL is https://");
-}
-
-/** Reports each of two keys that has no effect without the other one. */
-export function checkTogether(first: string, second: string, path: Path, places: Places): void {
-  for (const [one, other] of [
-    [first, second],
-    [second, first],
-  ] as const) {
-    if (!places.isGiven([...path, one]) || !places.isMissing([...path, other])) continue;
-    places.onKey([...path, one], `${one} needs ${other} beside it`);
-  }
 }
 
 export function buildProxy(proxy: ProxySettings | undefined, timeoutMillis: number): LeafProxy | null {

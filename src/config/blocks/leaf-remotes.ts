@@ -9,13 +9,12 @@ import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, tex
 import { block, key, listOrOne, scalar } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
-import { buildProxy, checkProxy, checkTogether, PROXY } from "./leaf-proxy.ts";
+import { buildProxy, checkProxy, PROXY } from "./leaf-proxy.ts";
 import type { LeafSettings } from "./leafnodes.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildTls,
   COMMON,
-  checkPair,
   FILE,
   FIRST,
   HANDSHAKE_TIME,
@@ -44,8 +43,11 @@ const LEAF_REMOTE_TLS = block(
     cert_file: key(
       text(FILE, "leaf-cert.pem"),
       "PEM file with the certificate chain for hubs that require a client certificate.",
+      { needs: "key_file" },
     ),
-    key_file: key(text(FILE, "leaf-key.pem"), "PEM file with the private key of cert_file."),
+    key_file: key(text(FILE, "leaf-key.pem"), "PEM file with the private key of cert_file.", {
+      needs: "cert_file",
+    }),
     ca_file: key(
       text(FILE, "ca.pem"),
       "PEM file with the CA certificates that verify the hub (default: the system's CA certificates).",
@@ -83,8 +85,9 @@ const HUB = {
   ),
   user: key(text("a user name", "leaf"), "User name for the login at the hub, for URLs without a login.", {
     aliases: ["username"],
+    needs: "password",
   }),
-  password: key(secret("a password in quotes"), "Password of user.", { aliases: ["pass"] }),
+  password: key(secret("a password in quotes"), "Password of user.", { aliases: ["pass"], needs: "user" }),
   token: key(secret("a token in quotes"), "Token for the login at the hub, instead of user and password."),
   credentials: key(text("a file name", "leaf.creds"), "Credentials file (.creds) for the login at the hub.", {
     aliases: ["creds"],
@@ -223,7 +226,6 @@ function checkLogin(
   places: Places,
 ): void {
   checkAccount(remote.account, [...path, "account"], accounts, places);
-  checkTogether("user", "password", path, places);
   const login = LOGIN_KEYS.filter((key) => places.isGiven([...path, key]));
   if (login.includes("token") && login.length > 1) {
     places.onKey([...path, "token"], "cannot be combined with user and password");
@@ -239,10 +241,7 @@ function checkLogin(
 function checkTransport(remote: LeafRemoteSettings, path: Path, places: Places): void {
   const urls = leafUrlsOf(remote);
   const { tls, compression } = remote;
-  if (tls !== undefined) {
-    checkPair([...path, "tls"], places);
-    checkChoices(tls, [...path, "tls"], places);
-  }
+  if (tls !== undefined) checkChoices(tls, [...path, "tls"], places);
   if (tls?.insecure) {
     places.onValue([...path, "tls", "insecure"], "the hub's certificate is not verified", "warning");
   }

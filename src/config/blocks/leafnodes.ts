@@ -8,12 +8,9 @@ import {
   advertise,
   duration,
   flag,
-  host,
   JETSTREAM,
-  listen,
   name,
   PROXY_REQUIRED,
-  port,
   SLOW_WRITES,
   secret,
   size,
@@ -27,7 +24,7 @@ import { WAIT } from "./leaf-proxy.ts";
 import { buildRemote, checkIsolation, checkRemotes, REMOTE } from "./leaf-remotes.ts";
 import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
 import { streamOf } from "./link-stream.ts";
-import { authTimeout, checkListener, connectionRate, listenAddress } from "./listener.ts";
+import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import {
   buildTcpTls,
@@ -119,22 +116,11 @@ const AUTHORIZATION = block(
 );
 
 const LISTENER = {
-  host: key(host(), "Address to listen on for leaf node connections (default: 127.0.0.1).", {
-    aliases: ["net"],
-  }),
-  port: key(
-    port(),
-    "Port to listen on for leaf nodes, usually 7422; -1 selects a free port (default: no listener).",
-  ),
-  listen: key(listen(), "host:port to listen on for leaf node connections, instead of host and port."),
+  ...listenerKeys("leaf node connections", {}, 7422),
   advertise: key(
     advertise(),
     "host or host:port that leaf nodes use to connect (default: the listen address).",
     { aliases: ["leafnode_advertise"] },
-  ),
-  connection_rate: key(
-    connectionRate(),
-    "Maximum number of new leaf node connections per second; others are closed (default: no limit).",
   ),
   no_advertise: key(flag(), "Does not announce this server's address to leaf nodes.", { default: false }),
   authorization: key(

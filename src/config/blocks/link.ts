@@ -35,7 +35,9 @@ function drops() {
 
 function lane<const K extends object>(more: K) {
   return block({
-    name: key(name("a name", "alarms"), "Name of the lane in monitoring."),
+    name: key(name("a name", "alarms"), "Name of the lane in monitoring.", {
+      required: "a lane needs a name; write name: alarms",
+    }),
     subjects: key(subjects(), "Subjects of the messages in this lane (default: all)."),
     ...more,
     priority: key(
@@ -130,8 +132,6 @@ export function checkLink(
 function checkLane(lane: LaneSettings, before: readonly LaneSettings[], here: Path, places: Places): void {
   const { name } = lane;
   const path = [...here, "name"];
-  if (name === undefined && places.isMissing(path))
-    places.onValue(path, "a lane needs a name; write name: alarms");
   if (name === DEFAULT_LANE.name)
     places.onValue(path, `${name} is the lane of all other messages; choose another name`);
   else if (name !== undefined && before.some((other) => other.name === name))

@@ -47,7 +47,7 @@ const ADMIN = choice(
       socket: key(
         socketPath(),
         "Path of the socket. A leftover socket file of a stopped server is replaced.",
-        { restart: true },
+        { restart: true, required: "the socket has no path; write socket: /run/isthmus/admin.sock" },
       ),
       mode: key(fileMode(), "File permissions of the socket.", { default: "0600", restart: true }),
     }),
@@ -85,15 +85,12 @@ export const PROCESS = {
 };
 
 export function checkProcess(settings: Settings, places: Places): void {
-  const { admin, lame_duck_duration, lame_duck_grace_period, leafnodes, processes } = settings;
+  const { lame_duck_duration, lame_duck_grace_period, leafnodes, processes } = settings;
   if (processes !== 1 && (leafnodes?.remotes ?? []).some(({ disabled }) => !disabled)) {
     const message =
       "cannot be combined with leafnodes.remotes: messages would reach the hub by each process; " +
       "write processes: 1, or connect the hub by a gateway";
     places.onKey(["processes"], message);
-  }
-  if (typeof admin === "object" && admin.socket === undefined) {
-    places.onKey(["admin"], "needs the path of the socket; write socket: /run/isthmus/admin.sock");
   }
   if (lame_duck_grace_period < lame_duck_duration) return;
   const isGiven = places.isGiven(["lame_duck_grace_period"]);

@@ -179,8 +179,5 @@ export function tlsOf(
     places.onKey(["resolver_tls"], "without effect: the resolver has no https URL", "warning");
   }
   const { cert_file: certFile = null, key_file: keyFile = null, ca_file: caFile = null, insecure } = tls;
-  if ((certFile === null) !== (keyFile === null)) {
-    places.onKey(["resolver_tls"], "cert_file and key_file must both be set");
-  }
   return { certFile, keyFile, caFile, insecure };
 }

@@ -98,8 +98,11 @@ const between = (name: string, peers: string) => ({
   cert_file: key(
     text(FILE, `${name}-cert.pem`),
     "PEM file with the certificate chain, used for incoming and outgoing connections.",
+    { needs: "key_file" },
   ),
-  key_file: key(text(FILE, `${name}-key.pem`), "PEM file with the private key of cert_file."),
+  key_file: key(text(FILE, `${name}-key.pem`), "PEM file with the private key of cert_file.", {
+    needs: "cert_file",
+  }),
   ca_file: key(
     text(FILE, "ca.pem"),
     `PEM file with the CA certificates that verify ${peers} (default: the system's CA certificates).`,
@@ -174,8 +177,12 @@ export const PINS = {
 export const COMMON = { ...TIME, ...PINS, ...CHOICES };
 
 export const SHOWN = {
-  cert_file: key(text(FILE, "leaf-cert.pem"), "PEM file with the server's certificate chain. Required."),
-  key_file: key(text(FILE, "leaf-key.pem"), "PEM file with the private key of cert_file."),
+  cert_file: key(text(FILE, "leaf-cert.pem"), "PEM file with the server's certificate chain. Required.", {
+    needs: "key_file",
+  }),
+  key_file: key(text(FILE, "leaf-key.pem"), "PEM file with the private key of cert_file.", {
+    needs: "cert_file",
+  }),
   ca_file: key(
     text(FILE, "ca.pem"),
     "PEM file with the CA certificates that verify peers (default: the system's CA certificates).",
@@ -221,9 +228,12 @@ export function callerTls(whom: "proxy" | "resolver") {
     cert_file: key(
       text(FILE, `${whom}-cert.pem`),
       `PEM file with the certificate chain for a ${whom} that requires a client certificate.`,
-      options,
+      { ...options, needs: "key_file" },
     ),
-    key_file: key(text(FILE, `${whom}-key.pem`), "PEM file with the private key of cert_file.", options),
+    key_file: key(text(FILE, `${whom}-key.pem`), "PEM file with the private key of cert_file.", {
+      ...options,
+      needs: "cert_file",
+    }),
     ca_file: key(
       text(FILE, `${whom}-ca.pem`),
       `PEM file with the CA certificates that verify the ${whom} (default: the system's CA certificates).`,
@@ -236,17 +246,6 @@ export function callerTls(whom: "proxy" | "resolver") {
   };
 }
 
-/** A certificate requires a key, and a key a certificate. */
-export function checkPair(tls: Path, places: Places): void {
-  for (const [one, other] of [
-    ["cert_file", "key_file"],
-    ["key_file", "cert_file"],
-  ] as const) {
-    if (!places.isGiven([...tls, one]) || !places.isMissing([...tls, other])) continue;
-    places.onKey([...tls, one], `${one} needs ${other} beside it`);
-  }
-}
-
 /** Servers that verify each other need a certificate. */
 export function checkCertificate(
   tls: ChosenTls,
@@ -254,7 +253,6 @@ export function checkCertificate(
   who: "gateways" | "routes",
   places: Places,
 ): void {
-  checkPair(path, places);
   checkChoices(tls, path, places);
   for (const key of ["cert_file", "key_file"]) {
     if (places.isMissing([...path, "cert_file"]) && places.isMissing([...path, "key_file"])) {
@@ -271,7 +269,6 @@ interface ListenerTls extends ChosenTls {
 
 /** Checks the tls block of a listener, where client certificates are requested only with `verify`. */
 export function checkListenerTls(tls: ListenerTls, path: Path, places: Places): void {
-  checkPair(path, places);
   checkChoices(tls, path, places);
   if (places.isMissing([...path, "cert_file"]) && places.isMissing([...path, "key_file"])) {
     places.onValue(path, "a listener with TLS requires a certificate; write cert_file and key_file");

@@ -3,9 +3,9 @@
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { type Parsed, parseOrigin } from "../schema/address.ts";
-import { advertise, duration, flag, host, listen, port, text } from "../schema/kinds.ts";
+import { advertise, duration, flag, text } from "../schema/kinds.ts";
 import { block, choice, ignored, key, list, scalar } from "../schema/schema.ts";
-import { checkListener, connectionRate, listenAddress } from "./listener.ts";
+import { checkListener, listenAddress, listenerKeys } from "./listener.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildListenerTls,
@@ -55,21 +55,10 @@ const ORIGINS = { wants: "an origin or a list of origins", example: '["https://a
 
 export const WEBSOCKET = block(
   {
-    host: key(host(), "Address to listen on for WebSocket connections (default: 127.0.0.1).", {
-      aliases: ["net"],
-    }),
-    port: key(
-      port(),
-      "Port to listen on for WebSocket connections; -1 selects a free port (default: no listener).",
-    ),
-    listen: key(listen(), "host:port to listen on for WebSocket connections, instead of host and port."),
+    ...listenerKeys("WebSocket connections", {}),
     advertise: key(
       advertise(),
       "host or host:port announced for WebSocket connections (default: the listen address).",
-    ),
-    connection_rate: key(
-      connectionRate(),
-      "Maximum number of new WebSocket connections per second; others are closed (default: no limit).",
     ),
     no_tls: key(flag(), "Accepts ws:// connections without TLS. Either no_tls or tls is required.", {
       default: false,

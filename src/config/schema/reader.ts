@@ -79,6 +79,12 @@ export class SettingsReader {
       if (key.withoutEffect !== undefined && !isDeepStrictEqual(value, byDefault)) {
         this.places.onKey([...path, name], `without effect: ${key.withoutEffect}`, "warning");
       }
+      if (key.required !== undefined && this.places.isMissing([...path, name])) {
+        this.places.onValue([...path, name], key.required);
+      }
+      if (key.needs !== undefined && seen.has(name) && !seen.has(key.needs)) {
+        this.places.onKey([...path, name], `${name} needs ${key.needs} beside it`);
+      }
     }
     return settings;
   }

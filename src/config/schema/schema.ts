@@ -81,6 +81,10 @@ interface KeyOptions {
   readonly default?: unknown;
   /** Other names of the key in nats-server. */
   readonly aliases?: readonly string[];
+  /** The error for a block without this key; it says what to write. */
+  readonly required?: string;
+  /** Another key of the block, without which this one is an error. */
+  readonly needs?: string;
   /** A reload cannot apply a change of the key. */
   readonly restart?: true;
   /** Why the key is accepted but has no effect; `check` warns about any value but the default. */
