@@ -2,7 +2,7 @@
 // delays other connections for long: in each turn a session reads a limited number of lines, in whatever
 // pieces they came, and the rest waits while the transport is paused.
 
-import { after, type Clock, type Millis, NEVER } from "../lib/clock.ts";
+import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { OFFERED_BYTES_MAX } from "../sessions/common/egress.ts";
 import type { Session } from "../sessions/common/session.ts";
@@ -10,10 +10,10 @@ import type { CertificateNames } from "../sessions/common/transport.ts";
 import { DeferredInput, FIRST_PIECE_BYTES, PIECE_BYTES } from "./deferred-input.ts";
 import type { TlsDetails } from "./tls/context.ts";
 import type { TlsPolicy } from "./tls/settings.ts";
+import { closeInOrder, type Transport } from "./transport.ts";
 import type { UnsentLimit } from "./unsent-limit.ts";
 
-/** Maximum time for the peer to close its end after we closed ours. */
-const LINGER_MILLIS = 2_000;
+const IGNORE = (): void => {};
 
 /** Maximum time a turn spends on deferred input while no other connection has data. Timers are delayed no
  *  longer than this. */
@@ -29,26 +29,6 @@ const UNPAUSED_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum time to process input that arrived before the end: a peer that refuses us sends the reason
  *  last. */
 const LAST_INPUT_MILLIS = 5;
-
-/** Carries the bytes of a link. A Bun socket implements it as it is, with or without TLS. */
-export interface Transport {
-  /** Takes as much as it can of buf[from, from + length) and returns that number; negative once it is closed.
-   *  After a partial write, it calls the link's flush when there is room again. */
-  write(buf: Uint8Array, from: number, length: number): number;
-  /** For transports that copy what they take: whether a write would take anything. If not, the link's flush
-   *  is called as soon as one would. */
-  isReady?(): boolean;
-  /** Closes after all accepted bytes are sent. */
-  end(): void;
-  terminate(): void;
-  /** Stops reading until resume(); absent if that is not possible. */
-  pause?(): void;
-  resume?(): void;
-  /** Bytes on the wire so far, if they are not those that were written. */
-  readonly wireBytes?: number;
-  /** The socket below has room again; for transports that hold written bytes themselves. */
-  drained?(): void;
-}
 
 /** What a connection carries instead of a session: a stream, which may outlive it. Its input comes through
  *  `Link.input`. */
@@ -335,13 +315,26 @@ export class Link {
   }
 
   #end(): void {
-    const { session, transport } = this;
+    const { session } = this;
     this.isClosed = true;
-    if (session?.abort || this.#isSecuring) transport.terminate();
-    else {
-      transport.end();
-      after(this.clock, LINGER_MILLIS, () => transport.terminate());
-    }
+    // A reset frees unsent messages at once. Before the login there are none.
+    if (session?.abort && !session.isUnauthenticated) this.transport.terminate();
+    else this.endOutput();
     this.#attempt(() => session?.lost(session.closing ?? "Client Closed", this.clock.now()));
+  }
+
+  /** Ends a connection whose TLS handshake failed. `answer` is sent first, if there is one. */
+  refuseTls(answer: Uint8Array | null): void {
+    if (answer !== null) this.write(answer, 0, answer.length);
+    this.isClosed = this.#isSecuring = true;
+    this.#attempt(() => this.session?.lost("TLS Handshake Failure", this.clock.now()));
+    this.endOutput();
+  }
+
+  /** Closes the transport in order, and ignores further input. */
+  endOutput(): void {
+    if (this.input === IGNORE) return;
+    this.input = IGNORE;
+    closeInOrder(this.transport, this.tls !== null || this.#isSecuring, this.clock);
   }
 }

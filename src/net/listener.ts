@@ -1,8 +1,10 @@
 // Listens for TCP connections of clients, gateways, leaf nodes and routes, with or without TLS.
 
 import type { Socket, TCPSocketListener } from "bun";
+import { bytesOf } from "../lib/bytes.ts";
 import { type PortOwner, REOPEN_MILLIS } from "../lib/staged.ts";
 import { authority, listenError } from "../lib/system-error.ts";
+import { REFUSED_CERTIFICATE } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { Driver } from "./driver.ts";
@@ -126,7 +128,8 @@ export class Listener implements PortOwner {
     }
     const acceptor = new TlsAcceptor(this.driver, socket, context, {
       begin: (transport) => this.begin(link, address, transport),
-      failed: (why) => this.#handshakeFailed(link, address, why),
+      explainsRefusal: this.#isForServers,
+      failed: (why, isEncrypted = false) => this.#handshakeFailed(link, address, why, isEncrypted),
       mayHandshake: () => this.#mayHandshake(link, socket),
     });
     acceptor.accept(this.settings);
@@ -139,7 +142,7 @@ export class Listener implements PortOwner {
       descriptors.logRefusal(clock.now(), core.world.log);
       rate.refused++;
       // Closed without an error message: waiting for the peer to read it would keep the descriptor in use.
-      socket.terminate();
+      socket.end();
       return false;
     }
     // A WebSocket gets this refusal as an HTTP response.
@@ -189,7 +192,7 @@ export class Listener implements PortOwner {
     return core.acceptLeaf(address, now, transport);
   }
 
-  #handshakeFailed(link: Link, { ip, port }: Address, why: string): void {
+  #handshakeFailed(link: Link, { ip, port }: Address, why: string, isEncrypted: boolean): void {
     if (link.isClosed) return;
     const { session } = link;
     const { log } = this.driver.core.world;
@@ -200,7 +203,14 @@ export class Listener implements PortOwner {
     const fields = { kind, peer: `${ip}:${port}`, reason: "TLS Handshake Failure" };
     if (kind === "client" && PROBES.includes(why)) log.debug(line, fields);
     else log.error(line, fields);
-    link.close("TLS Handshake Failure");
+    link.refuseTls(
+      isEncrypted && this.#isForServers ? bytesOf(`-ERR '${REFUSED_CERTIFICATE}: ${why}'\r\n`) : null,
+    );
+  }
+
+  /** Servers log an -ERR at any point of their handshake. Clients expect INFO or an HTTP response first. */
+  get #isForServers(): boolean {
+    return this.kind !== "client" && this.kind !== "websocket";
   }
 }
 

@@ -5,7 +5,8 @@ import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { StreamRequest } from "../../sessions/common/stream.ts";
-import type { Carried, Link, Transport } from "../link.ts";
+import type { Carried, Link } from "../link.ts";
+import type { Transport } from "../transport.ts";
 import { Compression, type LinkState, type StreamContext } from "./compression.ts";
 import { Decompression } from "./decompression.ts";
 import { End, endFrame, type PieceFrame } from "./frame.ts";
@@ -195,7 +196,7 @@ export class StreamTransport implements Transport, Carried {
     this.#decompression.close();
     this.#forgetAsked();
     if (reason === "Protocol Violation") this.#link?.write(endFrame(End.Violation), 0, 2);
-    this.#link?.transport.end();
+    this.#link?.endOutput();
     this.events.over(reason, why);
   }
 
@@ -299,7 +300,7 @@ export class StreamTransport implements Transport, Carried {
     }
     if (!this.#isEnding) return;
     this.#hasSentAll = true;
-    link.transport.end();
+    link.endOutput();
   }
 
   drained(): void {

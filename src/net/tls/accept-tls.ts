@@ -18,10 +18,11 @@ import type { ListenerTls } from "./settings.ts";
 import { type Handshake, startTls } from "./start-tls.ts";
 
 /** What the listener does with one connection. */
-export interface Accepting {
+export interface Accepting extends Pick<Handshake, "failed"> {
+  /** As in Handshake. */
+  readonly explainsRefusal: boolean;
   /** Begins the session, whose first output is INFO. */
   begin(transport: SessionTransport): void;
-  failed(why: string): void;
   /** False if there are too many handshakes; the connection is closed then. */
   mayHandshake(): boolean;
 }
@@ -54,7 +55,8 @@ export class TlsAcceptor {
       context,
       names: null,
       done: (peer) => this.#secured(peer),
-      failed: (why) => accepting.failed(why),
+      explainsRefusal: accepting.explainsRefusal,
+      failed: accepting.failed,
     };
   }
 
@@ -76,9 +78,9 @@ export class TlsAcceptor {
     const begun = startTls(this.driver, this.socket, {
       ...handshake,
       timeoutMillis: waitMillis + this.context.timeoutMillis,
-      failed: (why) => {
+      failed: (why, isEncrypted) => {
         clearTimeout(timer);
-        handshake.failed(why);
+        handshake.failed(why, isEncrypted);
       },
       received: () => clearTimeout(timer),
     });

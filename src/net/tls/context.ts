@@ -159,8 +159,9 @@ export class TlsContext {
   /** The reason to refuse a client that connected; null if it is accepted. */
   refusalOfClient(socket: SecureSocket, success: boolean, error: Error | null | undefined): string | null {
     const { verify } = this.#options;
-    if (!success || (verify && !socket.authorized)) return reasonOf(error);
+    if (!success) return reasonOf(error);
     if (verify && socket.getPeerX509Certificate?.() === undefined) return "client sent no certificate";
+    if (verify && !socket.authorized) return reasonOf(error);
     return this.#unpinned(socket);
   }
 

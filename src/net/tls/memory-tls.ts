@@ -5,7 +5,8 @@ import type { X509Certificate } from "node:crypto";
 import { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
 import type { Socket } from "bun";
-import type { Link, Transport } from "../link.ts";
+import type { Link } from "../link.ts";
+import type { Transport } from "../transport.ts";
 import { reasonOf, type SecureSocket, type TlsContext } from "./context.ts";
 
 /** Maximum bytes that may wait for the socket; the rest stays in the output buffer. */

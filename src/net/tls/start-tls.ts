@@ -15,9 +15,13 @@ export interface Handshake {
   readonly names: ServerNames | null;
   /** Absent: that of the context. */
   readonly timeoutMillis?: Millis;
+  /** For a server: the connection stays open after a refused certificate, so that `failed` can say why. It
+   *  must then ignore all input. Otherwise Bun closes the socket, mostly without a TLS alert. */
+  readonly explainsRefusal?: boolean;
   /** The handshake is complete, and the peer is accepted. */
   done(secure: Socket<Link>): void;
-  failed(why: string): void;
+  /** `isEncrypted`: TLS works, and only the peer's certificate is refused. */
+  failed(why: string, isEncrypted?: boolean): void;
   /** The peer sent something. */
   received?(): void;
 }
@@ -37,22 +41,25 @@ export function startTls(
     isOver = true;
     cancelTimer();
     if (secure !== undefined && why === null) handshake.done(secure);
-    else handshake.failed(why ?? "handshake failed");
+    else handshake.failed(why ?? "handshake failed", secure !== undefined);
     driver.planTurn();
   };
   const cancelTimer = after(driver.clock, timeoutMillis, () => end("i/o timeout"));
   const handlers = socketHandlers(driver);
+  const server = handshake.explainsRefusal
+    ? { ...context.server, rejectUnauthorized: false }
+    : context.server;
   const options: TLSUpgradeOptions<Link> & { isServer: boolean } = {
     isServer,
     data: socket.data,
-    tls: isServer ? context.server : context.client(names),
+    tls: isServer ? server : context.client(names),
     socket: {
       ...handlers,
       handshake: (secure, success, error) => {
         const refusal = isServer
           ? context.refusalOfClient(secure, success, error)
           : context.refusalOfServer(secure, success, error, names);
-        end(refusal, secure);
+        end(refusal, success || refusal === null ? secure : undefined);
       },
       close: (secure) => {
         end("connection closed during the handshake");

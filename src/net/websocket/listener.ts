@@ -116,10 +116,7 @@ class WebSocketLink extends Link {
   expect(address: Address, transport: SessionTransport): void {
     this.#address = address;
     this.#tls = transport;
-    this.#timer = setTimeout(() => {
-      this.input = DROP;
-      this.transport.terminate();
-    }, this.options().handshakeTimeoutMillis);
+    this.#timer = setTimeout(() => this.endOutput(), this.options().handshakeTimeoutMillis);
   }
 
   protected override decode(session: Session, chunk: Uint8Array): number {
@@ -203,13 +200,12 @@ class WebSocketLink extends Link {
   }
 
   #respond(status: number, headers = ""): void {
-    this.input = DROP;
     const text = STATUS_TEXT[status]!;
     this.#send(
       `HTTP/1.1 ${status} ${text}\r\nSec-Websocket-Version: 13\r\nContent-Type: text/plain\r\n${headers}` +
         `Content-Length: ${text.length + 1}\r\nConnection: close\r\n\r\n${text}\n`,
     );
-    this.transport.end();
+    this.endOutput();
   }
 
   /** Short enough for the send buffer of a new socket. */

@@ -2,7 +2,7 @@
 // the output buffer knows how many bytes are pending. Source: leafnode.md §15.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { Transport } from "../link.ts";
+import type { Transport } from "../transport.ts";
 import { closeFrame, messageFrame, pongFrame } from "./frames.ts";
 
 /** Maximum bytes of one message: less than the default max_payload of nats-server, which limits what it
@@ -28,7 +28,8 @@ const CLOSE_CODE = 1_000;
 export class AcceptedWebSocket implements Transport {
   /** Frame bytes that the transport has not taken yet. */
   #rest: Uint8Array = NOTHING;
-  #isEnding = false;
+  /** Ends the transport below, after the last frame; null while the WebSocket is open. */
+  #endBelow: (() => void) | null = null;
   #isClosed = false;
 
   constructor(
@@ -53,10 +54,19 @@ export class AcceptedWebSocket implements Transport {
   }
 
   end(): void {
-    this.#isEnding = true;
+    this.#close(() => this.transport.end());
+  }
+
+  shutdown(): void {
+    this.#close(() => this.transport.shutdown?.());
+  }
+
+  #close(endBelow: () => void): void {
+    if (this.#endBelow !== null) return endBelow();
+    this.#endBelow = endBelow;
     if (!this.#sendRest()) return;
     this.#send(closeFrame(CLOSE_CODE));
-    if (this.#rest.length === 0) this.transport.end();
+    if (this.#rest.length === 0) endBelow();
   }
 
   terminate(): void {
@@ -81,7 +91,7 @@ export class AcceptedWebSocket implements Transport {
     if (this.#rest.length === 0) return !this.#isClosed;
     this.#send(this.#rest);
     if (this.#rest.length > 0 || this.#isClosed) return false;
-    if (this.#isEnding) this.transport.end();
+    this.#endBelow?.();
     return true;
   }
 

@@ -47,8 +47,12 @@ export type CloseReason =
 /** Why a connection is down, as shown everywhere. */
 export type DownReason = CloseReason | "Dial Failed" | "Disabled" | "Not Connected Yet";
 
+/** How the -ERR begins with which Isthmus refuses the certificate of another server. */
+export const REFUSED_CERTIFICATE = "Your certificate is refused";
+
 /** Errors that close the connection, in the wording of nats-server and of this server. */
 const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
+  [new RegExp(REFUSED_CERTIFICATE), "TLS Handshake Failure"],
   [/authorization violation/i, "Authentication Failure"],
   [/authentication timeout/i, "Authentication Timeout"],
   [/authentication expired/i, "Authentication Expired"],
