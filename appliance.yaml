@@ -332,7 +332,7 @@ gateway:
     # Also: thresholds, rtts, rtt.
     #rtt_thresholds: [10ms, 50ms, 100ms]
 
-  # Connections to each nats-server of the cluster, if it has gateways; -1: one. The same on all servers.
+  # Connections to each nats-server of the cluster; -1: one. The same on all servers.
   #pool_size: 3
 
   # Accounts with a further connection of their own to each of them. The same on all servers.

@@ -16,7 +16,7 @@ export function routeOptions(
 ): RouteOptions | null {
   const { cluster, client, gateway, leaf, webSocket, identity: who } = configuration;
   if (cluster === null) return null;
-  const { listen, advertise, tls, pingMillis, poolSize, accounts, isBridge, ...rest } = cluster;
+  const { listen, advertise, tls, pingMillis, accounts, isBridge, ...rest } = cluster;
   const name = configuration.clusterName ?? identity.serverName;
   const urlOf = (of: Parameters<typeof gatewayAddress>[0], port: number): string => {
     const address = gatewayAddress({ ...of, listen: { ...of.listen, port } });
@@ -26,8 +26,6 @@ export function routeOptions(
   const bridge = isBridge && gateway !== null ? gateway.name : null;
   return {
     ...rest,
-    // Only responses of regions need it.
-    poolSize: gateway !== null && bridge === null ? poolSize : 0,
     dedicated: new Set([...accounts, who.systemAccount]),
     bridge,
     identity: {

@@ -18,6 +18,8 @@ const OWN = 0;
 const RIGHT = 1;
 const STRANGER = 2;
 const NAMESAKE = 3;
+/** Connections to one nats-server, with that of the system account. */
+const POOL = 4;
 
 describeWith(
   "an appliance with three nats-servers in its list, one of which is right",
@@ -62,7 +64,8 @@ describeWith(
         "write another server_name in one of them",
       ])
         await until(advice, () => world.member("M", OWN).log.includes(advice));
-      expect((await routez()).routes.map(({ remote_name }) => remote_name)).toEqual(["M2"]);
+      await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
+      expect((await routez()).routes.map(({ remote_name }) => remote_name)).toEqual(Array(POOL).fill("M2"));
     });
 
     test("it does not connect to itself", async () => {
@@ -103,7 +106,7 @@ describeWith(
       const { process } = world.member("M", RIGHT);
       process.freeze();
       await until("the route is closed", () =>
-        world.member("M", OWN).log.includes("closed: Stale Connection"),
+        world.member("M", OWN).log.split("closed: Stale Connection").length > POOL,
       );
       expect((await routez()).routes).toEqual([]);
       process.thaw();

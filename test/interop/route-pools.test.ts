@@ -86,7 +86,9 @@ for (const kind of KINDS) {
       const heard = await Promise.all(all.map((client) => collect(client, "moved")));
       const [first, real, last] = world.members("M");
       for (const member of [first!, last!]) await member.reload(own);
-      await until("the log has advice", () => first!.log.includes("write the same cluster.accounts in both"));
+      await until("the log has advice", () =>
+        first!.log.includes("write the same cluster.accounts and system_account in both"),
+      );
       await real!.reload(own);
       let round = 0;
       // The routes may be opened again after the first ones.

@@ -1,5 +1,4 @@
-// Clusters of appliances with nats-servers of several releases, with pools and dedicated accounts, which the
-// appliance does not have.
+// Clusters of appliances with nats-servers of several releases, with and without pools.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject, Kind } from "../support/member.ts";
@@ -13,19 +12,25 @@ setDefaultTimeout(40_000);
 guardProcesses();
 
 const COUNT = 50;
-const PEERS: readonly (readonly [what: string, kind: Kind, cluster: JsonObject])[] = [
-  ["2.15 with a pool and a dedicated account", "2.15", { pool_size: 5, accounts: [ACCOUNT] }],
+const PEERS: readonly (readonly [what: string, kind: Kind, cluster: JsonObject, own?: JsonObject])[] = [
+  [
+    "2.15 with a pool and a dedicated account",
+    "2.15",
+    { pool_size: 5, accounts: [ACCOUNT] },
+    { accounts: [ACCOUNT] },
+  ],
+  ["2.15 with a pool that Isthmus lacks", "2.15", { pool_size: 5, accounts: [ACCOUNT] }, { pool_size: -1 }],
   ["2.15 without a pool", "2.15", { pool_size: -1 }],
   ["2.10", "2.10", {}],
   ["2.9", "2.9", {}],
 ];
 
-for (const [what, kind, cluster] of PEERS) {
+for (const [what, kind, cluster, own = {}] of PEERS) {
   describeWith(`two nats-servers ${what}, and an appliance`, ["isthmus", kind], () => {
     let world: RouteWorld;
     beforeAll(async () => {
       world = await RouteWorld.start(
-        { name: "M", kinds: [kind, "isthmus", kind], cluster: (index) => (index === 1 ? {} : cluster) },
+        { name: "M", kinds: [kind, "isthmus", kind], cluster: (index) => (index === 1 ? own : cluster) },
         { name: "E", kinds: [kind, kind], leafOf: "M" },
       );
     });

@@ -131,7 +131,7 @@ export const CLUSTER = block(
     ),
     pool_size: key(
       count("connections", { min: -1, max: 100 }),
-      "Connections to each nats-server of the cluster, if it has gateways; -1: one. The same on all servers.",
+      "Connections to each nats-server of the cluster; -1: one. The same on all servers.",
       { default: POOL_SIZE },
     ),
     accounts: key(

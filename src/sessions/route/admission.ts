@@ -61,13 +61,16 @@ export function slotRefusal(info: RouteInfo, { poolSize, dedicated }: RouteOptio
   }
   if (dedicated.has(slot)) return null;
   const why = `Server "${serverName}" has a route of its own for account "${slot}", and this server has not`;
-  const fix = "write the same cluster.accounts in both";
+  const fix = "write the same cluster.accounts and system_account in both";
   return ["Protocol Violation", `${why}: ${fix}`, `No route for account "${slot}"`];
 }
 
 const ADVICE = [
   [/route pool size/, ": write the same cluster.pool_size in both"],
-  [/No route for account/, ": write the same cluster.accounts in both"],
+  [
+    /No route for account|Unable to lookup account/,
+    ": write the same cluster.accounts and system_account in both",
+  ],
 ] as const;
 
 /** Returns a log line for the error with which another server refuses this one. */
