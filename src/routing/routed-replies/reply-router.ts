@@ -15,7 +15,12 @@ import type { Millis } from "../../lib/clock.ts";
 import { hash4, hash6 } from "../../lib/digest.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { isServiceReply, MAPPED_BYTES, mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
+import {
+  behindPrefixes,
+  isServiceReply,
+  MAPPED_BYTES,
+  mappedPrefixBytes,
+} from "../../protocol/subject/reserved.ts";
 import { Source } from "../../sessions/common/kind.ts";
 import type { RoutedReply } from "../../sessions/common/routed-replies.ts";
 import { countDenied } from "../../sessions/gateway/outbound-account.ts";
@@ -108,6 +113,7 @@ export class ReplyRouter {
     const hasServer = prefixBytes === MAPPED_BYTES && this.#isOwnCluster(buf, subjectFrom, prefixBytes);
     const session = hasServer ? this.#serverOf(account, buf, subjectFrom) : undefined;
     if (session === undefined) return this.deliver(frame, prefixBytes, now);
+    if (!session.out.allows(buf, behindPrefixes(buf, subjectFrom, frame.subjectTo), frame.subjectTo)) return;
     const name = session.share.fieldOf(account);
     const { sent } = this.host.routes.flowsOf(account);
     const target = { session, account: name, sent, origins: [""], chosenBy: NO_QUEUE, chosenBytes: 0 };

@@ -11,12 +11,12 @@ import {
 import type { LeafSession } from "./session.ts";
 
 /** @hot `_R_.` and `$JS.ACK.` pass unchecked, as in nats-server (leafnode.md §8). A routed reply is checked
- *  by the subject behind its prefixes. Only a hub that we connected to may send any: it forwards what was
- *  allowed at its origin. A peer that connected to us and claims to be a hub has the permissions of its
- *  login. */
+ *  by the subject behind its prefixes. A hub that we connected to forwards what was allowed at its origin, so
+ *  only our own deny_imports applies to its routed replies. A peer that connected to us and claims to be a
+ *  hub has the permissions of its login. */
 export function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = behindPrefixes(buf, start, to);
-  if (from > start && link.solicited && !link.isHub) return true;
+  if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;
   if (link.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
   return isJetStreamAck(buf, from, to) || (link.answers?.use(textOf(buf, start, to)) ?? false);
 }

@@ -67,6 +67,8 @@ export abstract class LeafSession extends CompressibleSession {
   /** Subjects that we may send to the peer, and that it may send to us. */
   out = SubjectFilter.ALL;
   in = SubjectFilter.ALL;
+  /** The part of `in` that our own deny_imports sets. */
+  imports = SubjectFilter.ALL;
   /** Permissions that name queue groups: what must not be sent to those. */
   groups = SubscribeFilter.ALL;
   /** Replies that the peer may publish in addition to its permissions; null: none. */

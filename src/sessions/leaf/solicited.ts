@@ -82,6 +82,7 @@ export class LeafSolicited extends HubSession {
     const by = awaited?.mark ?? null;
     super(id, egress, remote, log, transport, identity, limits, options, core, host, now, secret, silent, by);
     this.#secure = transport.secure;
+    this.imports = SubjectFilter.ALL.alsoDenying({ deny: options.denyImports });
     this.isolated = options.isolate;
     this.stepDeadline = now + options.firstInfoTimeoutMillis;
     this.reader.payloadMax = identity.maxPayload;

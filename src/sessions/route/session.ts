@@ -29,7 +29,7 @@ import {
   type ServerAddresses,
 } from "../../protocol/route-documents.ts";
 import { routeConnectLine, routeInfoLine, routeRegionsLine } from "../../protocol/route-writer.ts";
-import { isJetStreamOwn } from "../../protocol/subject/reserved.ts";
+import { behindPrefixes, isJetStreamOwn } from "../../protocol/subject/reserved.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { DEDICATED_ROUTE, OLD_ROUTE, ROUTE } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
@@ -162,7 +162,7 @@ export class RouteSession extends CompressibleSession {
     const { buf, originFrom, originTo, subjectFrom, subjectTo, size } = this.core.frame;
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += size;
-    if (!this.in.isOpen && !this.in.allows(buf, subjectFrom, subjectTo)) {
+    if (!this.in.isOpen && !this.in.allows(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo)) {
       counters[Count.Refused]!++;
       return;
     }

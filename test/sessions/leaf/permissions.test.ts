@@ -257,6 +257,14 @@ describe("deny_imports and deny_exports of a remote", () => {
   const denied = { denyImports: ["in.>"], denyExports: ["out.>"] };
   const allowing = { export: { allow: ["out.a", "b"], deny: ["x"] }, import: { allow: ["in.a", "b"] } };
 
+  test("apply to the subject behind the prefix of a routed reply", () => {
+    const { hub, client } = hubOf({}, denied);
+    client.send("SUB > 1");
+    for (const prefix of ["_GR_.NUmM6c.aaaaaa.", "$GR.559a."])
+      hub.send(`LMSG ${prefix}in.a 1\r\nx`, `LMSG ${prefix}b 1\r\ny`);
+    expect(client.received()).toEqual(["MSG b 1 1", "y", "MSG b 1 1", "y"]);
+  });
+
   test.each([
     ["alone", {}],
     ["together with the hub's permissions", allowing],

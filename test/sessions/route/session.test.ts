@@ -1,6 +1,7 @@
 // Routes line by line, in virtual time: the handshake, its refusals, and who hears of whose interest.
 
 import { describe, expect, test } from "bun:test";
+import { hash6 } from "../../../src/lib/digest.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import { SERVER_ID, SERVER_NAME, TestServer } from "../../support/test-server.ts";
 
@@ -227,6 +228,25 @@ describe("interest and messages", () => {
     expect(client.received()).toEqual(["MSG in.c 3 1", "x"]);
   });
 
+  test.each([
+    { allow: null, deny: ["secret"] },
+    { allow: ["open"], deny: [] },
+  ])("permissions %j apply to the subject behind the prefix of a routed reply", (rule) => {
+    const server = new TestServer({ route: { import: rule, export: rule } });
+    const client = server.client({ user: "a", pass: "a" });
+    client.send("SUB > 1");
+    const peer = server.route("B");
+    const replies = (id: string) =>
+      ["secret", "open"].map((subject) => `RMSG ACC _GR_.${hash6("A")}.${hash6(id)}.${subject} 1\r\nx`);
+    client.received();
+    peer.send(...replies(SERVER_ID));
+    expect(client.received()).toEqual(["MSG open 1 1", "x"]);
+    const region = server.inbound("R");
+    peer.received();
+    region.send(...replies("NB"));
+    expect(peer.received().join("\r\n")).toBe(replies("NB")[1]!);
+  });
+
   test("servers before 2.10 do not name the cluster when interest of leaf nodes ends", () => {
     const server = new TestServer({ route: {} });
     const peer = server.route("B", { ln: undefined, lnocu: undefined });
@@ -317,7 +337,7 @@ describe("a pool", () => {
       ["-ERR 'Invalid route pool index: 3 - pool size is 3'"],
       ["-ERR 'No route for account \"ACC\"'"],
     ]);
-    expect(server.logged("write the same cluster.accounts in both")).toHaveLength(1);
+    expect(server.logged("write the same cluster.accounts and system_account in both")).toHaveLength(1);
   });
 
   test("the server that dials opens as many connections as the other one has, while the first one lives", () => {
