@@ -48,6 +48,11 @@ export class AccountConnections {
     return true;
   }
 
+  /** Number of the account's clients that are logged in. */
+  clientCount(account: string): number {
+    return this.#groups.get(account)?.clients.size ?? 0;
+  }
+
   /** How each logged-in connection logged in. */
   admissions(): Iterable<readonly [Member, Admission]> {
     return this.#admissions;

@@ -88,8 +88,9 @@ export class ConfiguredUsers {
     this.#unknownUsers = new UnknownUsers(options.users, names.seed);
   }
 
+  /** Whether a client must present credentials, which it need not with no_auth_user. */
   authRequired(webSocket: boolean): boolean {
-    return !this.#isOpen && this.#noAuthUser(webSocket) === null;
+    return !this.isOpen && this.#noAuthUser(webSocket) === null;
   }
 
   /** Whether some user logs in by signature, so that INFO must have a nonce to sign. */
@@ -101,8 +102,8 @@ export class ConfiguredUsers {
     return this.options.operator != null;
   }
 
-  /** Whether no login is required. */
-  get #isOpen(): boolean {
+  /** Whether no login is configured. */
+  get isOpen(): boolean {
     if (this.#isOperated || this.options.admitsGuests === true) return false;
     return this.#users.size === 0 && this.#keys.size === 0 && this.options.token === null;
   }
@@ -130,7 +131,7 @@ export class ConfiguredUsers {
     const { webSocket } = from;
     const { token } = this.options;
     const noAuthUser = this.#noAuthUser(webSocket);
-    if (this.#isOpen) return this.#global();
+    if (this.isOpen) return this.#global();
     if (asked.nkey !== "" && this.#keys.size > 0) {
       const user = this.#keys.get(asked.nkey);
       // The user of connections without credentials needs none, so it needs no signature either.
@@ -170,7 +171,7 @@ export class ConfiguredUsers {
         this.#bound(known.user, known.account ?? own.account),
       );
     }
-    return own !== null && this.#isOpen
+    return own !== null && this.isOpen
       ? this.#bound("", own.account)
       : this.login(asked, from, matches, mapsCertificates);
   }

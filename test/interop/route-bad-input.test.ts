@@ -105,8 +105,9 @@ describeWith(
     test("a server that falls silent is given up, and found again", async () => {
       const { process } = world.member("M", RIGHT);
       process.freeze();
-      await until("the route is closed", () =>
-        world.member("M", OWN).log.split("closed: Stale Connection").length > POOL,
+      await until(
+        "the route is closed",
+        () => world.member("M", OWN).log.split("closed: Stale Connection").length > POOL,
       );
       expect((await routez()).routes).toEqual([]);
       process.thaw();

@@ -81,19 +81,22 @@ describe("events", () => {
     expect(speaking.works).toBe(0);
   });
 
-  test("of an account's connections are sent at most once a second, however many connect", () => {
+  test("of an account's connections are sent at once when their number changes, and counted in full once a second", () => {
     const speaking = new Speaking();
     const { server: isthmus, client } = speaking;
+    const counts = () => speaking.hears().map(({ conns }) => conns);
     client.send("SUB $SYS.ACCOUNT.ACC.SERVER.CONNS 2");
-    for (let i = 0; i < 20; i++) isthmus.client({ user: "a", pass: "a" });
+    const peers = [1, 2, 3].map(() => isthmus.client({ user: "a", pass: "a" }));
+    peers[0]!.send("PUB a 1", "x");
     for (let i = 0; i < 9; i++) isthmus.wait(100);
-    const [event, ...others] = speaking.hears();
-    expect([event!["conns"], others]).toEqual([20, []]);
-    for (const session of isthmus.core.clients)
-      if (session.account === isthmus.account("ACC")) session.close("Kicked");
+    expect(counts()).toEqual([3]);
+    for (const peer of peers) peer.disconnect();
     isthmus.settle();
+    expect(speaking.hears()).toMatchObject(
+      [2, 1, 0].map((conns) => ({ conns, total_conns: conns, received: { msgs: 1 } })),
+    );
     for (let i = 0; i < 12; i++) isthmus.wait(100);
-    expect(speaking.hears().map(({ conns }) => conns)).toEqual([0]);
+    expect(counts()).toEqual([0]);
     // No connections are left for events.
     for (let i = 0; i < 400; i++) isthmus.wait(100);
     expect(speaking.hears()).toEqual([]);

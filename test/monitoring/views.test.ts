@@ -176,6 +176,14 @@ describe("/varz", () => {
     });
   });
 
+  test("has auth_required also with no_auth_user", () => {
+    const { source } = new MonitoredInstance({
+      ...OPTIONS,
+      accounts: { ...OPTIONS.accounts, noAuthUser: "ann" },
+    });
+    expect(varz(source, LISTENER)).toMatchObject({ auth_required: true });
+  });
+
   test("has nats-server's version, and product and its version in the metadata", () => {
     const shown = varz(subscribed().source, LISTENER);
     expect(shown).toMatchObject({

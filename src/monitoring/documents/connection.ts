@@ -138,7 +138,9 @@ export function inAccount(core: Core, name: string): (session: { readonly accoun
 
 /** Connections after their handshake that are neither closing nor broken, sorted by id. */
 export function linkedLeafs(core: Core): LeafSession[] {
-  return [...(core.leafs?.all ?? [])]
-    .filter((leaf) => leaf.ready && leaf.closing === null && leaf.awaySince === NEVER)
-    .sort((a, b) => a.id - b.id);
+  return [...(core.leafs?.all ?? [])].filter(isLinked).sort((a, b) => a.id - b.id);
+}
+
+export function isLinked({ ready, closing, awaySince }: LeafSession): boolean {
+  return ready && closing === null && awaySince === NEVER;
 }

@@ -69,7 +69,7 @@ function identity(
     host: listen.host,
     port: listen.port,
     ...omitEmpty({
-      auth_required: core.users.authRequired(false),
+      auth_required: !core.users.isOpen,
       tls_required: tls?.allowClear === false,
       tls_verify: tls?.verify ?? false,
       connect_urls: [...new Set(urls)].filter((url) => url !== ""),

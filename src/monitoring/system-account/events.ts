@@ -13,13 +13,14 @@ import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { identityFields, nameTag } from "../documents/account-jwt.ts";
 import { accstatz } from "../documents/accstatz.ts";
+import { isLinked } from "../documents/connection.ts";
 import { type Document, omitEmpty } from "../documents/document.ts";
 import { nanosOf, timeText } from "../documents/format.ts";
 import type { Sliced } from "../slices.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 
-/** Minimum interval between counts of the accounts' connections. */
+/** Minimum interval between full counts, which add up the traffic of all connections. */
 const COUNT_MILLIS = 1_000;
 /** Interval at which unchanged counts are published again. */
 const REPEAT_MILLIS = 30_000;
@@ -47,6 +48,8 @@ export class ConnectionEvents {
   readonly #core: Core;
   /** Accounts whose connection counts are published, and the time of the next one. */
   readonly #nextCountAt = new Map<string, Millis>();
+  /** The count that was published last, by account. */
+  readonly #published = new Map<string, AccountStat>();
   #notBefore: Millis = 0;
 
   constructor(
@@ -59,7 +62,7 @@ export class ConnectionEvents {
   joined(session: Session, now: Millis): void {
     if (!isClientOrLeaf(session) || session.account === 0) return;
     const account = this.#accountOf(session);
-    this.#nextCountAt.set(account, DUE);
+    this.#countChanged(account);
     if (session instanceof LeafSession) this.#publishLeafConnect(account);
     const subject = `$SYS.ACCOUNT.${account}.CONNECT`;
     if (!this.#core.system.isWanted(subject)) return;
@@ -75,8 +78,32 @@ export class ConnectionEvents {
     if (REFUSALS.includes(reason))
       this.#publishDisconnect(`$SYS.SERVER.${this.server.id}.CLIENT.AUTH.ERR`, session, end);
     const account = this.#accountOf(session);
-    if (session.account !== 0) this.#nextCountAt.set(account, DUE);
     this.#publishDisconnect(`$SYS.ACCOUNT.${account}.DISCONNECT`, session, end);
+    if (session.account !== 0) this.#countChanged(account);
+  }
+
+  /** Other servers apply the account's limit to the sum of all counts, and a client that leaves may connect
+   *  to one of them a millisecond later. So the new number leaves at once, with the traffic of the last full
+   *  count. */
+  #countChanged(account: string): void {
+    this.#nextCountAt.set(account, DUE);
+    const last = this.#published.get(account);
+    if (last !== undefined && last.total_conns !== this.#connections(account).total_conns)
+      this.#publishCount(account, last);
+  }
+
+  #connections(account: string) {
+    const core = this.#core;
+    const conns = core.connections.clientCount(account);
+    const leafnodes = core.leafsOf(core.accounts.idOf(account)).filter(isLinked).length;
+    return { conns, leafnodes, total_conns: conns + leafnodes };
+  }
+
+  #publishCount(account: string, full: AccountStat): void {
+    const count = { ...full, ...this.#connections(account) };
+    this.#published.set(account, count);
+    const event = { ...this.server.event("account_connections"), ...count };
+    for (const subject of this.#wantedCounts(account)) this.#publish(subject, event);
   }
 
   tick(now: Millis): void {
@@ -84,28 +111,24 @@ export class ConnectionEvents {
     const due = [...this.#nextCountAt].filter(([, at]) => at <= now).map(([account]) => account);
     if (due.length === 0) return;
     this.#notBefore = now + COUNT_MILLIS;
-    const wanted = new Map<string, readonly string[]>();
-    for (const account of due) {
-      // nats-server does not publish counts of the global account.
-      const subjects = account === GLOBAL_ACCOUNT ? [] : this.#wantedCounts(account);
-      if (subjects.length > 0) wanted.set(account, subjects);
-      this.#nextCountAt.set(account, now + REPEAT_MILLIS);
-    }
-    if (wanted.size === 0 || this.wiring.defer(() => this.#publishCounts(wanted))) return;
-    for (const account of wanted.keys()) this.#nextCountAt.set(account, DUE); // Too much is queued.
+    for (const account of due) this.#nextCountAt.set(account, now + REPEAT_MILLIS);
+    // nats-server does not publish counts of the global account.
+    const wanted = due.filter(
+      (account) => account !== GLOBAL_ACCOUNT && this.#wantedCounts(account).length > 0,
+    );
+    if (wanted.length === 0 || this.wiring.defer(() => this.#publishCounts(wanted))) return;
+    for (const account of wanted) this.#nextCountAt.set(account, DUE); // Too much is queued.
   }
 
-  /** `wanted`: the subjects of each account's count. */
-  *#publishCounts(wanted: ReadonlyMap<string, readonly string[]>): Sliced<void> {
+  *#publishCounts(accounts: readonly string[]): Sliced<void> {
     const counts = yield* this.#counts();
-    for (const [account, subjects] of wanted) {
+    for (const account of accounts) {
       yield;
       const count = counts.get(account);
       if (count === undefined) continue;
       if (count.total_conns === 0 && this.#nextCountAt.get(account) !== DUE)
         this.#nextCountAt.delete(account);
-      const event = { ...this.server.event("account_connections"), ...count };
-      for (const subject of subjects) this.#publish(subject, event);
+      this.#publishCount(account, count);
     }
   }
 
