@@ -35,9 +35,6 @@ gateway:
   # Name of this cluster in the super-cluster. Required, and unique for each cluster.
   name: region-a
 
-  # Name that the servers beside one cluster have in common. They spread the accounts when they start together.
-  #pair: east
-
   # host:port to listen on for gateway connections, instead of host and port.
   listen: 127.0.0.1:7222
 

@@ -54,11 +54,8 @@ export function reportOtherKey(block: Block, entry: WrittenEntry, path: Path, pl
     places.at(entry.place, here, `without effect: ${isIgnored ? what : `${what} is disabled`}`, "warning");
     return false;
   }
-  places.at(
-    entry.place,
-    here,
-    `${unsupported.isRemoved ? "no longer supported" : "not supported yet"}: ${what}${advice === undefined ? "" : `; ${advice}`}`,
-  );
+  const verdict = unsupported.isRemoved ? "no longer supported" : "not supported yet";
+  places.at(entry.place, here, `${verdict}: ${what}${advice === undefined ? "" : `; ${advice}`}`);
   return true;
 }
 
