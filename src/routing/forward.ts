@@ -20,6 +20,7 @@ import type { RoutingHost } from "./host.ts";
 import { ImportRouter } from "./imports/import-router.ts";
 import { SubjectMapper } from "./mapper.ts";
 import { type MessageView, type MessageViews, newView, stripReplyPrefix, viewOf } from "./message-view.ts";
+import { MessageWriter } from "./message-writer.ts";
 import { isForAny, isNamed } from "./queue-list.ts";
 import { Resolver } from "./resolve.ts";
 import { ReplyRouter } from "./routed-replies/reply-router.ts";
@@ -53,7 +54,10 @@ export class Forwarder {
     this.#mapper = new SubjectMapper(host);
     const { fastPathMemory, generations } = host;
     // The fast path uses the same random state.
-    this.delivery = new Delivery(new SeededRandom(host.random.uint32(), fastPathMemory?.randomState));
+    this.delivery = new Delivery(
+      new SeededRandom(host.random.uint32(), fastPathMemory?.randomState),
+      new MessageWriter(),
+    );
     this.fastPath =
       fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
     this.importRouter = new ImportRouter(host, this, host.interest);

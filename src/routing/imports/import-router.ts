@@ -58,7 +58,7 @@ export class ImportRouter {
     from: Sender | null,
     now: Millis,
   ): number {
-    if (this.forwarder.delivery.traceOnly) return 0;
+    if (this.forwarder.delivery.writer.traceOnly) return 0;
     // Copies, because the calls below may reuse the caller's objects.
     const own = { ...sent };
     let reached = this.#toImporters(frame, { ...shown }, own, set, from, now);
@@ -114,7 +114,7 @@ export class ImportRouter {
     now: Millis,
   ): number {
     for (const { subscription, subject } of clients) {
-      this.forwarder.delivery.toClient(frame, viewAs(shown, subject), subscription);
+      this.forwarder.delivery.writer.toClient(frame, viewAs(shown, subject), subscription);
     }
     let reached = clients.length;
     // A spoke may get its own message back, because its cluster has not seen it in the other account. A hub

@@ -5,11 +5,11 @@ import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind } from "../../sessions/common/kind.ts";
-import type { Delivery } from "../delivery.ts";
+import { Delivery } from "../delivery.ts";
 import type { RoutingHost } from "../host.ts";
 import type { Sender } from "../targets.ts";
 import { Trace } from "./trace.ts";
-import { TraceDelivery } from "./trace-delivery.ts";
+import { TraceWriter } from "./trace-writer.ts";
 
 /** Delivers the current message; null for the usual delivery. */
 type Deliver = (delivery: Delivery | null) => void;
@@ -31,7 +31,7 @@ export class Tracer {
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
     };
-    deliver(new TraceDelivery(host.random, trace, names));
+    deliver(new Delivery(host.random, new TraceWriter(trace, names)));
     host.system.traced(trace);
   }
 }

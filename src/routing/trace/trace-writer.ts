@@ -1,12 +1,11 @@
-// Delivers a traced message: records each target, and gives each server its hop number. With a trace-only
+// Writes a traced message: records each target, and gives each server its hop number. With a trace-only
 // message, clients get nothing.
 
-import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { Delivery } from "../delivery.ts";
 import type { MessageView } from "../message-view.ts";
+import { MessageWriter } from "../message-writer.ts";
 import type { GatewayTarget, LeafTarget, RouteTarget } from "../targets.ts";
 import { HeaderCopy, moved } from "./header-copy.ts";
 import {
@@ -26,17 +25,16 @@ export interface TraceNames {
   subscriptionSubject(subscription: Subscription): string;
 }
 
-export class TraceDelivery extends Delivery {
+export class TraceWriter extends MessageWriter {
   readonly #hops = new HeaderCopy(HOP);
   /** Disables the trace in copies that leave the traced account. */
   readonly #untraced = new HeaderCopy(DESTINATION);
 
   constructor(
-    random: Random,
     private readonly trace: Trace,
     private readonly names: TraceNames,
   ) {
-    super(random);
+    super();
     this.traceOnly = trace.only;
   }
 
@@ -47,18 +45,18 @@ export class TraceDelivery extends Delivery {
     if (!this.trace.only) super.toClient(frame, seen, subscription);
   }
 
-  protected override leafLine(frame: Frame, seen: MessageView, target: LeafTarget): void {
+  override toLeaf(frame: Frame, seen: MessageView, target: LeafTarget): void {
     const { session } = target;
     const traced = this.#toServer(frame, session, session.account);
-    if (traced !== null) super.leafLine(traced, moved(seen, frame, traced), target);
+    if (traced !== null) super.toLeaf(traced, moved(seen, frame, traced), target);
   }
 
-  protected override routeLine(frame: Frame, seen: MessageView, target: RouteTarget, origin: string): void {
+  override toRoute(frame: Frame, seen: MessageView, target: RouteTarget, origin: string): void {
     const traced = this.#toServer(frame, target.session, frame.account);
-    if (traced !== null) super.routeLine(traced, moved(seen, frame, traced), target, origin);
+    if (traced !== null) super.toRoute(traced, moved(seen, frame, traced), target, origin);
   }
 
-  protected override gatewayLine(
+  override toGateway(
     frame: Frame,
     seen: MessageView,
     target: GatewayTarget,
@@ -68,7 +66,7 @@ export class TraceDelivery extends Delivery {
   ): void {
     const traced = this.#toServer(frame, target.session, frame.account);
     if (traced === null) return;
-    super.gatewayLine(traced, moved(seen, frame, traced), target, prefix, queues, queuesBytes);
+    super.toGateway(traced, moved(seen, frame, traced), target, prefix, queues, queuesBytes);
   }
 
   /** Returns the message for a server; null if it gets none. */
