@@ -48,7 +48,7 @@ function* coreState(core: Core): Sliced<object> {
       account_generations: yield* generationsOf(core),
       cache_slots: core.options.cacheSlots,
       cached_answers: core.forwarder.cache.count,
-      mapped_replies_lost: core.forwarder.replies.lost,
+      mapped_replies_lost: core.forwarder.lostResponses,
     },
     sessions: waiting.items.map((session) => sessionState(session, core.now())),
   };

@@ -12,7 +12,7 @@ import { Kind } from "../sessions/common/kind.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import { type MessageView, type MessageViews, type ReplyRoute, viewAs } from "./message-view.ts";
+import { type MessageView, type MessageViews, viewAs, type WayBack } from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
 import { isFrom, isOfOrigin, isWanted } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
@@ -54,7 +54,7 @@ export class Delivery {
   fanOut(
     frame: Frame,
     { plain, queues, leafs, routes, imports }: LocalTargets,
-    { sent, shown, route }: MessageViews,
+    { forServers, forClients, wayBack }: MessageViews,
     from: LocalSender | null,
     listed: boolean,
     now: Millis,
@@ -64,8 +64,8 @@ export class Delivery {
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
       if (subscription.session === except) continue;
-      if (route !== null) remember(subscription.session, frame, shown, route);
-      this.writer.toClient(frame, shown, subscription);
+      if (wayBack !== null) remember(subscription.session, frame, forClients, wayBack);
+      this.writer.toClient(frame, forClients, subscription);
       reached++;
     }
     if (!listed || frame.queuesTo > frame.queuesFrom) {
@@ -74,12 +74,14 @@ export class Delivery {
         const queue = queues[i]!;
         if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;
         const imported = imports === null ? undefined : imports.groups.get(queue);
-        if (this.#toQueueGroup(frame, shown, queue, except, imported)) reached++;
-        if (route !== null && this.#chosen !== null) remember(this.#chosen, frame, shown, route);
+        if (this.#toQueueGroup(frame, forClients, queue, except, imported)) reached++;
+        if (wayBack !== null && this.#chosen !== null) remember(this.#chosen, frame, forClients, wayBack);
       }
     }
-    if (routes.length > 0) reached += this.toRoutes(frame, sent, routes, from, now, route);
-    return leafs.length === 0 ? reached : reached + this.toLeafs(frame, sent, leafs, from, now, route);
+    if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, now, wayBack);
+    return leafs.length === 0
+      ? reached
+      : reached + this.toLeafs(frame, forServers, leafs, from, now, wayBack);
   }
 
   /** Delivers to one member of the group: a client, else a leaf node. Other servers and leaf nodes are only
@@ -87,7 +89,7 @@ export class Delivery {
    *  servers. Skips `except` and everything of its origin. */
   #toQueueGroup(
     frame: Frame,
-    shown: MessageView,
+    forClients: MessageView,
     queue: QueueTarget,
     except: Session | null,
     imported: readonly ImportedSubscription[] | undefined,
@@ -104,7 +106,7 @@ export class Delivery {
       const member = other === null ? members[at]! : other.subscription;
       if (member.session === except || member.session.egress.full) continue;
       if (other === null) this.#chosen = member.session;
-      this.writer.toClient(frame, other === null ? shown : viewAs(shown, other.subject), member);
+      this.writer.toClient(frame, other === null ? forClients : viewAs(forClients, other.subject), member);
       return true;
     }
     if (elsewhere > 0) return this.#chooseServer(queue.name, routes, elsewhere, except);
@@ -134,22 +136,22 @@ export class Delivery {
    *  Returns how many. */
   toRoutes(
     frame: Frame,
-    seen: MessageView,
+    view: MessageView,
     routes: readonly RouteTarget[],
     from: LocalSender | null,
     now: Millis,
-    route: ReplyRoute | null = null,
+    wayBack: WayBack | null = null,
   ): number {
-    const hasIt = from === null && isEcho(frame, seen, routes[0]!.session, now);
+    const hasIt = from === null && isEcho(frame, view, routes[0]!.session, now);
     const origin = from === null ? "" : from.originKey;
     let count = 0;
     for (let i = 0; i < routes.length; i++) {
       const target = routes[i]!;
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
       if (isChosen && !hasIt && target.session !== from) {
-        const isUnprefixed = route !== null && (target.session.isBridge || route.leaf !== 0);
-        if (isUnprefixed) this.#withoutPrefix(frame, seen, target, origin, route);
-        else this.writer.toRoute(frame, seen, target, origin);
+        const isUnprefixed = wayBack !== null && (target.session.isBridge || wayBack.leaf !== 0);
+        if (isUnprefixed) this.#withoutPrefix(frame, view, target, origin, wayBack);
+        else this.writer.toRoute(frame, view, target, origin);
         count++;
       }
       target.chosenBytes = 0;
@@ -161,28 +163,28 @@ export class Delivery {
    *  gateways, or the prefix names a cluster that only our leaf node knows. */
   #withoutPrefix(
     frame: Frame,
-    seen: MessageView,
+    view: MessageView,
     target: RouteTarget,
     origin: string,
-    { prefixBytes, replyTo, hash, leaf, now }: ReplyRoute,
+    { prefixBytes, replyTo, hash, leaf, now }: WayBack,
   ): void {
-    const { replyFrom } = seen;
+    const { replyFrom } = view;
     const { account, buf } = frame;
     target.session.expectResponse(account, hash, buf, replyFrom, replyTo, prefixBytes, leaf, now);
-    seen.replyFrom += prefixBytes;
-    this.writer.toRoute(frame, seen, target, origin);
-    seen.replyFrom = replyFrom;
+    view.replyFrom += prefixBytes;
+    this.writer.toRoute(frame, view, target, origin);
+    view.replyFrom = replyFrom;
   }
 
   /** @hot Delivers to all leaf nodes with plain interest and to those that a group chose. Returns how
    *  many. */
   toLeafs(
     frame: Frame,
-    seen: MessageView,
+    view: MessageView,
     leafs: readonly LeafTarget[],
     from: Session | null,
     now: Millis,
-    route: ReplyRoute | null = null,
+    wayBack: WayBack | null = null,
   ): number {
     // A region's message may come over another server of the cluster.
     const mayBeEcho = from === null || from.kind === Kind.Route;
@@ -191,10 +193,10 @@ export class Delivery {
       const target = leafs[i]!;
       if (!target.plain && target.chosenBytes === 0) continue;
       const isBack =
-        isOfOrigin(target.session, from) || (mayBeEcho && isEcho(frame, seen, target.session, now));
+        isOfOrigin(target.session, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
       if (!isBack) {
-        if (route !== null && !target.session.isHub) this.#toHub(frame, seen, target, route);
-        else this.writer.toLeaf(frame, seen, target);
+        if (wayBack !== null && !target.session.isHub) this.#toHub(frame, view, target, wayBack);
+        else this.writer.toLeaf(frame, view, target);
         count++;
       }
       target.chosenBytes = 0;
@@ -206,15 +208,15 @@ export class Delivery {
    *  subscribes there to the response. */
   #toHub(
     frame: Frame,
-    seen: MessageView,
+    view: MessageView,
     target: LeafTarget,
-    { prefixBytes, replyTo, hash, leaf, now }: ReplyRoute,
+    { prefixBytes, replyTo, hash, leaf, now }: WayBack,
   ): void {
-    const { replyFrom } = seen;
+    const { replyFrom } = view;
     target.session.expectResponse(hash, frame.buf, replyFrom, replyTo, prefixBytes, leaf, now);
-    seen.replyFrom += prefixBytes;
-    this.writer.toLeaf(frame, seen, target);
-    seen.replyFrom = replyFrom;
+    view.replyFrom += prefixBytes;
+    this.writer.toLeaf(frame, view, target);
+    view.replyFrom = replyFrom;
   }
 
   /** @hot Delivers to remote clusters. Returns how many there were. `prefixes` are put before the reply; null
@@ -222,7 +224,7 @@ export class Delivery {
    *  §7.2. */
   toGateways(
     frame: Frame,
-    sent: MessageView,
+    forServers: MessageView,
     gateways: readonly GatewayTarget[],
     prefixes: ReplyPrefixes | null,
     listed: boolean,
@@ -233,12 +235,12 @@ export class Delivery {
         prefixes === null ? NOTHING : target.session.newReplyPrefix ? prefixes.current : prefixes.old;
       const queues = target.queues ?? NOTHING;
       if (!listed || rangeEquals(frame.buf, frame.queuesFrom, frame.queuesTo, queues)) {
-        this.writer.toGateway(frame, sent, target, prefix, queues, queues.length);
+        this.writer.toGateway(frame, forServers, target, prefix, queues, queues.length);
         continue;
       }
       const listedBytes = this.#list(frame, queues);
       if (listedBytes > 0 || target.plain)
-        this.writer.toGateway(frame, sent, target, prefix, this.#listed, listedBytes);
+        this.writer.toGateway(frame, forServers, target, prefix, this.#listed, listedBytes);
     }
     return gateways.length;
   }
@@ -269,17 +271,25 @@ function remember(
   session: ClientSession,
   { buf, replyFrom }: Frame,
   { replyTo }: MessageView,
-  route: ReplyRoute,
+  wayBack: WayBack,
 ): void {
-  session.replies.remember(route.hash, buf, replyFrom, replyTo, route.prefixBytes, route.leaf, route.now);
+  session.prefixed.remember(
+    wayBack.hash,
+    buf,
+    replyFrom,
+    replyTo,
+    wayBack.prefixBytes,
+    wayBack.leaf,
+    wayBack.now,
+  );
 }
 
 /** True if the hub, or the cluster beside a bridge, has already delivered this response to its own
  *  subscribers, and the requester's cluster sends it back here. */
-function isEcho(frame: Frame, seen: MessageView, session: LeafSession | RouteSession, now: Millis): boolean {
-  const { replies } = session;
-  if (replies.count === 0 || (session.kind === Kind.Leaf && session.isHub)) return false;
-  return replies.isEcho(frame.hash, seen.subjectBuf, seen.subjectFrom, seen.subjectTo, now);
+function isEcho(frame: Frame, view: MessageView, session: LeafSession | RouteSession, now: Millis): boolean {
+  const { prefixed } = session;
+  if (prefixed.count === 0 || (session.kind === Kind.Leaf && session.isHub)) return false;
+  return prefixed.isEcho(frame.hash, view.subjectBuf, view.subjectFrom, view.subjectTo, now);
 }
 
 /** The sum of the weights of the members that can take the message. */

@@ -20,17 +20,17 @@ const NOTHING = new Uint8Array(0);
 export const LINE_BYTES = 48;
 
 /** @hot Writes MSG or HMSG to the client's output buffer. */
-export function writeClient(frame: Frame, seen: MessageView, subscription: Subscription): void {
+export function writeClient(frame: Frame, view: MessageView, subscription: Subscription): void {
   const { session, sidBytes } = subscription;
   const { egress } = session;
-  const { replyFrom, replyTo } = seen;
+  const { replyFrom, replyTo } = view;
   const strip = frame.headerBytes > 0 && !session.headers;
-  const subjectBytes = seen.subjectTo - seen.subjectFrom;
+  const subjectBytes = view.subjectTo - view.subjectFrom;
   egress.reserve(LINE_BYTES + subjectBytes + sidBytes.length + (replyTo - replyFrom) + frame.size);
   const target = egress.buf;
   let at = egress.to;
   at = frame.headerBytes > 0 && !strip ? copyBytes(HMSG, 0, 5, target, at) : copyBytes(MSG, 0, 4, target, at);
-  at = copyBytes(seen.subjectBuf, seen.subjectFrom, seen.subjectTo, target, at);
+  at = copyBytes(view.subjectBuf, view.subjectFrom, view.subjectTo, target, at);
   target[at++] = SP;
   at = copyBytes(sidBytes, 0, sidBytes.length, target, at);
   target[at++] = SP;
@@ -54,27 +54,27 @@ interface RemoteServer {
  *  queuesBytes). */
 export function writeRemote(
   frame: Frame,
-  seen: MessageView,
+  view: MessageView,
   { session, account }: RemoteServer,
   prefix: Uint8Array,
   queues: Uint8Array,
   queuesBytes: number,
 ): number {
   const { egress } = session;
-  const { replyFrom, replyTo } = seen;
+  const { replyFrom, replyTo } = view;
   const strip = frame.headerBytes > 0 && !session.headers;
   const replyBytes = prefix.length + (replyTo - replyFrom);
-  const subjectBytes = seen.subjectTo - seen.subjectFrom;
+  const subjectBytes = view.subjectTo - view.subjectFrom;
   egress.reserve(LINE_BYTES + account.length + subjectBytes + replyBytes + queuesBytes + frame.size);
   const target = egress.buf;
   const start = egress.to;
   const hasHeader = frame.headerBytes > 0 && !strip;
   let at = copyBytes(hasHeader ? HMSG : RMSG, 0, 5, target, start);
   at = copyBytes(account, 0, account.length, target, at);
-  if (frame.canonical && !strip && queuesBytes === 0 && prefix.length === 0 && isWhole(frame, seen)) {
-    egress.to = copyBytes(frame.buf, seen.subjectFrom, frame.end, target, at);
+  if (frame.canonical && !strip && queuesBytes === 0 && prefix.length === 0 && isWhole(frame, view)) {
+    egress.to = copyBytes(frame.buf, view.subjectFrom, frame.end, target, at);
   } else {
-    at = writeNames(frame, seen, prefix, queues, queuesBytes, target, at);
+    at = writeNames(frame, view, prefix, queues, queuesBytes, target, at);
     egress.to = writeTail(frame, strip, target, at);
   }
   egress.mark();
@@ -85,7 +85,7 @@ export function writeRemote(
  *  The line always has the size of the headers. */
 export function writeOrigin(
   frame: Frame,
-  seen: MessageView,
+  view: MessageView,
   { session, account }: RemoteServer,
   origin: string,
   queues: Uint8Array,
@@ -94,12 +94,12 @@ export function writeOrigin(
   const { egress, headers } = session;
   const head = bytesOf(`LMSG ${origin} `);
   const strip = frame.headerBytes > 0 && !headers;
-  const names = seen.subjectTo - seen.subjectFrom + (seen.replyTo - seen.replyFrom) + queuesBytes;
+  const names = view.subjectTo - view.subjectFrom + (view.replyTo - view.replyFrom) + queuesBytes;
   egress.reserve(LINE_BYTES + head.length + account.length + names + frame.size);
   const target = egress.buf;
   let at = copyBytes(head, 0, head.length, target, egress.to);
   at = copyBytes(account, 0, account.length, target, at);
-  at = writeNames(frame, seen, NOTHING, queues, queuesBytes, target, at);
+  at = writeNames(frame, view, NOTHING, queues, queuesBytes, target, at);
   if (frame.headerBytes <= 0 || strip) {
     target[at++] = ZERO;
     target[at++] = SP;
@@ -111,15 +111,15 @@ export function writeOrigin(
 /** @hot Writes subject, reply and groups, each followed by a space. */
 function writeNames(
   { buf }: Frame,
-  seen: MessageView,
+  view: MessageView,
   prefix: Uint8Array,
   queues: Uint8Array,
   queuesBytes: number,
   target: Uint8Array,
   from: number,
 ): number {
-  const { replyFrom, replyTo } = seen;
-  let at = copyBytes(seen.subjectBuf, seen.subjectFrom, seen.subjectTo, target, from);
+  const { replyFrom, replyTo } = view;
+  let at = copyBytes(view.subjectBuf, view.subjectFrom, view.subjectTo, target, from);
   target[at++] = SP;
   if (queuesBytes > 0) {
     target[at++] = replyTo > replyFrom ? PLUS : PIPE;
@@ -138,34 +138,34 @@ function writeNames(
 }
 
 /** @hot Writes LMSG or HMSG to a leaf node's output buffer, with the groups that chose it. */
-export function writeLeaf(frame: Frame, seen: MessageView, to: LeafTarget): void {
+export function writeLeaf(frame: Frame, view: MessageView, to: LeafTarget): void {
   const { session, chosenBy, chosenBytes } = to;
   const { egress } = session;
-  const { replyFrom, replyTo } = seen;
+  const { replyFrom, replyTo } = view;
   const strip = frame.headerBytes > 0 && !session.headers;
-  const subjectBytes = seen.subjectTo - seen.subjectFrom;
+  const subjectBytes = view.subjectTo - view.subjectFrom;
   egress.reserve(LINE_BYTES + subjectBytes + (replyTo - replyFrom) + chosenBytes + frame.size);
   const target = egress.buf;
   const hasHeader = frame.headerBytes > 0 && !strip;
   let at = copyBytes(hasHeader ? HMSG : LMSG, 0, 5, target, egress.to);
-  if (frame.canonical && !strip && chosenBytes === 0 && isWhole(frame, seen)) {
-    egress.to = copyBytes(frame.buf, seen.subjectFrom, frame.end, target, at);
+  if (frame.canonical && !strip && chosenBytes === 0 && isWhole(frame, view)) {
+    egress.to = copyBytes(frame.buf, view.subjectFrom, frame.end, target, at);
     return egress.mark();
   }
   // Each name in the list is followed by a space.
-  at = writeNames(frame, seen, NOTHING, chosenBy, Math.max(0, chosenBytes - 1), target, at);
+  at = writeNames(frame, view, NOTHING, chosenBy, Math.max(0, chosenBytes - 1), target, at);
   egress.to = writeTail(frame, strip, target, at);
   egress.mark();
 }
 
 /** True if everything from the subject to the end of the line is unchanged; the subject may only have lost a
  *  prefix. */
-function isWhole(frame: Frame, seen: MessageView): boolean {
+function isWhole(frame: Frame, view: MessageView): boolean {
   return (
-    seen.subjectBuf === frame.buf &&
-    seen.subjectTo === frame.subjectTo &&
-    seen.replyFrom === frame.replyFrom &&
-    seen.replyTo === frame.replyTo
+    view.subjectBuf === frame.buf &&
+    view.subjectTo === frame.subjectTo &&
+    view.replyFrom === frame.replyFrom &&
+    view.replyTo === frame.replyTo
   );
 }
 

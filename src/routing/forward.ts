@@ -2,29 +2,29 @@
 // them. Most messages take the fast path instead, in src/routing/fast-path.
 
 import { InterestCache } from "../interest/cache.ts";
-import { bytesOf, textOf } from "../lib/bytes.ts";
+import { textOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import { SeededRandom } from "../lib/random.ts";
 import type { Frame } from "../protocol/frame.ts";
-import { mappedPrefixBytes } from "../protocol/subject/reserved.ts";
+import { isServiceReply, mappedPrefixBytes } from "../protocol/subject/reserved.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
-import { Count } from "../sessions/common/counters.ts";
-import { Source } from "../sessions/common/kind.ts";
+import { Kind, Source } from "../sessions/common/kind.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import { Delivery } from "./delivery.ts";
+import { Delivery, type LocalSender } from "./delivery.ts";
 import { FastPath } from "./fast-path/fast-path.ts";
 import type { RoutingHost } from "./host.ts";
 import { ImportRouter } from "./imports/import-router.ts";
 import { SubjectMapper } from "./mapper.ts";
-import { type MessageView, type MessageViews, newView, stripReplyPrefix, viewOf } from "./message-view.ts";
+import { type MessageView, type MessageViews, newView, stripReply, viewOf, viewsOf } from "./message-view.ts";
 import { MessageWriter } from "./message-writer.ts";
-import { isForAny, isNamed } from "./queue-list.ts";
+import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
+import { isNamed } from "./queue-list.ts";
 import { Resolver } from "./resolve.ts";
-import { ReplyRouter } from "./routed-replies/reply-router.ts";
-import { type GatewayTarget, isUnreachable, type LeafTarget, type Sender, TargetSet } from "./targets.ts";
+import { type ReplyDestination, ReplyRouter } from "./routed-replies/reply-router.ts";
+import { isUnreachable, type Sender, TargetSet } from "./targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { Tracer } from "./trace/tracer.ts";
 
@@ -35,12 +35,15 @@ export class Forwarder {
   readonly #resolver: Resolver;
   readonly #tracer: Tracer;
   readonly #mapper: SubjectMapper;
-  readonly #nobody = new TargetSet();
+  readonly #noReceivers = new TargetSet();
   /** Delivers the current message. A traced message has another one, which also records each target. */
   delivery: Delivery;
-  readonly replies: ReplyRouter;
+  readonly replyRouter: ReplyRouter;
+  /** Dropped responses: for a cluster that is not connected, or for a leaf node that is gone. */
+  lostResponses = 0;
   /** The current message as its receivers get it. */
-  readonly #views: MessageViews = { sent: newView(), shown: newView(), route: null };
+  readonly #views: MessageViews = { forServers: newView(), forClients: newView(), wayBack: null };
+  readonly #responseView = newView();
 
   constructor(
     private readonly host: RoutingHost,
@@ -61,7 +64,7 @@ export class Forwarder {
     this.fastPath =
       fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
     this.importRouter = new ImportRouter(host, this, host.interest);
-    this.replies = new ReplyRouter(this, host, cluster, serverId);
+    this.replyRouter = new ReplyRouter(host, cluster, serverId);
   }
 
   /** Updates all suppressed counts. Call it before they are read. */
@@ -70,40 +73,15 @@ export class Forwarder {
     this.cache.each((set) => set.flushCounters());
   }
 
-  /** @hot The frame is a client's message. */
-  fromClient(from: ClientSession, now: Millis): void {
-    const frame = this.#mapper.apply(this.host.frame);
-    if (from.refuses(frame)) return;
-    if (frame.headerBytes <= 0 || !isTraced(frame)) return this.#fromClient(from, frame, now);
-    this.#traced(from, frame, now, () => this.#fromClient(from, frame, now));
-  }
+  // ---- the message in the frame, by its sender ----
 
   /** @hot */
-  #fromClient(from: ClientSession, frame: Frame, now: Millis): void {
-    if (from.replies.count > 0) {
-      const reply = from.replies.find(frame.hash, frame.buf, frame.subjectFrom, frame.subjectTo, now);
-      if (reply !== null && this.replies.respond(frame, reply, now)) return;
-    }
-    const views = this.#views;
-    viewOf(views.sent, frame, frame.subjectFrom);
-    viewOf(views.shown, frame, frame.subjectFrom);
-    views.route = null;
-    const set = this.#targets(from, Source.Local, frame);
-    set.messages++;
-    // Before any delivery, because a member may be removed by the message that it gets.
-    const gateways = this.#resolver.gatewaysFor(frame, set, from);
-    const isRequest = from.noResponders && frame.replyTo > frame.replyFrom;
-    // Behind a link that is away, the client would wait in vain, and the request come too late.
-    const isAway = isRequest && set.imports === null && gateways.every(isUnreachable);
-    if (isAway && hasOnlyAwayLeafs(set)) return this.#sendNoResponders(frame, from);
-    let reached = this.delivery.fanOut(frame, set, views, from, false, now);
-    if (isAway && reached === 0) return this.#sendNoResponders(frame, from);
-    reached += this.#toGateways(frame, views.sent, gateways, false, now);
-    reached += this.#toImports(frame, set, views, from, now);
-    if (reached === 0 && isRequest) this.#sendNoResponders(frame, from);
+  fromClient(from: ClientSession, now: Millis): void {
+    const frame = this.#mapper.apply(this.host.frame);
+    if (!from.refuses(frame)) this.#forward(from, Source.Local, frame, false, now);
   }
 
-  /** @hot The frame is a message from a remote cluster. Source: gateway.md §7.3, §4.4, §4.5. */
+  /** @hot Source: gateway.md §7.3, §4.4, §4.5. */
   fromGateway(from: GatewayInbound, now: Millis): void {
     const { frame } = this.host;
     const { buf, account } = frame;
@@ -115,158 +93,195 @@ export class Forwarder {
     if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
-    if (mapped > 0) return this.replies.fromRegion(frame, mapped, now);
-    if (frame.headerBytes <= 0 || !isTraced(frame)) return this.#fromGateway(from, frame, now);
-    this.#traced(from, frame, now, () => this.#fromGateway(from, frame, now));
+    if (mapped > 0) return this.forwardResponse(frame, Source.Gateway, null, now);
+    if (!this.#isForPartner(frame)) this.#forward(from, Source.Gateway, frame, true, now);
   }
 
-  /** @hot */
-  #fromGateway(from: GatewayInbound, frame: Frame, now: Millis): void {
-    const { account, buf } = frame;
-    if (this.host.choices.size > 0 && this.#isForOther(frame)) return;
-    const set = this.#targets(from, Source.Gateway, frame);
-    const views = this.#viewsOf(frame, frame.subjectFrom, null, now);
-    this.delivery.fanOut(frame, set, views, null, true, now);
-    this.#toImports(frame, set, views, from, now);
-    const { plain, imports, leafs, routes } = set;
-    const isWanted = leafs.some(isPlain) || routes.some(({ origins }) => origins.length > 0);
-    if (plain.length === 0 && imports === null && !isWanted) {
-      const isServed = isForAny(frame, set.queues);
-      from.noInterestFor(account, buf, frame.subjectFrom, frame.subjectTo, isServed, set.isTold);
-    }
-  }
-
-  /** @hot The frame is a message from a leaf node. Source: leafnode.md §18. */
+  /** @hot Source: leafnode.md §18. */
   fromLeaf(from: LeafSession, now: Millis): void {
-    const { frame: sent } = this.host;
-    const { buf, subjectFrom, subjectTo } = sent;
-    if (this.host.choices.size > 0 && !from.isHub && this.#isForOther(sent)) return;
-    const mapped = mappedPrefixBytes(buf, subjectFrom, subjectTo);
-    if (mapped > 0) return this.replies.forward(sent, mapped, from, now);
-    if (from.replies.count > 0 && this.#isAnswer(from, sent, now)) return;
-    const frame = this.#mapper.apply(sent);
-    if (frame.headerBytes <= 0 || !isTraced(frame)) return this.#fromLeaf(from, frame, now);
-    this.#traced(from, frame, now, () => this.#fromLeaf(from, frame, now));
+    const { frame } = this.host;
+    if (!from.isHub && this.#isForPartner(frame)) return;
+    if (prefixBytesOf(frame) > 0) return this.forwardResponse(frame, Source.Local, from, now);
+    if (from.prefixed.count > 0 && this.#returnResponse(from, frame, now)) return;
+    const mapped = this.#mapper.apply(frame);
+    // The leaf node received interest in the mapping's source only: it cannot list the new subject's groups.
+    const listed = mapped === frame || mapped.queuesTo > mapped.queuesFrom;
+    this.#forward(from, Source.Local, mapped, listed, now);
   }
 
-  /** Sends the response to a request that a hub or another server got without its routing prefix back to
-   *  where the request came from. Returns false if the message is none. */
-  #isAnswer({ replies }: LeafSession | RouteSession, frame: Frame, now: Millis): boolean {
-    const reply = replies.find(frame.hash, frame.buf, frame.subjectFrom, frame.subjectTo, now);
-    if (reply === null || !this.replies.respond(frame, reply, now)) return false;
-    if (reply.leaf === 0) {
+  /** @hot Source: route.md §4. */
+  fromRoute(from: RouteSession, now: Millis): void {
+    const { frame } = this.host;
+    if (frame.account === 0 || !this.host.hasAccount(frame.account)) return;
+    if (prefixBytesOf(frame) > 0) return this.forwardResponse(frame, Source.Route, null, now);
+    if (from.prefixed.count > 0 && this.#returnResponse(from, frame, now)) return;
+    this.#forward(from, Source.Route, frame, true, now);
+  }
+
+  // ---- messages that follow interest ----
+
+  /** @hot With `listed`, the message is only for the queue groups that its line names. */
+  #forward(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+    if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, source, frame, listed, now);
+    else this.#deliver(from, source, frame, listed, now);
+  }
+
+  /** @hot Delivers on this side first, then to regions, then to other accounts. */
+  #deliver(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+    const client = from.kind === Kind.Client ? from : null;
+    const leaf = from.kind === Kind.Leaf ? from : null;
+    // Not in fromClient(), because a client may trace its response.
+    if (client !== null && client.prefixed.count > 0 && this.#returnResponse(client, frame, now)) return;
+    const views = viewsOf(this.#views, frame, frame.subjectFrom);
+    if (client === null) stripReply(views, frame, leaf?.id ?? 0, this.host.seed, now);
+    const set = this.#targets(from, source, frame);
+    set.messages++;
+    // Before any delivery, because a member may be removed by the message that it gets.
+    const local = client ?? leaf;
+    const gateways = local === null ? set.gateways : this.#resolver.gatewaysFor(frame, set, local);
+
+    // A request does not wait for links that are away: it would arrive after the client has given up.
+    const wantsStatus = client?.noResponders === true && frame.replyTo > frame.replyFrom;
+    const isAway = wantsStatus && set.imports === null && gateways.every(isUnreachable);
+    if (isAway && hasOnlyAwayLeafs(set)) return sendNoResponders(this.#resolver, frame, client);
+
+    const sender = from.kind === Kind.GatewayInbound ? null : from;
+    let reached = this.delivery.fanOut(frame, set, views, sender, listed, now);
+    if (gateways.length > 0 && (!isAway || reached > 0)) {
+      // During a hand-over the hub names only the hand-over's group, which stands for all groups of regions.
+      const isForAllGroups = client !== null || (leaf !== null && this.#namesHandOverGroup(frame));
+      const prefixes = this.replyRouter.prefixesFor(frame, now);
+      reached += this.delivery.toGateways(frame, views.forServers, gateways, prefixes, !isForAllGroups);
+    }
+    // Last, because imports and internal subscriptions may publish other messages.
+    if (set.imports !== null) reached += this.importRouter.toImports(frame, views, set.imports, from, now);
+
+    if (wantsStatus && reached === 0) sendNoResponders(this.#resolver, frame, client);
+    if (from.kind === Kind.GatewayInbound) reportIfUnwanted(frame, set, from);
+  }
+
+  /** Delivers the message and records each target in its trace. */
+  #deliverTraced(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+    const usual = this.delivery;
+    this.#tracer.run(this.host.frame, frame, from, now, (by) => {
+      this.delivery = by ?? usual;
+      try {
+        this.#deliver(from, source, frame, listed, now);
+      } finally {
+        this.delivery = usual;
+      }
+    });
+  }
+
+  /** During a hand-over both servers get each message. Returns true if the other one forwards it. */
+  #isForPartner(frame: Frame): boolean {
+    const { choices } = this.host;
+    return (
+      choices.size > 0 && choices.get(frame.account)?.isExclusive === true && !this.#namesHandOverGroup(frame)
+    );
+  }
+
+  /** Both servers of a hand-over are in one queue group. Returns true if the sender chose this one. */
+  #namesHandOverGroup(frame: Frame): boolean {
+    const { choices } = this.host;
+    const choice = choices.size === 0 ? undefined : choices.get(frame.account);
+    return choice !== undefined && isNamed(frame, choice.group);
+  }
+
+  // ---- responses that follow a routing prefix ----
+
+  /** If the message answers a request that the sender got without its prefix, sends it back with the prefix,
+   *  and nowhere else. Returns false if it does not, or if a rule forbids that: then it follows interest. */
+  #returnResponse(from: LocalSender, frame: Frame, now: Millis): boolean {
+    const reply = from.prefixed.find(frame.hash, frame.buf, frame.subjectFrom, frame.subjectTo, now);
+    if (reply === null) return false;
+    const destination = this.replyRouter.toRequester(frame.account, reply);
+    if (destination.to === "denied") return false;
+    const view = viewOf(this.#responseView, frame, 0);
+    view.subjectBuf = reply.mapped;
+    view.subjectTo = reply.mapped.length;
+    this.#sendResponse(frame, view, destination, null, now);
+    // A hub or route has delivered it in its own cluster already, and the region may send it back here.
+    if (from.kind !== Kind.Client && reply.leaf === 0) {
       reply.echoesDue++;
       this.fastPath?.expectEcho(reply.until);
     }
     return true;
   }
 
-  /** @hot */
-  #fromLeaf(from: LeafSession, frame: Frame, now: Millis): void {
-    const views = this.#viewsOf(frame, frame.subjectFrom, from, now);
-    const set = this.#targets(from, Source.Local, frame);
-    set.messages++;
-    // Before any delivery, because a member may be removed by the message that it gets.
-    const gateways = this.#resolver.gatewaysFor(frame, set, from);
-    // The leaf node received interest in the mapping's source only: it cannot list the new subject's groups.
-    const listed = frame === this.host.frame || frame.queuesTo > frame.queuesFrom;
-    this.delivery.fanOut(frame, set, views, from, listed, now);
-    // The hub does not know which other groups a message has to reach beyond us, if we were chosen for it.
-    const isChosen = this.host.choices.size > 0 && this.#isChosen(frame);
-    this.#toGateways(frame, views.sent, gateways, !isChosen, now);
-    this.#toImports(frame, set, views, from, now);
+  /** Forwards a response whose subject has a routing prefix. `from`: the leaf node that sent it, if any. */
+  forwardResponse(frame: Frame, source: Source, from: LeafSession | null, now: Millis): void {
+    const view = viewOf(this.#responseView, frame, frame.subjectFrom);
+    this.#sendResponse(frame, view, this.replyRouter.byPrefix(frame, source), from, now);
   }
 
-  /** @hot The frame is a message from another server of this cluster. Source: route.md §4. */
-  fromRoute(from: RouteSession, now: Millis): void {
-    const { frame } = this.host;
-    const { account, buf, subjectFrom, subjectTo } = frame;
-    if (account === 0 || !this.host.hasAccount(account)) return;
-    const mapped = mappedPrefixBytes(buf, subjectFrom, subjectTo);
-    if (mapped > 0) return this.replies.deliver(frame, mapped, now);
-    if (from.replies.count > 0 && this.#isAnswer(from, frame, now)) return;
-    if (frame.headerBytes <= 0 || !isTraced(frame)) return this.#fromRoute(from, frame, now);
-    this.#traced(from, frame, now, () => this.#fromRoute(from, frame, now));
+  #sendResponse(
+    frame: Frame,
+    view: MessageView,
+    destination: ReplyDestination,
+    from: LeafSession | null,
+    now: Millis,
+  ): void {
+    const { delivery, replyRouter } = this;
+    switch (destination.to) {
+      case "here":
+        this.#deliverResponse(frame, now);
+        break;
+      case "region":
+        delivery.toGateways(frame, view, [destination.target], replyRouter.prefixesFor(frame, now), false);
+        break;
+      case "route":
+        delivery.toRoutes(frame, view, [destination.target], null, now);
+        break;
+      case "leaf":
+        delivery.toLeafs(frame, view, [destination.target], null, now);
+        break;
+      case "interested leafs": {
+        const { account, hash, buf, subjectFrom, subjectTo } = frame;
+        const { leafs } = this.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo);
+        if (delivery.toLeafs(frame, view, leafs, from, now) === 0) this.lostResponses++;
+        break;
+      }
+      case "lost":
+        this.lostResponses++;
+        break;
+      case "denied":
+        break;
+    }
   }
 
-  /** @hot */
-  #fromRoute(from: RouteSession, frame: Frame, now: Millis): void {
-    const set = this.#targets(from, Source.Route, frame);
-    const views = this.#viewsOf(frame, frame.subjectFrom, null, now);
-    set.messages++;
-    this.delivery.fanOut(frame, set, views, from, true, now);
-    this.#toGateways(frame, views.sent, set.gateways, true, now);
-    this.#toImports(frame, set, views, from, now);
+  /** Delivers a response without its prefix to all subscribers of the reply. That includes other regions,
+   *  because the responder's region has sent it only here. Source: gateway.md §4.5. */
+  #deliverResponse(frame: Frame, now: Millis): void {
+    const { buf, account, subjectTo } = frame;
+    const start = frame.subjectFrom + prefixBytesOf(frame);
+    const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
+    const set = this.lookup(account, Source.MappedReply, hash, buf, start, subjectTo);
+    const views = viewsOf(this.#views, frame, start);
+    stripReply(views, frame, 0, this.host.seed, now);
+    this.delivery.fanOut(frame, set, views, null, false, now);
+    if (!isServiceReply(buf, start, subjectTo))
+      this.delivery.toGateways(frame, views.forServers, set.gateways, null, false);
+    if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, null, now);
   }
 
-  /** Whether another appliance carries the message, which is taking over from us, or we from it. */
-  #isForOther(frame: Frame): boolean {
-    return this.host.choices.get(frame.account)?.isExclusive === true && !this.#isChosen(frame);
-  }
+  // ---- cached receivers ----
 
-  /** Whether the message was given to this appliance. */
-  #isChosen(frame: Frame): boolean {
-    const choice = this.host.choices.get(frame.account);
-    return choice !== undefined && isNamed(frame, choice.group);
-  }
-
-  /** @hot Returns the receivers of the message in the frame. Only this function adds subjects to the fast
-   *  path's cache: with the set of exactly this subject, if it was cached before, and before any delivery,
-   *  because a delivery may change the interest. */
+  /** @hot Returns the receivers of the message in the frame. From the second message on, it also gives them
+   *  to the fast path. That must happen before the delivery, which may change the interest. */
   #targets(from: Sender, source: Source, frame: Frame): TargetSet {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     // A mapping of the account drops the message.
-    if (subjectTo === subjectFrom) return this.#nobody;
+    if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
     if (known === undefined) return this.#resolve(account, source, hash, buf, subjectFrom, subjectTo);
     this.fastPath?.insert(from, source, frame, known);
     return known;
   }
 
-  /** @hot Delivers to remote clusters. Recent replies become routed replies. */
-  #toGateways(
-    frame: Frame,
-    sent: MessageView,
-    gateways: readonly GatewayTarget[],
-    listed: boolean,
-    now: Millis,
-  ): number {
-    if (gateways.length === 0) return 0;
-    return this.delivery.toGateways(frame, sent, gateways, this.replies.prefixesFor(frame, now), listed);
-  }
-
-  /** @hot Delivers to receivers in other accounts and to internal subscriptions. Call it last: they may
-   *  publish other messages meanwhile. */
-  #toImports(
-    frame: Frame,
-    { imports }: TargetSet,
-    views: MessageViews,
-    from: Sender | null,
-    now: Millis,
-  ): number {
-    return imports === null ? 0 : this.importRouter.toImports(frame, views, imports, from, now);
-  }
-
-  /** @hot Returns a message of a server as its receivers get it: clients get the reply without its routing
-   *  prefix. */
-  #viewsOf(frame: Frame, subjectFrom: number, from: LeafSession | null, now: Millis): MessageViews {
-    const views = this.#views;
-    viewOf(views.sent, frame, subjectFrom);
-    const { replyTo } = viewOf(views.shown, frame, subjectFrom);
-    views.route = null;
-    const { buf, replyFrom, account } = frame;
-    const prefixBytes = replyTo > replyFrom ? stripReplyPrefix(frame, views.shown) : 0;
-    if (prefixBytes > 0) {
-      const { replyTo } = views.shown;
-      const hash = hashBytes(hashStart(this.host.seed, account), buf, replyFrom + prefixBytes, replyTo);
-      views.route = { prefixBytes, replyTo, hash, leaf: from?.id ?? 0, now };
-    }
-    return views;
-  }
-
-  /** @hot Returns the receivers of the subject buf[from, to), which has this hash, in the frame's account. */
+  /** @hot Returns the receivers of the subject buf[from, to), which has this hash. */
   lookup(
-    { account }: Frame,
+    account: number,
     source: Source,
     hash: number,
     buf: Uint8Array,
@@ -289,60 +304,8 @@ export class Forwarder {
     this.cache.put(account, source, hash, buf, from, to, made);
     return made;
   }
-
-  /** Delivers a response from another cluster, whose subject begins behind its prefix. */
-  deliverReply(
-    frame: Frame,
-    set: TargetSet,
-    subjectFrom: number,
-    gateways: readonly GatewayTarget[],
-    now: Millis,
-  ): void {
-    const views = this.#viewsOf(frame, subjectFrom, null, now);
-    this.delivery.fanOut(frame, set, views, null, false, now);
-    this.delivery.toGateways(frame, views.sent, gateways, null, false);
-    this.#toImports(frame, set, views, null, now);
-  }
-
-  /** Sends the no-responders status to the sender of a request without receivers. It does not count towards a
-   *  subscription's maximum. Source: client-and-auth.md §1.3. */
-  #sendNoResponders(
-    { account, buf, subjectFrom, subjectTo, replyFrom, replyTo }: Frame,
-    from: ClientSession,
-  ): void {
-    const { plain } = this.#resolver.resolve(account, Source.Gateway, buf, replyFrom, replyTo);
-    const own = plain.find(({ session }) => session === from);
-    if (own === undefined) return;
-    const status = noResponderStatus(textOf(buf, subjectFrom, subjectTo));
-    const head = `HMSG ${textOf(buf, replyFrom, replyTo)} ${own.name} ${status.length} ${status.length}\r\n`;
-    from.egress.text(`${head}${textOf(status)}\r\n`);
-    from.counters[Count.OutMessages]!++;
-    from.counters[Count.OutBytes]! += status.length;
-  }
-
-  /** Delivers the message and records each target in its trace. */
-  #traced(from: Sender, frame: Frame, now: Millis, deliver: () => void): void {
-    const usual = this.delivery;
-    this.#tracer.run(this.host.frame, frame, from, now, (by) => {
-      this.delivery = by ?? usual;
-      try {
-        deliver();
-      } finally {
-        this.delivery = usual;
-      }
-    });
-  }
 }
 
-function isPlain({ plain }: LeafTarget): boolean {
-  return plain;
-}
-
-function hasOnlyAwayLeafs({ plain, queues, leafs, routes }: TargetSet): boolean {
-  const isElsewhere = plain.length + routes.length > 0 || queues.some(({ members }) => members.length > 0);
-  return !isElsewhere && leafs.length > 0 && leafs.every(isUnreachable);
-}
-
-function noResponderStatus(subject: string): Uint8Array {
-  return bytesOf(`NATS/1.0 503\r\nNats-Subject: ${subject}\r\n\r\n`);
+function prefixBytesOf({ buf, subjectFrom, subjectTo }: Frame): number {
+  return mappedPrefixBytes(buf, subjectFrom, subjectTo);
 }

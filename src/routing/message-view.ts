@@ -1,6 +1,7 @@
 // The subject and reply as a receiver gets them: the frame's own, or replacements.
 
 import type { Millis } from "../lib/clock.ts";
+import { hashBytes, hashStart } from "../lib/hash.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { ackSubjectAt, mappedPrefixBytes } from "../protocol/subject/reserved.ts";
 
@@ -14,9 +15,9 @@ export interface MessageView {
   replyTo: number;
 }
 
-/** A routed reply of a message: the length of its prefix, the hash of the rest, and where the request came
- *  from. */
-export interface ReplyRoute {
+/** What the receiver of a request must remember of its prefixed reply: the length of the prefix, the hash of
+ *  the rest, and where the request came from. */
+export interface WayBack {
   readonly prefixBytes: number;
   /** End of the reply as clients see it. */
   readonly replyTo: number;
@@ -28,12 +29,12 @@ export interface ReplyRoute {
 
 /** A message as its receivers get it. */
 export interface MessageViews {
-  /** As leaf nodes and gateways get it. */
-  readonly sent: MessageView;
+  /** As regions, routes and leaf nodes get it. */
+  readonly forServers: MessageView;
   /** As clients get it. */
-  readonly shown: MessageView;
+  readonly forClients: MessageView;
   /** null: the reply has no routing prefix. */
-  route: ReplyRoute | null;
+  wayBack: WayBack | null;
 }
 
 const NOTHING = new Uint8Array(0);
@@ -47,28 +48,41 @@ export const newView = (): MessageView => ({
 });
 
 /** @hot Sets the frame's own reply and its subject from `subjectFrom` on. */
-export function viewOf(seen: MessageView, frame: Frame, subjectFrom: number): MessageView {
-  seen.subjectBuf = frame.buf;
-  seen.subjectFrom = subjectFrom;
-  seen.subjectTo = frame.subjectTo;
-  seen.replyFrom = frame.replyFrom;
-  seen.replyTo = frame.replyTo;
-  return seen;
+export function viewOf(view: MessageView, frame: Frame, subjectFrom: number): MessageView {
+  view.subjectBuf = frame.buf;
+  view.subjectFrom = subjectFrom;
+  view.subjectTo = frame.subjectTo;
+  view.replyFrom = frame.replyFrom;
+  view.replyTo = frame.replyTo;
+  return view;
 }
 
-/** Sets the reply as clients get it: without routing prefix, and with the subject that JetStream adds to it
- *  as the message's subject. Returns the length of the routing prefix. */
-export function stripReplyPrefix(frame: Frame, shown: MessageView): number {
-  const prefixBytes = mappedPrefixBytes(frame.buf, frame.replyFrom, frame.replyTo);
-  shown.replyFrom = frame.replyFrom + prefixBytes;
-  const at = ackSubjectAt(frame.buf, shown.replyFrom, shown.replyTo);
+/** @hot Sets both views to the frame's own reply, and to its subject from `subjectFrom` on. */
+export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number): MessageViews {
+  viewOf(views.forServers, frame, subjectFrom);
+  viewOf(views.forClients, frame, subjectFrom);
+  views.wayBack = null;
+  return views;
+}
+
+/** Removes from the clients' view what servers add to a reply: the routing prefix, which becomes `wayBack`,
+ *  and the subject behind a JetStream acknowledgement, which becomes the message's subject. `leaf` is as in
+ *  WayBack, and `seed` that of the subject hashes. */
+export function stripReply(views: MessageViews, frame: Frame, leaf: number, seed: number, now: Millis): void {
+  const { buf, account, replyFrom, replyTo } = frame;
+  if (replyTo === replyFrom) return;
+  const view = views.forClients;
+  const prefixBytes = mappedPrefixBytes(buf, replyFrom, replyTo);
+  view.replyFrom += prefixBytes;
+  const at = ackSubjectAt(buf, view.replyFrom, replyTo);
   if (at > 0) {
-    shown.subjectBuf = frame.buf;
-    shown.subjectFrom = at + 1;
-    shown.subjectTo = shown.replyTo;
-    shown.replyTo = at;
+    view.subjectFrom = at + 1;
+    view.subjectTo = replyTo;
+    view.replyTo = at;
   }
-  return prefixBytes;
+  if (prefixBytes === 0) return;
+  const hash = hashBytes(hashStart(seed, account), buf, view.replyFrom, view.replyTo);
+  views.wayBack = { prefixBytes, replyTo: view.replyTo, hash, leaf, now };
 }
 
 /** The same message under another subject. */

@@ -22,37 +22,37 @@ export class MessageWriter {
   traceOnly = false;
 
   /** @hot */
-  toClient(frame: Frame, seen: MessageView, subscription: Subscription): void {
+  toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
     const { session } = subscription;
     const { counters } = session;
     if (session.egress.full) {
       counters[Count.Dropped]!++;
       return;
     }
-    writeClient(frame, seen, subscription);
+    writeClient(frame, view, subscription);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
-    if (session.answers !== null) grant(session.answers, frame, seen);
+    if (session.answers !== null) grant(session.answers, frame, view);
     subscription.delivered++;
     if (subscription.max > 0 && subscription.delivered >= subscription.max) session.expire(subscription);
   }
 
   /** `origin` is that of a leaf node that sent the message, else "". */
-  toRoute(frame: Frame, seen: MessageView, target: RouteTarget, origin: string): void {
+  toRoute(frame: Frame, view: MessageView, target: RouteTarget, origin: string): void {
     const { session, account, chosenBy, chosenBytes } = target;
     const { counters } = session;
     const cluster = session.senderFor(origin);
-    const room = roomForNames(seen, account.length + (cluster?.length ?? 0));
+    const room = roomForNames(view, account.length + (cluster?.length ?? 0));
     const named = namedBytes(session, chosenBy, chosenBytes - 1, room, isWanted(target, origin));
     if (named < 0) return;
-    if (cluster === null) writeRemote(frame, seen, target, NOTHING, chosenBy, named);
-    else writeOrigin(frame, seen, target, cluster, chosenBy, named);
+    if (cluster === null) writeRemote(frame, view, target, NOTHING, chosenBy, named);
+    else writeOrigin(frame, view, target, cluster, chosenBy, named);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     countFlow(target.sent, 1, bytesFor(session, frame));
   }
 
-  toLeaf(frame: Frame, seen: MessageView, target: LeafTarget): void {
+  toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
     const { session, chosenBy, chosenBytes, plain } = target;
     const { counters } = session;
     if (!session.egress.refuses && !session.payload.accepts(frame.size)) {
@@ -60,19 +60,19 @@ export class MessageWriter {
       counters[Count.TooLarge]!++;
       return;
     }
-    const named = namedBytes(session, chosenBy, chosenBytes - 1, roomForNames(seen, 0), plain);
+    const named = namedBytes(session, chosenBy, chosenBytes - 1, roomForNames(view, 0), plain);
     if (named < 0) return;
     target.chosenBytes = named === 0 ? 0 : named + 1;
-    writeLeaf(frame, seen, target);
+    writeLeaf(frame, view, target);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
-    if (session.answers !== null) grant(session.answers, frame, seen);
+    if (session.answers !== null) grant(session.answers, frame, view);
   }
 
   /** `prefix` goes before the reply. The line names the groups queues[0, queuesBytes). */
   toGateway(
     frame: Frame,
-    seen: MessageView,
+    view: MessageView,
     target: GatewayTarget,
     prefix: Uint8Array,
     queues: Uint8Array,
@@ -80,10 +80,10 @@ export class MessageWriter {
   ): void {
     const { session, state, account, plain } = target;
     const { counters } = session;
-    const room = roomForNames(seen, account.length + prefix.length);
+    const room = roomForNames(view, account.length + prefix.length);
     const named = namedBytes(session, queues, queuesBytes, room, plain);
     if (named < 0) return;
-    state.wireBytes += writeRemote(frame, seen, target, prefix, queues, named);
+    state.wireBytes += writeRemote(frame, view, target, prefix, queues, named);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     state.messages++;

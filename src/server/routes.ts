@@ -29,7 +29,7 @@ export class Routes implements RouteHost, RouteTable {
   /** One for each other server; several for a nats-server with a pool. */
   ready: readonly RouteSession[] = [];
   readonly remotes: RouteRemotes;
-  readonly replies = new RoutedReplies();
+  readonly prefixed = new RoutedReplies();
   /** null: this server is not a bridge. */
   readonly bridge: Bridge | null;
   #isLame = false;

@@ -194,7 +194,7 @@ function counts({ server, peers, outbounds, inbounds, clients }: World) {
       [...session.subscriptions.values()].map(({ name, delivered }) => [name, delivered]),
     ),
     states,
-    lost: server.core.forwarder.replies.lost,
+    lost: server.core.forwarder.lostResponses,
   };
 }
 

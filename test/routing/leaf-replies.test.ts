@@ -24,7 +24,7 @@ function world(rows: readonly string[] = [], remote: Partial<LeafRemoteOptions> 
   return { server, hub, hub2, spoke, client, outbound, inbound };
 }
 
-const lost = (server: TestServer): number => server.core.forwarder.replies.lost;
+const lost = (server: TestServer): number => server.core.forwarder.lostResponses;
 const messages = (lines: readonly string[]): string[] => lines.filter((line) => /^([LRH]?MSG) /.test(line));
 
 describe("a request from a gateway", () => {

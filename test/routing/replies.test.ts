@@ -162,7 +162,7 @@ describe("an incoming request", () => {
     fromB.send(`RMSG $G svc _GR_.${hash6("D")}.tmG6pR._INBOX.1 3\r\nreq`);
     service.send("PUB _INBOX.1 4\r\nresp");
     expect([toB.received(), toC.received()]).toEqual([[], []]);
-    expect(server.core.forwarder.replies.lost).toBe(1);
+    expect(server.core.forwarder.lostResponses).toBe(1);
   });
 
   test("can be answered by the queue group member that received it", () => {
@@ -241,7 +241,7 @@ describe("a response to a routed reply of this cluster", () => {
     fromB.received();
     fromB.send(`RMSG $G ${OF_C}_INBOX.1 4\r\nresp`, "RMSG $G $GR.df7e._INBOX.1 4\r\nresp");
     expect([client.received(), fromB.received()]).toEqual([[], []]);
-    expect(server.core.forwarder.replies.lost).toBe(2);
+    expect(server.core.forwarder.lostResponses).toBe(2);
   });
 
   test("is delivered if the server's hash is unknown", () => {

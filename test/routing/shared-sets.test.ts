@@ -74,7 +74,7 @@ test("a million subjects under one wildcard share one result", () => {
   const sets = new Set(
     Array.from({ length: 1_000 }, (_, i) => {
       const subject = bytesOf(`orders.${i}`);
-      return forwarder.lookup(frame, 0, i, subject, 0, subject.length);
+      return forwarder.lookup(frame.account, 0, i, subject, 0, subject.length);
     }),
   );
   expect(sets.size).toBe(1);

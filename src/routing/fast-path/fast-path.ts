@@ -88,7 +88,7 @@ export class FastPath {
   /** @hot Forwards messages from the front of a client's input. Returns how many. */
   fromClient(from: ClientSession, window: LineReader, now: Millis): number {
     const { account } = from;
-    if (from.replies.hasAny(now)) return 0;
+    if (from.prefixed.hasAny(now)) return 0;
     const scope = from.in.isOpen ? sharedScope(account, Source.Local) : this.#scopeOf(from, from.in, account);
     const self = from.echo ? 0 : this.#outputs.addressOf(from);
     this.#account = account;
@@ -114,7 +114,7 @@ export class FastPath {
   /** @hot The same for another server of this cluster, while it sends messages of clients or of leaf nodes of
    *  one cluster. */
   fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
-    if (!this.host.hasAccount(account) || from.replies.hasAny(now)) return 0;
+    if (!this.host.hasAccount(account) || from.prefixed.hasAny(now)) return 0;
     const { originKey, share } = from;
     if (originKey !== "" && this.#mayHaveLeafOf(account, originKey)) return 0;
     this.#writeServer(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
@@ -134,7 +134,7 @@ export class FastPath {
   /** @hot The same for a leaf node. */
   fromLeaf(from: LeafSession, window: LineReader, now: Millis): number {
     const { account } = from;
-    if (from.replies.hasAny(now)) return 0;
+    if (from.prefixed.hasAny(now)) return 0;
     if (this.#prefixOf !== LEAFS) this.#writePrefix(LEAFS, "", "LMSG ");
     this.#account = account;
     const scope = this.#scopeOf(from, from.in, account);

@@ -19,7 +19,7 @@ import { rewrite } from "../rewrite.ts";
 import type { Handler } from "../system-subscriptions.ts";
 import type { ImportTargets, Sender, ServiceRoute } from "../targets.ts";
 import type { ServiceImport } from "./imports.ts";
-import { type Asker, type Place, withRequestInfo } from "./request-info.ts";
+import { type Asker, type ServerLocation, withRequestInfo } from "./request-info.ts";
 import { type PendingResponse, ServiceResponses } from "./service-responses.ts";
 
 export interface ImportCounts {
@@ -53,15 +53,15 @@ export class ImportRouter {
    *  `from` is null for responses from other regions. */
   toImports(
     frame: Frame,
-    { sent, shown }: MessageViews,
+    { forServers, forClients }: MessageViews,
     set: ImportTargets,
     from: Sender | null,
     now: Millis,
   ): number {
     if (this.forwarder.delivery.writer.traceOnly) return 0;
     // Copies, because the calls below may reuse the caller's objects.
-    const own = { ...sent };
-    let reached = this.#toImporters(frame, { ...shown }, own, set, from, now);
+    const own = { ...forServers };
+    let reached = this.#toImporters(frame, { ...forClients }, own, set, from, now);
     if (set.answers && this.#answer(frame, own, now)) reached++;
     // The requests of other servers were imported there.
     if (from?.kind === Kind.Client || from?.kind === Kind.Leaf)
@@ -78,7 +78,7 @@ export class ImportRouter {
     own.buf = NOTHING;
     const prefixBytes = mappedPrefixBytes(frame.buf, frame.subjectFrom, frame.subjectTo);
     this.#pass(null, () => {
-      if (prefixBytes > 0) this.forwarder.replies.forward(frame, prefixBytes, null, now);
+      if (prefixBytes > 0) this.forwarder.forwardResponse(frame, Source.Local, null, now);
       else this.#publish(frame, null, null, false, now, false);
     });
     if (frame.buf.length > KEPT_BYTES_MAX) frame.buf = NOTHING;
@@ -96,9 +96,8 @@ export class ImportRouter {
 
   /** Reports whether a message of this server would have any receiver besides internal subscriptions. */
   wants(account: number, subject: Uint8Array): boolean {
-    this.#own.account = account;
     const hash = hashBytes(hashStart(this.host.seed, account), subject, 0, subject.length);
-    const set = this.forwarder.lookup(this.#own, Source.Local, hash, subject, 0, subject.length);
+    const set = this.forwarder.lookup(account, Source.Local, hash, subject, 0, subject.length);
     const { plain, queues, leafs, routes, gateways, imports } = set;
     const servers = leafs.length + routes.length + gateways.length;
     if (plain.length + queues.length + servers > 0) return true;
@@ -130,7 +129,7 @@ export class ImportRouter {
   /** Forwards a request to the exporting account. */
   #request(
     frame: Frame,
-    seen: MessageView,
+    view: MessageView,
     { service, subject }: ServiceRoute,
     from: Asker,
     now: Millis,
@@ -143,7 +142,7 @@ export class ImportRouter {
     const mapping = this.host.traffic.mappingOf(exporter, subject, 0, subject.length);
     const to = mapping === undefined ? subject : mapping.pick(subject, 0, subject.length, this.host.random);
     if (to === null) return 0;
-    const { replyFrom, replyTo } = seen;
+    const { replyFrom, replyTo } = view;
     const asked = frame.buf.slice(replyFrom, replyTo);
     const isKept = asked.length === 0 || isJetStreamAck(asked, 0, asked.length);
     const awaited = { exporter, importer, reply: asked, response, thresholdMillis };
@@ -159,14 +158,14 @@ export class ImportRouter {
     return reached;
   }
 
-  #place(): Place {
+  #place(): ServerLocation {
     const { traffic, outbounds } = this.host;
     return { cluster: traffic.cluster, alternates: outbounds.map(({ gateway }) => gateway) };
   }
 
   /** Forwards a response to the account that sent the request. */
-  #answer(frame: Frame, seen: MessageView, now: Millis): boolean {
-    const { subjectBuf, subjectFrom, subjectTo } = seen;
+  #answer(frame: Frame, view: MessageView, now: Millis): boolean {
+    const { subjectBuf, subjectFrom, subjectTo } = view;
     const awaited = this.answers.find(frame.account, subjectBuf, subjectFrom, subjectTo, now);
     if (awaited === undefined || this.#through.length >= IMPORT_DEPTH_MAX) return false;
     const key = subjectBuf.slice(subjectFrom, subjectTo);
@@ -174,13 +173,13 @@ export class ImportRouter {
       frame,
       awaited.importer,
       awaited.reply,
-      this.#replyTo(frame, seen, awaited, now),
+      this.#replyTo(frame, view, awaited, now),
       null,
     );
     const prefixBytes = mappedPrefixBytes(sent.buf, sent.subjectFrom, sent.subjectTo);
     const reached = this.#pass(null, () => {
       if (prefixBytes === 0) return this.#publish(sent, null, null, false, now);
-      this.forwarder.replies.forward(sent, prefixBytes, null, now);
+      this.forwarder.forwardResponse(sent, Source.Local, null, now);
       return 1;
     });
     const isOver = awaited.response === "single" || frame.size === 0 || reached === 0;
@@ -215,25 +214,32 @@ export class ImportRouter {
     now: Millis,
     handled = true,
   ): number {
-    const seen = viewOf(newView(), frame, frame.subjectFrom);
+    const view = viewOf(newView(), frame, frame.subjectFrom);
     const { subjectFrom, subjectTo, buf } = frame;
-    const set = this.forwarder.lookup(frame, Source.Local, frame.hash, buf, subjectFrom, subjectTo);
+    const set = this.forwarder.lookup(frame.account, Source.Local, frame.hash, buf, subjectFrom, subjectTo);
     set.messages++;
-    const { delivery, replies } = this.forwarder;
+    const { delivery, replyRouter } = this.forwarder;
     const { plain, queues, leafs, routes } = set;
     const own = { plain, queues, leafs, routes, imports: null };
-    let reached = delivery.fanOut(frame, own, { sent: seen, shown: seen, route: null }, except, false, now);
-    const prefixes = maps ? replies.prefixes : replies.prefixesFor(frame, now);
-    reached += delivery.toGateways(frame, seen, set.gateways, prefixes, false);
+    let reached = delivery.fanOut(
+      frame,
+      own,
+      { forServers: view, forClients: view, wayBack: null },
+      except,
+      false,
+      now,
+    );
+    const prefixes = maps ? replyRouter.prefixes : replyRouter.prefixesFor(frame, now);
+    reached += delivery.toGateways(frame, view, set.gateways, prefixes, false);
     const { imports } = set;
     if (imports === null) return reached;
-    // Groups may have chosen one of them.
+    // A queue group may have marked a leaf node of another account, which does not get this message.
     for (const { target } of imports.leafs) target.chosenBytes = 0;
-    if (imports.answers && this.#answer(frame, seen, now)) reached++;
+    if (imports.answers && this.#answer(frame, view, now)) reached++;
     if (from !== null) {
-      for (const route of imports.services) reached += this.#request(frame, seen, route, from, now);
+      for (const route of imports.services) reached += this.#request(frame, view, route, from, now);
     }
-    return handled ? reached + toHandlers(frame, seen, imports.handlers, from) : reached;
+    return handled ? reached + toHandlers(frame, view, imports.handlers, from) : reached;
   }
 
   /** Writes the message into a frame of its own, with another account, subject and reply. */

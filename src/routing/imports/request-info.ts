@@ -16,7 +16,7 @@ export type Asker = ClientSession | LeafSession;
 
 /** The location of this server: JetStream places new streams in the first of these clusters that has servers
  *  for them. */
-export interface Place {
+export interface ServerLocation {
   readonly cluster: string;
   /** Other clusters, nearest first. */
   readonly alternates: readonly string[];
@@ -28,7 +28,7 @@ export function withRequestInfo(
   frame: Frame,
   account: string,
   asker: Asker,
-  share: Place | null,
+  share: ServerLocation | null,
 ): Uint8Array {
   // A Go server parses whole nanoseconds only, and rejects the whole request otherwise.
   const rtt = Math.round(asker.heartbeat.rttMillis * NANOS);
@@ -43,7 +43,7 @@ export function requestInfo(headers: Uint8Array): string | undefined {
   return headerValue(headers, REQUEST_INFO);
 }
 
-function detailsOf(asker: Asker, { cluster, alternates: alts }: Place): object {
+function detailsOf(asker: Asker, { cluster, alternates: alts }: ServerLocation): object {
   const { id, remote } = asker;
   const place = { cluster, ...(alts.length === 0 ? {} : { alts }) };
   if (asker.kind === Kind.Leaf) return { host: remote.ip, id, name: asker.remoteName, ...place };

@@ -38,27 +38,27 @@ export class TraceWriter extends MessageWriter {
     this.traceOnly = trace.only;
   }
 
-  override toClient(frame: Frame, seen: MessageView, subscription: Subscription): void {
+  override toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
     const { session, queue } = subscription;
     const error = session.egress.full ? "Not delivered because client is closed" : "";
     this.#note(session, session.account, "", error, this.names.subscriptionSubject(subscription), queue);
-    if (!this.trace.only) super.toClient(frame, seen, subscription);
+    if (!this.trace.only) super.toClient(frame, view, subscription);
   }
 
-  override toLeaf(frame: Frame, seen: MessageView, target: LeafTarget): void {
+  override toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
     const { session } = target;
     const traced = this.#toServer(frame, session, session.account);
-    if (traced !== null) super.toLeaf(traced, moved(seen, frame, traced), target);
+    if (traced !== null) super.toLeaf(traced, moved(view, frame, traced), target);
   }
 
-  override toRoute(frame: Frame, seen: MessageView, target: RouteTarget, origin: string): void {
+  override toRoute(frame: Frame, view: MessageView, target: RouteTarget, origin: string): void {
     const traced = this.#toServer(frame, target.session, frame.account);
-    if (traced !== null) super.toRoute(traced, moved(seen, frame, traced), target, origin);
+    if (traced !== null) super.toRoute(traced, moved(view, frame, traced), target, origin);
   }
 
   override toGateway(
     frame: Frame,
-    seen: MessageView,
+    view: MessageView,
     target: GatewayTarget,
     prefix: Uint8Array,
     queues: Uint8Array,
@@ -66,7 +66,7 @@ export class TraceWriter extends MessageWriter {
   ): void {
     const traced = this.#toServer(frame, target.session, frame.account);
     if (traced === null) return;
-    super.toGateway(traced, moved(seen, frame, traced), target, prefix, queues, queuesBytes);
+    super.toGateway(traced, moved(view, frame, traced), target, prefix, queues, queuesBytes);
   }
 
   /** Returns the message for a server; null if it gets none. */

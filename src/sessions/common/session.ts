@@ -50,7 +50,7 @@ export abstract class Session {
   readonly counters = makeCounters();
   readonly heartbeat: Heartbeat;
   /** Routed replies that a client or our hub received without their prefix; spokes return the prefix. */
-  readonly replies = new RoutedReplies();
+  readonly prefixed = new RoutedReplies();
   startedAt: Millis = 0;
   lastActivity: Millis = 0;
   /** For servers: the protocol version, as numbered by nats-server. */
@@ -147,7 +147,7 @@ export abstract class Session {
   get deadline(): Millis {
     if (this.closing !== null) return NEVER;
     const heartbeat = this.awaySince === NEVER ? this.heartbeat.deadline : NEVER;
-    return Math.min(heartbeat, this.replies.deadline);
+    return Math.min(heartbeat, this.prefixed.deadline);
   }
 
   /** The transport took bytes. */
@@ -343,7 +343,7 @@ export abstract class Session {
 
   /** Sends PING when it is due, and closes a stale peer. */
   protected checkHeartbeat(now: Millis): void {
-    this.replies.expire(now);
+    this.prefixed.expire(now);
     if (this.awaySince !== NEVER) return;
     const beat = this.heartbeat.due(now, this.lastActivity);
     if (beat === "stale") this.close("Stale Connection", "Stale Connection");

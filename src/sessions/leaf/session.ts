@@ -307,7 +307,7 @@ export abstract class LeafSession extends CompressibleSession {
     leaf: number,
     now: Millis,
   ): void {
-    this.replies.remember(hash, buf, from, to, prefixBytes, leaf, now);
+    this.prefixed.remember(hash, buf, from, to, prefixBytes, leaf, now);
     if (this.maySendInterest(buf, from + prefixBytes, to))
       this.#replyInterest.add(this.account, buf, from + prefixBytes, to, now);
   }

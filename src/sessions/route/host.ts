@@ -23,7 +23,7 @@ export interface RouteHost {
   /** null: this server is not a bridge. */
   readonly bridge: RouteBridge | null;
   /** The replies to requests of regions that the other servers got. Any of them may send the response. */
-  readonly replies: RoutedReplies;
+  readonly prefixed: RoutedReplies;
   /** The ids of the accounts that exist here. */
   ownAccounts(): Iterable<number>;
   /** The other server has interest in an account that does not exist here. */

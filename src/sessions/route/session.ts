@@ -62,7 +62,7 @@ const NOTHING = new Uint8Array(0);
 
 export class RouteSession extends CompressibleSession {
   readonly kind = Kind.Route;
-  override readonly replies: RoutedReplies;
+  override readonly prefixed: RoutedReplies;
   readonly label = "rid";
   serverId = "";
   serverName = "";
@@ -126,7 +126,7 @@ export class RouteSession extends CompressibleSession {
     this.out = new SubjectFilter(options.export);
     this.interest = new RemoteInterest(core, host, this);
     this.interestSender = new RouteInterestSender(core, host, this);
-    this.replies = host.replies;
+    this.prefixed = host.prefixed;
     this.#replyInterest = new ReplyInterest(
       core,
       (node) => this.#weightAt(node),
@@ -229,7 +229,7 @@ export class RouteSession extends CompressibleSession {
     leaf: number,
     now: Millis,
   ): void {
-    this.replies.remember(hash, buf, from, to, prefixBytes, leaf, now);
+    this.prefixed.remember(hash, buf, from, to, prefixBytes, leaf, now);
     this.#replyInterest.add(account, buf, from + prefixBytes, to, now);
   }
 

@@ -16,7 +16,7 @@ test("routed replies expire for a client and a hub that receive requests and nev
         return `RMSG $G foo _GR_.${hash6("B")}.aaaaaa._INBOX.${from + i} 1\r\nx`;
       }),
     );
-  const counts = () => [client.session.replies.count, hub.session.replies.count];
+  const counts = () => [client.session.prefixed.count, hub.session.prefixed.count];
   ask(0);
   server.wait(3_000);
   ask(100);
@@ -43,8 +43,8 @@ test("requests with reply subjects of 60 KB use at most 16 MiB for routed replie
   }
   const most = Math.floor((16 * 1024 * 1024) / 60_000);
   for (const { session } of [client, hub]) {
-    expect(session.replies.count).toBeLessThanOrEqual(most);
-    expect(session.replies.count).toBeGreaterThan(most - 5);
+    expect(session.prefixed.count).toBeLessThanOrEqual(most);
+    expect(session.prefixed.count).toBeGreaterThan(most - 5);
   }
   expect(asked).toBeLessThan(most + 5);
   expect(asked).toBeGreaterThan(most - 5);

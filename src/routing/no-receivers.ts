@@ -1,0 +1,42 @@
+// What a sender learns when its message has no receiver: a client gets "no responders" for a request, and a
+// region gets "no interest".
+
+import { bytesOf, textOf } from "../lib/bytes.ts";
+import type { Frame } from "../protocol/frame.ts";
+import type { ClientSession } from "../sessions/client/session.ts";
+import { Count } from "../sessions/common/counters.ts";
+import { Source } from "../sessions/common/kind.ts";
+import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
+import { isForAny } from "./queue-list.ts";
+import type { Resolver } from "./resolve.ts";
+import { isUnreachable, type TargetSet } from "./targets.ts";
+
+/** Sends the status to the client's own subscription of the reply. It does not count towards the
+ *  subscription's maximum. Source: client-and-auth.md §1.3. */
+export function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientSession): void {
+  const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
+  const { plain } = resolver.resolve(account, Source.Gateway, buf, replyFrom, replyTo);
+  const own = plain.find(({ session }) => session === from);
+  if (own === undefined) return;
+  const status = bytesOf(`NATS/1.0 503\r\nNats-Subject: ${textOf(buf, subjectFrom, subjectTo)}\r\n\r\n`);
+  const head = `HMSG ${textOf(buf, replyFrom, replyTo)} ${own.name} ${status.length} ${status.length}\r\n`;
+  from.egress.text(`${head}${textOf(status)}\r\n`);
+  from.counters[Count.OutMessages]!++;
+  from.counters[Count.OutBytes]! += status.length;
+}
+
+/** Whether the only receivers on this side are leaf nodes whose link is away. */
+export function hasOnlyAwayLeafs({ plain, queues, leafs, routes }: TargetSet): boolean {
+  const isElsewhere = plain.length + routes.length > 0 || queues.some(({ members }) => members.length > 0);
+  return !isElsewhere && leafs.length > 0 && leafs.every(isUnreachable);
+}
+
+/** Reports a region's message to its session if the subject has no plain interest here. Source: gateway.md
+ *  §7.3. */
+export function reportIfUnwanted(frame: Frame, set: TargetSet, from: GatewayInbound): void {
+  if (set.plain.length > 0 || set.imports !== null) return;
+  for (const { plain } of set.leafs) if (plain) return;
+  for (const { origins } of set.routes) if (origins.length > 0) return;
+  const { account, buf, subjectFrom, subjectTo } = frame;
+  from.noInterestFor(account, buf, subjectFrom, subjectTo, isForAny(frame, set.queues), set.isTold);
+}
