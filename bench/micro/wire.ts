@@ -1,7 +1,7 @@
 // Measures parsing and writing of messages and interest, and the complete path of a message, without sockets.
 
 import { bytesOf } from "../../src/lib/bytes.ts";
-import { writeInterest } from "../../src/protocol/gateway-writer.ts";
+import { type InterestLine, writeInterest } from "../../src/protocol/interest-writer.ts";
 import type { LineReader } from "../../src/protocol/line-reader.ts";
 import { Op } from "../../src/protocol/op.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
@@ -37,7 +37,7 @@ export function readers(): Work[] {
 
 export function interestLines(): Work[] {
   const lines = Array.from({ length: 1_000 }, (_, at) => `RS+ ${ACCOUNT} ${subjectOf(at)}\r\n`);
-  const account = bytesOf(ACCOUNT);
+  const line: InterestLine = { verb: "RS", origin: null, account: bytesOf(ACCOUNT), queue: null, weight: 1 };
   const subject = bytesOf(subjectOf(1));
   const target = new Uint8Array(CHUNK_BYTES);
   const per = 1_000;
@@ -49,7 +49,7 @@ export function interestLines(): Work[] {
       run() {
         let at = 0;
         for (let n = 0; n < per; n++) {
-          at = writeInterest(true, account, subject, 0, subject.length, null, target, at);
+          at = writeInterest(line, subject, 0, subject.length, target, at);
         }
         return at;
       },

@@ -1,7 +1,6 @@
 // Writers for the control lines of the gateway protocol. Only one side of a connection, named at each
 // function, may send a given line. Source: gateway.md §1.3, §1.4, §2.2.
 
-import { SP } from "../lib/ascii.ts";
 import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 import { streamField } from "./stream-field.ts";
@@ -139,42 +138,4 @@ export function gossipLine(serverId: string, gateway: string, urls: readonly str
  *  the A- state. */
 export function accountRemoveLine(account: string): string {
   return `A- ${account}\r\n`;
-}
-
-const ADD = bytesOf("RS+ ");
-const REMOVE = bytesOf("RS- ");
-const WEIGHT_END = bytesOf(" 1\r\n");
-const LINE_END = bytesOf("\r\n");
-
-/** Returns the maximum length in bytes of an interest line. */
-export function interestLineBytes(
-  account: Uint8Array,
-  subjectBytes: number,
-  queue: Uint8Array | null,
-): number {
-  return 4 + account.length + 1 + subjectBytes + 1 + (queue?.length ?? 0) + 4;
-}
-
-/** Acceptor only. Writes an RS+ or RS- at `at` of target, which must have room for interestLineBytes. Returns
- *  the new end. */
-export function writeInterest(
-  added: boolean,
-  account: Uint8Array,
-  subject: Uint8Array,
-  from: number,
-  to: number,
-  queue: Uint8Array | null,
-  target: Uint8Array,
-  at: number,
-): number {
-  let i = copyBytes(added ? ADD : REMOVE, 0, ADD.length, target, at);
-  i = copyBytes(account, 0, account.length, target, i);
-  target[i++] = SP;
-  i = copyBytes(subject, from, to, target, i);
-  if (queue !== null) {
-    target[i++] = SP;
-    i = copyBytes(queue, 0, queue.length, target, i);
-  }
-  const end = queue !== null && added ? WEIGHT_END : LINE_END;
-  return copyBytes(end, 0, end.length, target, i);
 }

@@ -1,9 +1,6 @@
 // Writers for the control lines of the leaf node protocol. Only one side of a connection, named at each
 // function, may send a given line. Source: leafnode.md §2.1, §2.2, §3, §9.2.
 
-import { SP } from "../lib/ascii.ts";
-import { bytesOf, copyBytes } from "../lib/bytes.ts";
-import { DIGITS_MAX, writeDecimal } from "../lib/decimal.ts";
 import type { LeafPermission } from "./leaf-documents.ts";
 import { streamField } from "./stream-field.ts";
 
@@ -189,58 +186,4 @@ export function leafConnectLine(fields: LeafConnectFields): string {
     remote_account: some(fields.remoteAccount),
     ...streamField(fields.beginsStream),
   });
-}
-
-const ADD = bytesOf("LS+ ");
-const REMOVE = bytesOf("LS- ");
-const LINE_END = bytesOf("\r\n");
-/** nats-server cannot parse a larger number and would count one member instead. */
-const WEIGHT_MAX = 10 ** DIGITS_MAX - 1;
-
-/** Returns the maximum length in bytes of an interest line. */
-export function leafInterestLineBytes(subjectBytes: number, queue: Uint8Array | null): number {
-  const queueBytes = queue === null ? 0 : 1 + queue.length + 1 + DIGITS_MAX;
-  return ADD.length + subjectBytes + queueBytes + LINE_END.length;
-}
-
-/**
- * Writes an LS+ or LS- of subject[from, to) at `at` of target, which must have room for
- * leafInterestLineBytes. Returns the new end. `weight` is the number of queue group members that an LS+
- * stands for, at least 1.
- */
-export function writeLeafInterest(
-  added: boolean,
-  subject: Uint8Array,
-  from: number,
-  to: number,
-  queue: Uint8Array | null,
-  weight: number,
-  target: Uint8Array,
-  at: number,
-): number {
-  const i = copyBytes(added ? ADD : REMOVE, 0, ADD.length, target, at);
-  return writeWanted(subject, from, to, queue, added ? Math.max(weight, 1) : 0, target, i);
-}
-
-/** Writes `subject [queue [weight]]` and the line end, with which interest lines of leaf nodes and routes
- *  end. Without a weight, the line removes interest. */
-export function writeWanted(
-  subject: Uint8Array,
-  from: number,
-  to: number,
-  queue: Uint8Array | null,
-  weight: number,
-  target: Uint8Array,
-  at: number,
-): number {
-  let i = copyBytes(subject, from, to, target, at);
-  if (queue !== null) {
-    target[i++] = SP;
-    i = copyBytes(queue, 0, queue.length, target, i);
-    if (weight > 0) {
-      target[i++] = SP;
-      i = writeDecimal(Math.min(weight, WEIGHT_MAX), target, i);
-    }
-  }
-  return copyBytes(LINE_END, 0, LINE_END.length, target, i);
 }

@@ -1,10 +1,8 @@
 // Writers for the control lines of routes. Source: route.md §1, §3, §5.
 
-import { SP } from "../lib/ascii.ts";
-import { bytesOf, copyBytes } from "../lib/bytes.ts";
 import type { LeafPermission } from "./leaf-documents.ts";
-import { leafInterestLineBytes, permission, writeWanted } from "./leaf-writer.ts";
-import type { GossipMode, OriginSupport, PoolSlot, RouteInfo, ServerAddresses } from "./route-documents.ts";
+import { permission } from "./leaf-writer.ts";
+import type { GossipMode, PoolSlot, RouteInfo, ServerAddresses } from "./route-documents.ts";
 
 /** The fields that describe this server on routes. */
 export interface RouteIdentity {
@@ -162,54 +160,4 @@ export function routeGossipLine(
     gossip_mode: gossipMode || undefined,
     route_account: account,
   });
-}
-
-const ADD = bytesOf("RS+ ");
-const REMOVE = bytesOf("RS- ");
-const ADD_OF_LEAF = bytesOf("LS+ ");
-const REMOVE_OF_LEAF = bytesOf("LS- ");
-
-/** Interest as it is sent over a route. */
-export interface RoutedInterest {
-  /** The cluster of leaf nodes; null for interest of clients. */
-  readonly origin: Uint8Array | null;
-  /** Empty on a connection for this account alone. */
-  readonly account: Uint8Array;
-  readonly queue: Uint8Array | null;
-  /** Number of members of the queue group; 1 without one. 0: there is no interest any more. */
-  readonly weight: number;
-}
-
-/** Returns the maximum length in bytes of an interest line. */
-export function routeInterestLineBytes(
-  { origin, account, queue }: RoutedInterest,
-  subjectBytes: number,
-): number {
-  return leafInterestLineBytes(subjectBytes, queue) + (origin?.length ?? 0) + account.length + 2;
-}
-
-/** Writes the line for subject[from, to) at `at` of target, which must have room for routeInterestLineBytes.
- *  Returns the new end. */
-export function writeRouteInterest(
-  { origin, account, queue, weight }: RoutedInterest,
-  { removes }: OriginSupport,
-  subject: Uint8Array,
-  from: number,
-  to: number,
-  target: Uint8Array,
-  at: number,
-): number {
-  const isAdded = weight > 0;
-  const plain = isAdded ? ADD : REMOVE;
-  const verb = origin === null ? plain : isAdded ? ADD_OF_LEAF : REMOVE_OF_LEAF;
-  let i = copyBytes(verb, 0, verb.length, target, at);
-  if (origin !== null && (isAdded || removes)) {
-    i = copyBytes(origin, 0, origin.length, target, i);
-    target[i++] = SP;
-  }
-  if (account.length > 0) {
-    i = copyBytes(account, 0, account.length, target, i);
-    target[i++] = SP;
-  }
-  return writeWanted(subject, from, to, queue, weight, target, i);
 }

@@ -11,10 +11,8 @@ import {
   type GatewayIdentity,
   gossipLine,
   infoLine,
-  interestLineBytes,
-  writeInterest,
 } from "../../src/protocol/gateway-writer.ts";
-import { byteByByte, bytes, latin } from "../support/bytes.ts";
+import { byteByByte, bytes } from "../support/bytes.ts";
 import { Desk, type Line, type Reading, readAll, takeServer } from "../support/readings.ts";
 
 const SELF: GatewayIdentity = {
@@ -44,45 +42,6 @@ function documentOf(line: string, op: string): ReadonlyMap<string, unknown> {
   const document = Buffer.from(reading.args, "latin1");
   return readObject(document, 0, document.length)!;
 }
-
-const word = fc.stringMatching(/^[!-~]{1,40}$/);
-
-test("interest lines are parsed back to their fields, and are no longer than calculated", () => {
-  fc.assert(
-    fc.property(fc.boolean(), word, word, fc.option(word, { freq: 2 }), (added, account, subject, queue) => {
-      const target = new Uint8Array(200).fill(0x7e);
-      const around = bytes(`xx${subject}yy`);
-      const queueBytes = queue === null ? null : bytes(queue);
-      const [from, to] = [2, around.length - 2];
-      const end = writeInterest(added, bytes(account), around, from, to, queueBytes, target, 10);
-      expect(end - 10).toBeLessThanOrEqual(interestLineBytes(bytes(account), to - from, queueBytes));
-      expect(latin(target, 0, 10) + latin(target, end)).toBe("~".repeat(200 - (end - 10)));
-      expect(readBack(latin(target, 10, end))).toEqual({
-        op: added ? "Subscribe" : "Unsubscribe",
-        accountText: account,
-        subject,
-        queue: queue ?? "",
-        weight: 1,
-      });
-    }),
-  );
-});
-
-test("interest lines are identical to nats-server's", () => {
-  const write = (added: boolean, queue: string | null): string => {
-    const target = new Uint8Array(64);
-    const subject = bytes("a.*");
-    return latin(
-      target,
-      0,
-      writeInterest(added, bytes("$G"), subject, 0, 3, queue === null ? null : bytes(queue), target, 0),
-    );
-  };
-  expect(write(true, null)).toBe("RS+ $G a.*\r\n");
-  expect(write(false, null)).toBe("RS- $G a.*\r\n");
-  expect(write(true, "q")).toBe("RS+ $G a.* q 1\r\n");
-  expect(write(false, "q")).toBe("RS- $G a.* q\r\n");
-});
 
 test("the first INFO contains our identity", () => {
   const info = gatewayInfo(documentOf(infoLine(SELF), "Info"));

@@ -19,12 +19,10 @@ import {
   leafConnectedInfoLine,
   leafConnectLine,
   leafInfoLine,
-  leafInterestLineBytes,
   leafUpdateInfoLine,
-  writeLeafInterest,
 } from "../../src/protocol/leaf-writer.ts";
-import { byteByByte, bytes, latin } from "../support/bytes.ts";
-import { Desk, type Interest, type Line, type Reading, readAll, takeServer } from "../support/readings.ts";
+import { byteByByte, bytes } from "../support/bytes.ts";
+import { Desk, type Line, type Reading, readAll, takeServer } from "../support/readings.ts";
 
 const HUB: LeafServerInfo = {
   serverId: "NTEST",
@@ -85,58 +83,6 @@ function fieldsOf(line: string, op: string): ReadonlyMap<string, unknown> {
 const infoOf = (line: string): LeafInfo => leafInfo(fieldsOf(line, "Info"));
 const connectOf = (line: string): LeafConnect => leafConnect(fieldsOf(line, "Connect"));
 const namesOf = (line: string, op = "Info"): string[] => [...fieldsOf(line, op).keys()];
-
-const word = fc.stringMatching(/^[!-~]{1,40}$/);
-const weights = fc.integer({ min: 1, max: 999_999_999 });
-
-test("interest lines are parsed back to their fields, and are no longer than calculated", () => {
-  fc.assert(
-    fc.property(
-      fc.boolean(),
-      word,
-      fc.option(word, { freq: 2 }),
-      weights,
-      (added, subject, queue, weight) => {
-        const target = new Uint8Array(200).fill(0x7e);
-        const around = bytes(`xx${subject}yy`);
-        const queueBytes = queue === null ? null : bytes(queue);
-        const to = around.length - 2;
-        const end = writeLeafInterest(added, around, 2, to, queueBytes, weight, target, 10);
-        expect(end - 10).toBeLessThanOrEqual(leafInterestLineBytes(to - 2, queueBytes));
-        expect(latin(target, 0, 10) + latin(target, end)).toBe("~".repeat(200 - (end - 10)));
-        const says: Interest = {
-          op: added ? "Subscribe" : "Unsubscribe",
-          accountText: "",
-          subject,
-          queue: queue ?? "",
-          weight: added && queue !== null ? weight : 1,
-        };
-        expect(readBack(latin(target, 10, end))).toEqual(says);
-      },
-    ),
-  );
-});
-
-/** The text of one interest line about `a.*`. */
-function written(added: boolean, queue: string | null, weight: number): string {
-  const target = new Uint8Array(64);
-  const queueBytes = queue === null ? null : bytes(queue);
-  return latin(target, 0, writeLeafInterest(added, bytes("a.*"), 0, 3, queueBytes, weight, target, 0));
-}
-
-test("interest lines are identical to nats-server's", () => {
-  expect(written(true, null, 1)).toBe("LS+ a.*\r\n");
-  expect(written(false, null, 1)).toBe("LS- a.*\r\n");
-  expect(written(true, "q", 2)).toBe("LS+ a.* q 2\r\n");
-  expect(written(false, "q", 2)).toBe("LS- a.* q\r\n");
-});
-
-test("the weight is between 1 and the largest number that nats-server parses", () => {
-  expect(written(true, "q", 0)).toBe("LS+ a.* q 1\r\n");
-  expect(written(true, "q", 999_999_999)).toBe("LS+ a.* q 999999999\r\n");
-  expect(written(true, "q", 1_000_000_000)).toBe("LS+ a.* q 999999999\r\n");
-  expect(written(true, "q", 2 ** 52)).toHaveLength(leafInterestLineBytes(3, bytes("q")));
-});
 
 const NOTHING_SAID: LeafInfo = {
   serverId: "",

@@ -152,7 +152,12 @@ export class Egress implements Block {
   bytes(piece: Uint8Array): void {
     const at = this.reserve(piece.length);
     this.buf.set(piece, at);
-    this.to = at + piece.length;
+    this.commitLines(at + piece.length);
+  }
+
+  /** Commits protocol lines that the caller wrote into reserved room, up to `end`. */
+  commitLines(end: number): void {
+    this.to = end;
     this.#lineEnd = this.position;
     this.mark();
   }

@@ -31,7 +31,7 @@ import {
   nextInbound,
 } from "./inbound-account.ts";
 import { InboundAccounts } from "./inbound-accounts.ts";
-import { InterestSender, type What } from "./interest-sender.ts";
+import { GatewayInterestSender, type ListContent } from "./interest-sender.ts";
 import { ModeHistory, type TransitionCause } from "./mode-history.ts";
 import { addNoInterest, isShort, NO_SUBJECTS, removeNoInterest } from "./no-interest.ts";
 import { type GatewayOptions, offersStreams } from "./options.ts";
@@ -58,7 +58,7 @@ export class GatewayInbound extends Session implements RegionLink {
   readonly #refused = new Set<string>();
   #rules: RemoteRules;
   protected override readonly reader: LineReader;
-  readonly #interestSender: InterestSender;
+  readonly #interestSender: GatewayInterestSender;
   #connected = false;
   /** The accepted login; null before. */
   login: GatewayLogin | null = null;
@@ -87,8 +87,8 @@ export class GatewayInbound extends Session implements RegionLink {
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.#rules = rulesOf(options.rules, "", core.accounts);
     this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.#rules.in(account)));
-    const listed = (account: number, what: What) => this.#listSent(account, what);
-    this.#interestSender = new InterestSender(core.store, core.accounts, core.queues, egress, listed);
+    const listed = (account: number, what: ListContent) => this.#listSent(account, what);
+    this.#interestSender = new GatewayInterestSender(core, egress, listed);
     egress.text(infoLine(options.identity, offersStreams(options.streams), host.ownUrls));
   }
 
@@ -272,7 +272,7 @@ export class GatewayInbound extends Session implements RegionLink {
     this.#interestSender.pump();
   }
 
-  #listSent(account: number, what: What): void {
+  #listSent(account: number, what: ListContent): void {
     const state = this.accounts.state(account);
     if (what !== "plain") {
       if (state.leavesGroup) state.group = 0;

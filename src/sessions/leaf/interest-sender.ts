@@ -1,166 +1,133 @@
-// Sends our interest to a leaf node: first all of it, then each change. The first list is sent in slices, as
-// the socket takes them. Source: leafnode.md §3.
+// The interest that a leaf node or hub gets: LS+ and LS- in the account of its connection. Source:
+// leafnode.md §3.
+//
+// Normally each subject goes out with its own queue groups. During a hand-over it goes out with the
+// hand-over's queue group, in addition or instead, see hand-over.ts.
 
-import type { Cursor } from "../../interest/store.ts";
 import { bytesOf } from "../../lib/bytes.ts";
-import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
-import { leafInterestLineBytes, writeLeafInterest } from "../../protocol/leaf-writer.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
-import { writeSlice } from "../common/interest-slice.ts";
-import { SubjectGroups } from "../common/subject-groups.ts";
+import { InterestSender } from "../common/interest-sender.ts";
 import type { LeafHost } from "./host.ts";
 import type { LeafSession } from "./session.ts";
 
 /** Replies to requests that crossed a gateway; the second one is for versions before 2.1.2. */
 const MAPPED_REPLIES = ["_GR_.>", "$GR.*.>"].map(bytesOf);
 
-/** What a list does with lines: adds them, removes them, or leaves them out. */
-type Change = 1 | -1 | 0;
-
 /** Whose interest a leaf node gets depends on the leaf node: `weightFor` decides. */
 const ALL_HOLDERS = -1;
 
-export class LeafInterestSender {
-  #cursor: Cursor | null = null;
-  #isAgain = false;
-  readonly #groups: SubjectGroups;
-  #line = new Uint8Array(256);
-  /** Interest is sent as it is. */
+type LineChange = "add" | "remove" | "skip";
+
+interface LeafList {
+  readonly account: number;
+  /** What the list does with the normal lines. */
+  readonly own: LineChange;
+  /** What it does with the lines of the hand-over's `group`. */
+  readonly shared: LineChange;
+  readonly group: number;
+}
+
+export class LeafInterestSender extends InterestSender<LeafList> {
+  /** The peer may have interest from before its permissions changed. */
+  #removesDenied = false;
+  /** The peer gets the normal lines. */
   #isOwn = true;
-  /** The queue group as whose interest it is sent too, during a hand-over; 0: none. */
+  /** The queue group of a hand-over; 0: none. */
   #group = 0;
-  /** The number of members for which we count in this group. */
+  /** The number of members that we count for in this group. */
   #groupWeight = 1;
-  /** What the current list does with interest as it is, and as that of the hand-over's group. */
-  #changes: readonly [own: Change, shared: Change] = [1, 0];
-  #changedGroup = 0;
 
   constructor(
-    private readonly core: SessionCore,
+    core: SessionCore,
     private readonly host: LeafHost,
     private readonly session: LeafSession,
   ) {
-    this.#groups = new SubjectGroups(core.store);
+    super(core, session.egress);
   }
 
-  get isIdle(): boolean {
-    return this.#cursor === null;
-  }
-
+  /** Sends the loop detection subject, and then all interest. */
   start(): void {
-    const { account } = this.session;
-    const own = this.host.loopSubject(account);
-    this.write(own, 0, own.length, 0, 1);
+    const loop = this.host.loopSubject(this.session.account);
+    this.write(loop, 0, loop.length, 0, 1);
     if (this.core.hasGateways) {
       for (const subject of MAPPED_REPLIES) this.tell(subject, 0, subject.length, 0, 1);
     }
     this.#listAll();
   }
 
-  #listAll(): void {
-    this.#list([this.#isOwn ? 1 : 0, this.#group === 0 ? 0 : 1], this.#group);
+  /** Sends all interest once more, and removes what permissions no longer allow. */
+  again(): void {
+    this.#removesDenied = true;
+    this.#listAll();
   }
 
-  /** Sends all interest only as that of this queue group from the start on, see hand-over.ts. */
+  /** Call it before start(): the peer then gets only the lines of this hand-over group. */
   startAs(group: number, weight: number): void {
     this.#isOwn = false;
     this.#group = group;
     this.#groupWeight = weight;
   }
 
-  /** Changes whether interest is sent as it is, and as that of which queue group it is sent too; 0: none. */
+  /** Turns the normal lines on or off, and those of a hand-over's group (0: off). Sends the difference. Wait
+   *  for `isIdle` first. */
   tellAs(isOwn: boolean, group: number): void {
     const changed = group === 0 ? this.#group : group;
-    const own = change(this.#isOwn, isOwn);
-    const shared = change(this.#group !== 0, group !== 0);
+    const own = changeOf(this.#isOwn, isOwn);
+    const shared = changeOf(this.#group !== 0, group !== 0);
     this.#isOwn = isOwn;
     this.#group = group;
     for (const subject of MAPPED_REPLIES) {
-      if (own !== 0) this.write(subject, 0, subject.length, 0, Math.max(0, own));
-      if (shared !== 0) this.write(subject, 0, subject.length, changed, Math.max(0, shared));
+      if (own !== "skip") this.write(subject, 0, subject.length, 0, own === "add" ? 1 : 0);
+      if (shared !== "skip") this.write(subject, 0, subject.length, changed, shared === "add" ? 1 : 0);
     }
-    this.#list([own, shared], changed);
+    this.#replaceList(own, shared, changed);
   }
 
-  #list(changes: readonly [Change, Change], group: number): void {
+  #listAll(): void {
+    this.#replaceList(changeOf(false, this.#isOwn), changeOf(false, this.#group !== 0), this.#group);
+  }
+
+  #replaceList(own: LineChange, shared: LineChange, group: number): void {
     this.close();
-    this.#changes = changes;
-    this.#changedGroup = group;
-    this.#cursor = this.core.store.cursor(this.session.account);
+    this.enqueue({ account: this.session.account, own, shared, group });
     this.pump();
   }
 
-  /** Sends all interest once more, and removes what permissions no longer allow. */
-  again(): void {
-    this.#isAgain = true;
-    this.#listAll();
-  }
-
-  /** Writes until the slice is full or everything is sent. */
-  pump(): void {
-    writeSlice(this.session.egress, () => {
-      const node = this.#cursor?.next() ?? 0;
-      if (node === 0) this.close();
-      else this.#node(node);
-      return node !== 0;
-    });
-  }
-
-  close(): void {
-    this.#cursor?.close();
-    this.#cursor = null;
-  }
-
-  #node(node: number): void {
-    const { session } = this;
-    const length = this.#groups.copySubject(node);
-    const { subject } = this.#groups;
-    const mayTell = session.maySendInterest(subject, 0, length);
-    if (!mayTell && !this.#isAgain) return;
-    const [own, shared] = this.#changes;
+  protected listSubject({ own, shared, group }: LeafList, node: number): void {
+    const length = this.copySubject(node);
+    const { session, subject } = this;
+    const isAllowed = session.maySendInterest(subject, 0, length);
+    if (!isAllowed && !this.#removesDenied) return;
     let isWanted = false;
-    for (const queue of this.#groups.queuesAt(node, ALL_HOLDERS)) {
+    for (const queue of this.queuesAt(node, ALL_HOLDERS)) {
       const weight = this.host.weightFor(session, node, queue);
       if (weight === 0) continue;
       isWanted = true;
-      const told = mayTell && own > 0 ? weight : 0;
-      if (own !== 0) session.egress.bytes(this.#lineOf(subject, 0, length, queue, told));
+      if (own !== "skip") this.write(subject, 0, length, queue, isAllowed && own === "add" ? weight : 0);
     }
-    // Nobody may want any more what is removed, see tell().
-    if (shared === 0 || (shared > 0 && !isWanted) || isLoopSubject(subject, 0, length)) return;
-    const weight = mayTell && shared > 0 ? this.#groupWeight : 0;
-    session.egress.bytes(this.#lineOf(subject, 0, length, this.#changedGroup, weight));
+    // A removal covers unwanted subjects too: tell() keeps the group's line for holders of any kind.
+    if (shared === "skip" || (shared === "add" && !isWanted) || isLoopSubject(subject, 0, length)) return;
+    this.write(subject, 0, length, group, isAllowed && shared === "add" ? this.#groupWeight : 0);
   }
 
-  /** Sends a change of our interest. */
+  /** Sends a change of our interest. A hand-over's group keeps the subject until all interest ends. */
   tell(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
     if (this.#isOwn) this.write(subject, from, to, queue, weight);
     if (this.#group === 0 || isLoopSubject(subject, from, to)) return;
-    // Others may still want the subject, in another queue group or without one.
-    const { account } = this.session;
-    if (weight === 0 && this.#groups.hasOther(account, subject, from, to, queue, ALL_HOLDERS)) return;
-    this.write(subject, from, to, this.#group, weight > 0 ? this.#groupWeight : 0);
+    if (weight > 0) return this.write(subject, from, to, this.#group, this.#groupWeight);
+    const node = this.core.store.node(this.session.account, subject, from, to);
+    if (!this.outlasts(node, queue, ALL_HOLDERS)) this.write(subject, from, to, this.#group, 0);
   }
 
-  /** Writes one LS+ line, or LS- if the weight is 0. Writes nothing if the line is longer than the peer
-   *  accepts. */
+  /** Writes one LS+, or LS- if the weight is 0. */
   write(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
-    this.session.egress.bytes(this.#lineOf(subject, from, to, queue, weight));
-  }
-
-  /** The line is valid until the next call; empty if it is too long. */
-  #lineOf(subject: Uint8Array, from: number, to: number, queue: number, weight: number): Uint8Array {
-    const group = queue === 0 ? null : this.core.queues.bytes(queue);
-    const bytes = leafInterestLineBytes(to - from, group);
-    if (bytes > SERVER_LINE_BYTES) return this.#line.subarray(0, 0);
-    if (this.#line.length < bytes) this.#line = new Uint8Array(bytes * 2);
-    const end = writeLeafInterest(weight > 0, subject, from, to, group, weight, this.#line, 0);
-    return this.#line.subarray(0, end);
+    const name = this.queueName(queue);
+    this.line({ verb: "LS", origin: null, account: null, queue: name, weight }, subject, from, to);
   }
 }
 
-function change(before: boolean, after: boolean): Change {
-  if (before === after) return 0;
-  return after ? 1 : -1;
+function changeOf(before: boolean, after: boolean): LineChange {
+  if (before === after) return "skip";
+  return after ? "add" : "remove";
 }

@@ -214,7 +214,7 @@ export class RouteSession extends CompressibleSession {
 
   /** The account is new on this server: sends its interest. */
   accountAdded(account: number): void {
-    if (this.ready && this.closing === null) this.interestSender.add(account);
+    if (this.ready && this.closing === null) this.interestSender.list([account]);
   }
 
   /** The other server is about to get a request of a region, with the reply buf[from + prefixBytes, to). It
@@ -420,7 +420,7 @@ export class RouteSession extends CompressibleSession {
     this.reader.messageFault = null;
     this.reader.lineMax = SERVER_LINE_BYTES;
     if (this.solicited !== null) this.heartbeat.start(now, 0);
-    this.interestSender.start();
+    this.interestSender.list(this.host.ownAccounts());
   }
 
   #protocolFault(fault: FaultName): void {

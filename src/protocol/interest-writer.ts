@@ -1,0 +1,71 @@
+// Writes the lines by which servers add and remove interest. Gateways, leaf nodes and routes share one shape:
+//
+//   RS+ | RS- | LS+ | LS-  [origin] [account] subject [queue [weight]]
+//
+// Sources: gateway.md §3, leafnode.md §3, route.md §3.
+
+import { CR, LF, SP } from "../lib/ascii.ts";
+import { copyBytes } from "../lib/bytes.ts";
+import { DIGITS_MAX, writeDecimal } from "../lib/decimal.ts";
+
+/** The parts of a line around its subject. Those that are null or empty are left out. */
+export interface InterestLine {
+  readonly verb: "RS" | "LS";
+  /** On a route: the cluster of the leaf nodes that have the interest. */
+  readonly origin: Uint8Array | null;
+  readonly account: Uint8Array | null;
+  readonly queue: Uint8Array | null;
+  /** Number of members in the queue group; 1 without a group. 0 removes the interest. */
+  readonly weight: number;
+}
+
+const PLUS = 0x2b;
+const MINUS = 0x2d;
+/** The verb, its sign, a space and CRLF. */
+const FIXED_BYTES = 6;
+/** nats-server cannot parse a larger number and would count one member instead. */
+const WEIGHT_MAX = 10 ** DIGITS_MAX - 1;
+
+/** Returns the maximum length of the line in bytes, whatever its weight. */
+export function interestLineBytes({ origin, account, queue }: InterestLine, subjectBytes: number): number {
+  const weightBytes = queue === null ? 0 : 1 + DIGITS_MAX;
+  return FIXED_BYTES + partBytes(origin) + partBytes(account) + subjectBytes + partBytes(queue) + weightBytes;
+}
+
+/** Writes the line for subject[from, to) at `at` of `target`, which must have room for interestLineBytes().
+ *  Returns the new end. */
+export function writeInterest(
+  { verb, origin, account, queue, weight }: InterestLine,
+  subject: Uint8Array,
+  from: number,
+  to: number,
+  target: Uint8Array,
+  at: number,
+): number {
+  let i = at;
+  target[i++] = verb.charCodeAt(0);
+  target[i++] = verb.charCodeAt(1);
+  target[i++] = weight > 0 ? PLUS : MINUS;
+  i = writePart(origin, target, i);
+  i = writePart(account, target, i);
+  target[i++] = SP;
+  i = copyBytes(subject, from, to, target, i);
+  i = writePart(queue, target, i);
+  if (queue !== null && weight > 0) {
+    target[i++] = SP;
+    i = writeDecimal(Math.min(weight, WEIGHT_MAX), target, i);
+  }
+  target[i++] = CR;
+  target[i++] = LF;
+  return i;
+}
+
+function partBytes(part: Uint8Array | null): number {
+  return part === null ? 0 : 1 + part.length;
+}
+
+function writePart(part: Uint8Array | null, target: Uint8Array, at: number): number {
+  if (part === null || part.length === 0) return at;
+  target[at] = SP;
+  return copyBytes(part, 0, part.length, target, at + 1);
+}

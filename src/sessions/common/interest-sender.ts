@@ -1,0 +1,131 @@
+// Sends our interest to a region, a leaf node or a route: first lists of whole accounts, then each change.
+// A list goes out in slices, as the socket takes them, so a million lines neither fill memory nor delay
+// messages. Each protocol only says which lines its peer gets.
+
+import type { Cursor } from "../../interest/store.ts";
+import { LISTING_SLICE_BYTES, LISTING_SLICE_SUBJECTS, SERVER_LINE_BYTES } from "../../lib/limits.ts";
+import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
+import type { SessionCore } from "./core.ts";
+import type { Egress } from "./egress.ts";
+
+/** `List` describes one list: its account, and what the protocol does with each subject. */
+export abstract class InterestSender<List extends { readonly account: number }> {
+  readonly #lists: List[] = [];
+  /** Index of the current list; those before it are written. */
+  #at = 0;
+  #cursor: Cursor | null = null;
+  /** Holds the result of copySubject(). */
+  protected subject = new Uint8Array(256);
+  readonly #queues: number[] = [];
+
+  constructor(
+    protected readonly core: SessionCore,
+    protected readonly egress: Egress,
+  ) {}
+
+  /** Writes the lines about one subject, a node of the interest store. */
+  protected abstract listSubject(list: List, node: number): void;
+
+  /** Writes the next part of a list. Returns false if that was enough work for one slice. */
+  protected listNext(list: List, cursor: Cursor): boolean {
+    this.listSubject(list, cursor.next());
+    return true;
+  }
+
+  /** The last line of the list is written. */
+  protected listed(_list: List): void {}
+
+  /** Whether all lists are written. */
+  get isIdle(): boolean {
+    return this.#at === this.#lists.length;
+  }
+
+  /** Writes until the slice is full or all lists are written. Call it again when the transport has taken
+   *  bytes. */
+  pump(): void {
+    const { egress } = this;
+    let subjectsLeft = LISTING_SLICE_SUBJECTS;
+    while (!this.isIdle && egress.bytesBeforeLines < LISTING_SLICE_BYTES) {
+      // mark() causes the next call even if this one has written nothing.
+      if (subjectsLeft-- === 0 || !this.#step(this.#lists[this.#at]!)) return egress.mark();
+    }
+    if (this.isIdle) this.close();
+  }
+
+  /** Returns false if the slice ends here. */
+  #step(list: List): boolean {
+    this.#cursor ??= this.core.store.cursor(list.account);
+    const cursor = this.#cursor;
+    const goesOn = cursor.isDone || this.listNext(list, cursor);
+    if (!cursor.isDone) return goesOn;
+    cursor.close();
+    this.#cursor = null;
+    this.#at++;
+    this.listed(list);
+    return true;
+  }
+
+  /** Drops the rest of all lists. */
+  close(): void {
+    this.#cursor?.close();
+    this.#cursor = null;
+    this.#lists.length = this.#at = 0;
+  }
+
+  /** Adds a list behind the others. pump() writes it. */
+  protected enqueue(list: List): void {
+    this.#lists.push(list);
+  }
+
+  /** Writes one line about subject[from, to), unless it is so long that the peer would close the
+   *  connection. */
+  protected line(line: InterestLine, subject: Uint8Array, from: number, to: number): void {
+    const { egress } = this;
+    const bytes = interestLineBytes(line, to - from);
+    if (bytes > SERVER_LINE_BYTES) return;
+    const at = egress.reserve(bytes);
+    egress.commitLines(writeInterest(line, subject, from, to, egress.buf, at));
+  }
+
+  /** Returns null for 0, which stands for plain interest. */
+  protected queueName(queue: number): Uint8Array | null {
+    return queue === 0 ? null : this.core.queues.bytes(queue);
+  }
+
+  /** Copies the subject of a node to `subject`, and returns its length. */
+  protected copySubject(node: number): number {
+    const { store } = this.core;
+    const length = store.subjectLength(node);
+    if (this.subject.length < length) this.subject = new Uint8Array(length * 2);
+    store.copySubject(node, this.subject, 0);
+    return length;
+  }
+
+  /** Returns the queue groups in which these kinds of holders (bits) want the subject of a node; 0 stands for
+   *  plain interest. Valid until the next call. A group that several kinds hold may appear twice, and its
+   *  repeated line is harmless. */
+  protected queuesAt(node: number, holders: number): readonly number[] {
+    const { store } = this.core;
+    this.#queues.length = 0;
+    for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
+      const queue = store.groupQueue(group);
+      const isHeld = (holders & (1 << store.groupClass(group))) !== 0 && this.#hasMembers(group);
+      if (isHeld && queue !== this.#queues.at(-1)) this.#queues.push(queue);
+    }
+    return this.#queues;
+  }
+
+  /** Whether these holders still want the subject of a node when `queue` ends. `node` is 0 if the store no
+   *  longer has the subject. */
+  protected outlasts(node: number, queue: number, holders: number): boolean {
+    return node !== 0 && this.queuesAt(node, holders).some((each) => each !== queue);
+  }
+
+  /** Members behind a leaf node that is away do not count: their rows have weight 0. */
+  #hasMembers(group: number): boolean {
+    const { store } = this.core;
+    let row = store.groupFirstRow(group);
+    while (row !== 0 && store.rowWeight(row) === 0) row = store.nextRow(row);
+    return row !== 0;
+  }
+}
