@@ -1,38 +1,54 @@
-// The interest rows of one leaf node or route, so that they can be removed without a search. A row's tag is
-// its index in this list.
+// The interest that one leaf node or route has sent, as rows of the interest store. The list lets a closed
+// connection remove its rows without a search. A row's tag in the store is its index in the list.
 
 import { grown } from "../../lib/grown.ts";
+import type { Interest, SessionCore } from "./core.ts";
 
 const FIRST_LENGTH = 16;
+
+type RowKey = Omit<Interest, "tag" | "weight">;
 
 export class OwnedRows {
   #rows = new Uint32Array(0);
   count = 0;
 
-  /** The tag of the next row. */
-  get nextTag(): number {
-    return this.count;
-  }
+  constructor(private readonly core: SessionCore) {}
 
-  add(row: number): void {
+  /** Adds a row, or changes the weight of a known one. `members` counts only for a queue group. "full": the
+   *  peer has `countMax` rows, or the store has no room for the account. */
+  add(key: RowKey, members: number, countMax: number): "new" | "known" | "full" {
+    const { core } = this;
+    const { account, queue } = key;
+    const known = core.store.find(key);
+    if (known !== 0) {
+      if (queue !== 0) core.interest.changeWeight(known, members);
+      return "known";
+    }
+    if (this.count >= countMax || !core.store.hasRoom(account, core.hasAccount(account))) return "full";
+    const row = core.interest.add({ ...key, tag: this.count, weight: queue === 0 ? 1 : members });
     if (this.count === this.#rows.length) this.#rows = grown(this.#rows, FIRST_LENGTH);
     this.#rows[this.count++] = row;
+    return "new";
   }
 
-  /** Removes the row with this tag. Returns the row that was moved to its place and needs its tag; 0 if none
-   *  was moved. */
-  forget(tag: number): number {
-    const last = this.#rows[--this.count]!;
-    if (tag === this.count) return 0;
+  /** Returns false if there is no such row. The last row of the list fills the gap. */
+  remove(key: RowKey): boolean {
+    const { store, interest } = this.core;
+    const row = store.find(key);
+    if (row === 0) return false;
+    const tag = store.rowTag(row);
+    const last = this.pop();
     this.#rows[tag] = last;
-    return last;
+    store.setRowTag(last, tag);
+    interest.remove(row);
+    return true;
   }
 
   *[Symbol.iterator](): Generator<number> {
     for (let i = 0; i < this.count; i++) yield this.#rows[i]!;
   }
 
-  /** Removes and returns the newest row; 0 if there is none. */
+  /** Takes the last row from the list, but not from the store, and returns it; 0 if there is none. */
   pop(): number {
     return this.count === 0 ? 0 : this.#rows[--this.count]!;
   }

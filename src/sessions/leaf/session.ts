@@ -75,7 +75,7 @@ export abstract class LeafSession extends CompressibleSession {
   answers: ResponsePermissions | null = null;
   /** Maximum number of the peer's subscriptions. */
   protected interestMax = LEAF_INTEREST_MAX;
-  readonly rows = new OwnedRows();
+  readonly rows: OwnedRows;
   readonly #replyInterest: ReplyInterest;
   readonly #awayQueues: AwayQueues;
   protected override readonly reader: LineReader;
@@ -98,6 +98,7 @@ export abstract class LeafSession extends CompressibleSession {
     this.startedAt = this.lastActivity = now;
     this.reader = new LineReader(LEAF, core);
     this.reader.messageFault = "message-early";
+    this.rows = new OwnedRows(core);
     this.interestSender = new LeafInterestSender(core, host, this);
     this.#replyInterest = new ReplyInterest(
       core,
@@ -195,20 +196,12 @@ export abstract class LeafSession extends CompressibleSession {
     const queue = hasQueue
       ? this.groupId(core.queues, this.account, buf, frame.queuesFrom, frame.queuesTo)
       : 0;
-    const full = hasQueue && queue === 0;
-    const interest = this.#interestOf(queue);
-    const row = full ? 0 : core.store.find(interest);
-    if (row !== 0) {
-      if (queue !== 0) core.interest.changeWeight(row, frame.weight);
-      return;
-    }
-    if (full || this.rows.count >= this.interestMax || !core.store.hasRoom(this.account)) {
-      return this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
-    }
-    const weight = queue === 0 ? 1 : frame.weight;
-    const tag = this.rows.nextTag;
-    this.rows.add(core.interest.add({ ...interest, tag, weight }));
-    if (core.hasGateways) core.recentInterest(this.account, buf, from, to, this.lastActivity);
+    const hasNoId = hasQueue && queue === 0;
+    const row = hasNoId ? "full" : this.rows.add(this.#interestOf(queue), frame.weight, this.interestMax);
+    if (row === "full") this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
+    // A changed weight is no recent interest: that would keep requests on the slow path.
+    if (row === "new" && core.hasGateways)
+      core.recentInterest(this.account, buf, from, to, this.lastActivity);
   }
 
   /** Called for interest that may be another appliance's mark; true if it is not kept as interest. */
@@ -237,12 +230,7 @@ export abstract class LeafSession extends CompressibleSession {
     if (!hasQueue) this.onMark(buf, frame.subjectFrom, frame.subjectTo, false);
     const queue = hasQueue ? core.queues.find(buf, frame.queuesFrom, frame.queuesTo) : 0;
     if (hasQueue && queue === 0) return;
-    const row = core.store.find(this.#interestOf(queue));
-    if (row === 0) return;
-    const tag = core.store.rowTag(row);
-    const moved = this.rows.forget(tag);
-    if (moved !== 0) core.store.setRowTag(moved, tag);
-    core.interest.remove(row);
+    this.rows.remove(this.#interestOf(queue));
   }
 
   /** Returns the interest of the line in the frame. */

@@ -27,7 +27,7 @@ const SOURCES_MAX = 65_536;
 const ORIGIN_LENGTH_MAX = 1_024;
 
 export class RemoteInterest {
-  readonly #rows = new OwnedRows();
+  readonly #rows: OwnedRows;
   readonly #sources = new Map<string, InterestSource>();
   /** The accounts of all rows so far. */
   readonly accounts = new Set<number>();
@@ -36,7 +36,9 @@ export class RemoteInterest {
     private readonly core: SessionCore,
     private readonly host: RouteHost,
     private readonly session: RouteSession,
-  ) {}
+  ) {
+    this.#rows = new OwnedRows(core);
+  }
 
   /** The number of subjects; queue groups count separately. */
   get count(): number {
@@ -46,7 +48,7 @@ export class RemoteInterest {
   /** Adds the interest of the line in the frame, or changes its weight. Returns what there is too much of;
    *  null if it was added. */
   add(): "accounts" | "queue groups" | "leaf node clusters" | "subjects" | null {
-    const { frame, accounts, queues, store, interest } = this.core;
+    const { frame, accounts, queues } = this.core;
     const { buf, subjectFrom, subjectTo, queuesFrom, queuesTo } = frame;
     const account =
       frame.account || accounts.internBytes(buf, frame.accountFrom, frame.accountTo, this.session.id);
@@ -56,19 +58,10 @@ export class RemoteInterest {
     if (isQueued && queue === 0) return "queue groups";
     const source = this.#source();
     if (source === undefined) return "leaf node clusters";
-    const weight = isQueued ? frame.weight : 1;
-    const row = store.find(this.#keyOf(account, queue, source));
-    if (row !== 0) {
-      if (isQueued) interest.changeWeight(row, weight);
-      return null;
-    }
-    const isFull =
-      this.count >= REMOTE_INTEREST_MAX || !store.hasRoom(account, this.core.hasAccount(account));
-    if (isFull) return "subjects";
+    const row = this.#rows.add(this.#keyOf(account, queue, source), frame.weight, REMOTE_INTEREST_MAX);
+    if (row !== "new") return row === "full" ? "subjects" : null;
     this.#hold(account);
-    const tag = this.#rows.nextTag;
     source.rows++;
-    this.#rows.add(interest.add({ ...this.#keyOf(account, queue, source), tag, weight }));
     if (!this.core.hasAccount(account)) this.host.accountMissing(account);
     if (this.session.isBridge)
       this.core.recentInterest(account, buf, subjectFrom, subjectTo, this.session.lastActivity);
@@ -92,18 +85,14 @@ export class RemoteInterest {
 
   /** Removes the interest of the line in the frame. */
   remove(): void {
-    const { frame, queues, store, interest } = this.core;
+    const { frame, queues } = this.core;
     const { account, buf, queuesFrom, queuesTo } = frame;
     const source = this.#sources.get(this.#origin());
     if (account === 0 || source === undefined) return;
     const isQueued = queuesTo > queuesFrom;
     const queue = isQueued ? queues.find(buf, queuesFrom, queuesTo) : 0;
-    const row = isQueued && queue === 0 ? 0 : store.find(this.#keyOf(account, queue, source));
-    if (row === 0) return;
-    const tag = store.rowTag(row);
-    const moved = this.#rows.forget(tag);
-    if (moved !== 0) store.setRowTag(moved, tag);
-    interest.remove(row);
+    if (isQueued && queue === 0) return;
+    if (!this.#rows.remove(this.#keyOf(account, queue, source))) return;
     if (--source.rows > 0) return;
     this.#sources.delete(source.origin);
     this.host.sourceGone(source);
