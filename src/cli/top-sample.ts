@@ -1,5 +1,12 @@
 // Samples of a server's statistics for `isthmus top`, and the rates between two of them.
 
+import { duration, millisOf } from "../documents/format.ts";
+import { LINK_STATES, type Link, linksOf } from "../documents/links.ts";
+import type { Accstatz, Client, Connz } from "../documents/shapes/clients.ts";
+import type { GatewayAccountInfo, Gatewayz, Sent } from "../documents/shapes/gatewayz.ts";
+import type { Leafz } from "../documents/shapes/leafz.ts";
+import type { Varz } from "../documents/shapes/servers.ts";
+import { currentUsage } from "../documents/usage.ts";
 import type { ServerClient } from "./server-client.ts";
 
 /** Maximum number of clients in a sample. */
@@ -13,18 +20,11 @@ interface Counts {
   readonly outBytes: number;
 }
 
-/** Bytes sent to other regions as they were on the wire, and what they cost if there is a price. */
-export interface Sent {
-  readonly wire_bytes: number;
-  readonly saved_bytes: number;
-  readonly cost?: number;
-}
-
-export interface Line extends Counts {
+export interface TopLine extends Counts {
   /** Unique among lines of the same kind. */
   readonly key: string;
   readonly name: string;
-  readonly kind: "gateway" | "hub" | "leaf" | "account" | "client";
+  readonly kind: "gateway" | "route" | "hub" | "leaf" | "account" | "client";
   readonly state: string;
   readonly rtt: string;
   readonly pendingBytes: number;
@@ -44,49 +44,13 @@ export interface Sample {
   readonly subscriptions: number;
   readonly slowConsumers: number;
   readonly isLame: boolean;
-  readonly links: readonly Line[];
-  readonly accounts: readonly Line[];
-  readonly clients: readonly Line[];
+  readonly links: readonly TopLine[];
+  readonly accounts: readonly TopLine[];
+  readonly clients: readonly TopLine[];
 }
 
 /** A line with its rates per second. */
-export type Rated = Line & { readonly rate: Counts };
-
-interface Connection {
-  readonly cid?: number;
-  readonly name?: string;
-  readonly ip?: string;
-  readonly port?: number;
-  readonly rtt?: string;
-  readonly pending_bytes?: number;
-  readonly in_msgs: number;
-  readonly out_msgs: number;
-  readonly in_bytes: number;
-  readonly out_bytes: number;
-}
-
-interface Usage {
-  readonly days: Readonly<Record<string, Sent>>;
-  readonly months: Readonly<Record<string, Sent>>;
-}
-
-interface GatewayLink {
-  readonly state?: string;
-  readonly connection: Connection;
-  readonly usage?: Usage;
-  readonly accounts?: readonly {
-    readonly name: string;
-    readonly interest_mode: string;
-    readonly usage?: Usage;
-  }[];
-}
-
-interface Leaf extends Connection {
-  readonly id: number;
-  readonly name: string;
-  readonly account: string;
-  readonly is_spoke: boolean;
-}
+export type Rated = TopLine & { readonly rate: Counts };
 
 /** Throws ToolError. */
 export async function sample(server: ServerClient): Promise<Sample> {
@@ -96,7 +60,7 @@ export async function sample(server: ServerClient): Promise<Sample> {
     server.get("/leafz"),
     server.get("/accstatz"),
     server.get(`/connz?kind=Client&sort=bytes_to&limit=${CLIENTS_MAX}`),
-  ])) as [Varz, Gatewayz, Leafz, Accstatz, { readonly connections: readonly Connection[] }];
+  ])) as [Varz, Gatewayz, Leafz, Accstatz, Connz];
   return {
     atMillis: performance.now(),
     server: { name: varz.server_name, version: varz.metadata.product_version, uptime: varz.uptime },
@@ -106,143 +70,54 @@ export async function sample(server: ServerClient): Promise<Sample> {
     subscriptions: varz.subscriptions,
     slowConsumers: varz.slow_consumers,
     isLame: varz.lame_duck_mode === true,
-    links: [...gatewayLines(gatewayz), ...leafLines(leafz)],
+    links: linksOf(gatewayz, leafz).map((link) => linkLine(link, gatewayz)),
     accounts: accountLines(accstatz, gatewayz),
     clients: connz.connections.map(clientLine),
   };
 }
 
-interface Varz {
-  readonly server_name: string;
-  readonly uptime: string;
-  readonly cpu: number;
-  readonly mem: number;
-  readonly connections: number;
-  readonly subscriptions: number;
-  readonly slow_consumers: number;
-  readonly lame_duck_mode?: boolean;
-  readonly metadata: { readonly product_version: string };
-}
-
-interface Gatewayz {
-  readonly now: string;
-  readonly outbound_gateways: Readonly<Record<string, GatewayLink>>;
-  readonly inbound_gateways: Readonly<Record<string, readonly GatewayLink[]>>;
-}
-
-interface Leafz {
-  readonly leafs: readonly Leaf[];
-  readonly remotes?: readonly { readonly name: string; readonly state: string; readonly account: string }[];
-}
-
-interface Accstatz {
-  readonly account_statz: readonly Account[];
-}
-
-interface Account {
-  readonly acc: string;
-  readonly conns: number;
-  readonly leafnodes: number;
-  readonly sent: { readonly msgs: number; readonly bytes: number };
-  readonly received: { readonly msgs: number; readonly bytes: number };
-}
-
-/** Messages are sent on the outbound connection and received on the inbound ones. */
-function gatewayLines({ now, outbound_gateways: outbound, inbound_gateways: inbound }: Gatewayz): Line[] {
-  const names = new Set([...Object.keys(outbound), ...Object.keys(inbound)]);
-  return [...names].map((name) => {
-    const out = outbound[name];
-    const into = inbound[name] ?? [];
-    const sum = (count: (one: Connection) => number) =>
-      into.reduce((total, { connection }) => total + count(connection), 0);
-    return {
-      key: name,
-      name,
-      kind: "gateway",
-      state: out?.state ?? "inbound only",
-      rtt: out?.connection.rtt ?? "",
-      pendingBytes: out?.connection.pending_bytes ?? 0,
-      mode: modesOf(out?.accounts ?? []),
-      inMsgs: sum((one) => one.in_msgs),
-      inBytes: sum((one) => one.in_bytes),
-      outMsgs: out?.connection.out_msgs ?? 0,
-      outBytes: out?.connection.out_bytes ?? 0,
-      ...sentBy(now, out?.usage === undefined ? [] : [out.usage]),
-    };
-  });
-}
-
-/** The sums of the current day and month. `now` begins with the date in UTC. */
-function sentBy(now: string, usages: readonly Usage[]): Required<Pick<Line, "today" | "month">> {
-  const day = now.slice(0, "2026-12-31".length);
+/** A link as the dashboard shows it. */
+function linkLine(link: Link, { outbound_gateways: regions }: Gatewayz): TopLine {
+  const { key, name, kind, account, pendingBytes } = link;
   return {
-    today: sumOf(usages.map(({ days }) => days[day])),
-    month: sumOf(usages.map(({ months }) => months[day.slice(0, "2026-12".length)])),
+    key,
+    name,
+    kind: kind === "spoke" ? "leaf" : kind,
+    state: LINK_STATES[link.state].toLowerCase(),
+    rtt: rttCell(link.rttMillis),
+    pendingBytes,
+    mode: kind === "gateway" ? modesOf(regions?.[name]?.accounts ?? []) : `account ${account}`,
+    inMsgs: link.in.messages,
+    inBytes: link.in.bytes,
+    outMsgs: link.out.messages,
+    outBytes: link.out.bytes,
+    ...link.sent,
   };
 }
 
-function sumOf(all: readonly (Sent | undefined)[]): Sent {
-  const sum = (of: (sent: Sent) => number): number =>
-    all.reduce((total, sent) => total + (sent === undefined ? 0 : of(sent)), 0);
-  return {
-    wire_bytes: sum((sent) => sent.wire_bytes),
-    saved_bytes: sum((sent) => sent.saved_bytes),
-    ...(all.some((sent) => sent?.cost !== undefined) ? { cost: sum((sent) => sent.cost ?? 0) } : {}),
-  };
+/** Three digits and the unit as one word, such as "13.1ms"; "" if it was not measured. */
+function rttCell(millis: number | null): string {
+  return millis === null ? "" : duration(millis).replaceAll(" ", "");
 }
 
 /** Formats the modes, such as `3 Interest-Only, 1 Optimistic`. */
-function modesOf(accounts: NonNullable<GatewayLink["accounts"]>): string {
+function modesOf(accounts: readonly GatewayAccountInfo[]): string {
   const counts = new Map<string, number>();
   for (const { interest_mode: mode } of accounts) counts.set(mode, (counts.get(mode) ?? 0) + 1);
   return [...counts].map(([mode, count]) => `${count} ${mode}`).join(", ");
 }
 
-function leafLines({ leafs, remotes = [] }: Leafz): Line[] {
-  const up: Line[] = leafs.map((leaf) => ({
-    ...connectionLine(leaf),
-    key: `leaf ${leaf.id}`,
-    name: leaf.name,
-    kind: leaf.is_spoke ? "hub" : "leaf",
-    state: "connected",
-    mode: `account ${leaf.account}`,
-  }));
-  const down: Line[] = remotes
-    .filter(({ state }) => state !== "connected")
-    .map(({ name, state, account }) => ({
-      ...NOTHING,
-      key: `remote ${name} ${account}`,
-      name,
-      kind: "hub",
-      state,
-      mode: `account ${account}`,
-    }));
-  return [...up, ...down];
-}
-
-const NOTHING = { rtt: "", pendingBytes: 0, inMsgs: 0, inBytes: 0, outMsgs: 0, outBytes: 0 };
-
-function connectionLine(one: Connection): typeof NOTHING {
-  return {
-    rtt: one.rtt ?? "",
-    pendingBytes: one.pending_bytes ?? 0,
-    inMsgs: one.in_msgs,
-    inBytes: one.in_bytes,
-    outMsgs: one.out_msgs,
-    outBytes: one.out_bytes,
-  };
-}
-
 function accountLines(
   { account_statz: all }: Accstatz,
   { now, outbound_gateways: outbound }: Gatewayz,
-): Line[] {
+): TopLine[] {
   const crossing = Map.groupBy(
-    Object.values(outbound).flatMap(({ accounts = [] }) => accounts),
+    Object.values(outbound ?? {}).flatMap(({ accounts = [] }) => accounts),
     ({ name }) => name,
   );
   return all.map(({ acc, conns, leafnodes, sent, received }) => ({
-    ...NOTHING,
+    rtt: "",
+    pendingBytes: 0,
     key: acc,
     name: acc,
     kind: "account",
@@ -252,16 +127,21 @@ function accountLines(
     inBytes: received.bytes,
     outMsgs: sent.msgs,
     outBytes: sent.bytes,
-    ...sentBy(
+    ...currentUsage(
       now,
-      (crossing.get(acc) ?? []).flatMap(({ usage }) => usage ?? []),
+      (crossing.get(acc) ?? []).map(({ usage }) => usage),
     ),
   }));
 }
 
-function clientLine(one: Connection): Line {
+function clientLine(one: Client): TopLine {
   return {
-    ...connectionLine(one),
+    rtt: rttCell(millisOf(one.rtt)),
+    pendingBytes: one.pending_bytes,
+    inMsgs: one.in_msgs,
+    inBytes: one.in_bytes,
+    outMsgs: one.out_msgs,
+    outBytes: one.out_bytes,
     key: String(one.cid),
     name: one.name ?? "",
     kind: "client",
@@ -273,7 +153,7 @@ function clientLine(one: Connection): Line {
 /**
  * Returns the lines of `now` with their rates since `before`, sorted by bytes. New lines have a rate of 0.
  */
-export function rated(before: readonly Line[], now: readonly Line[], seconds: number): Rated[] {
+export function rated(before: readonly TopLine[], now: readonly TopLine[], seconds: number): Rated[] {
   const known = new Map(before.map((line) => [line.key, line]));
   const lines = now.map((line) => {
     const past = known.get(line.key) ?? line;

@@ -1,10 +1,10 @@
 // `isthmus top`: shows the current rates of links, accounts and clients, once or continuously.
 
+import type { Sent } from "../documents/shapes/gatewayz.ts";
 import type { Invocation } from "./command.ts";
-import type { Out } from "./output.ts";
-import { table } from "./output.ts";
+import { type Out, table } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
-import { type Rated, rated, type Sample, type Sent, sample } from "./top-sample.ts";
+import { type Rated, rated, type Sample, sample } from "./top-sample.ts";
 
 const INTERVAL_SECONDS = 1;
 const ROWS = 10;

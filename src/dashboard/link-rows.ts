@@ -12,15 +12,18 @@ export interface LinkRow extends Rates {
 
 export type Figure = Exclude<keyof LinkRow, "link">;
 
-const UNCOUNTED = { dayBytes: null, monthBytes: null };
-
 /** Returns the rows with the largest figure first, or by name. */
 export function rowsOf(
   links: readonly Link[],
   ratesOf: (link: Link) => Rates,
   order: Figure | "name",
 ): LinkRow[] {
-  const rows = links.map((link) => ({ link, ...ratesOf(link), ...(link.sent ?? UNCOUNTED) }));
+  const rows = links.map((link) => ({
+    link,
+    ...ratesOf(link),
+    dayBytes: link.sent?.today.wire_bytes ?? null,
+    monthBytes: link.sent?.month.wire_bytes ?? null,
+  }));
   if (order === "name") return rows.sort((a, b) => (a.link.name < b.link.name ? -1 : 1));
   return rows.sort((a, b) => (b[order] ?? -1) - (a[order] ?? -1));
 }

@@ -5,6 +5,7 @@ import { many, millisOf, sentText, timeOf } from "./format.ts";
 import type { GatewayInfo, Gatewayz, OutboundGateway } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { LaneFields, RemoteFields } from "./shapes/parts.ts";
+import { type CurrentUsage, currentUsage } from "./usage.ts";
 
 /**
  * oneway: a gateway with a connection in only one direction. down: closed, or dialing fails. off: disabled.
@@ -41,7 +42,7 @@ export interface Link {
   readonly out: LinkCounts;
   readonly in: LinkCounts;
   /** Bytes on the wire to another region. Absent for leaf nodes. */
-  readonly sent?: { readonly dayBytes: number; readonly monthBytes: number };
+  readonly sent?: CurrentUsage;
   readonly pendingBytes: number;
   readonly suppressed: number;
   readonly dropped: number;
@@ -129,15 +130,14 @@ function gatewayLink(
   const out = outbound !== undefined && outbound.connection.cid !== 0 ? outbound : undefined;
   const peer = out ?? inbounds[0];
   const came = inbounds.map(({ connection }) => connection);
-  const today = outbound?.usage.days[now.slice(0, "2026-12-31".length)];
-  const thisMonth = outbound?.usage.months[now.slice(0, "2026-12".length)];
+  const sent = currentUsage(now, [outbound?.usage]);
   return {
     key: `gateway:${name}`,
     kind: "gateway",
     name,
     cluster: name,
     account: "",
-    sent: { dayBytes: today?.wire_bytes ?? 0, monthBytes: thisMonth?.wire_bytes ?? 0 },
+    sent,
     ...gatewayState(outbound, out !== undefined, inbounds),
     rttMillis: millisOf((out?.connection ?? came[0])?.rtt),
     out:
@@ -153,8 +153,8 @@ function gatewayLink(
     reconnects: outbound?.reconnects ?? 0,
     ...(outbound === undefined ? {} : { lanes: outbound }),
     facts: facts({
-      "On the wire today": outbound && sentText(today),
-      "On the wire this month": outbound && sentText(thisMonth),
+      "On the wire today": outbound && sentText(sent.today),
+      "On the wire this month": outbound && sentText(sent.month),
       Server: peer?.server_name,
       Version: peer?.version,
       Connections: `${out === undefined ? 0 : 1} out, ${came.length} in`,
