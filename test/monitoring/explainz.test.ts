@@ -9,7 +9,7 @@ import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { Count } from "../../src/sessions/common/counters.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
-import { MonitoredInstance, OPTIONS } from "./support.ts";
+import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";
 
 let instance: MonitoredInstance;
 beforeEach(() => {
@@ -76,6 +76,22 @@ describe("here", () => {
       'from must be client, leaf, gateway or route, not "moon"',
     );
     expect(() => ask("subject=a&size=x")).toThrow("Error decoding uint64");
+  });
+
+  test("the sending leaf node is the named one, else a hub, else the oldest, and is no receiver", () => {
+    instance = new MonitoredInstance(dialing({}));
+    instance.core.start(instance.now);
+    const names = (query: string) => {
+      const { leaf, leafs = [] } = ask(`subject=a&${query}`);
+      return [leaf, leafs.map(({ name }) => name).sort()];
+    };
+    expect(names("from=leaf")).toEqual([undefined, []]);
+    for (const name of ["one", "two"]) instance.feed(instance.spoke(name), "LS+ a\r\n");
+    expect(names("from=leaf")).toEqual(["one", ["two"]]);
+    instance.feed(instance.hub("hub"), "LS+ a\r\n");
+    expect(names("from=leaf")).toEqual(["hub", ["one", "two"]]);
+    expect(names("leaf=two")).toEqual(["two", ["hub", "one"]]);
+    expect(() => names("leaf=two&acc=SHOP")).toThrow('no leaf node "two" is connected in account SHOP');
   });
 
   test("many clients are counted, and some of them listed", () => {

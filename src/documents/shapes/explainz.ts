@@ -7,6 +7,8 @@ export interface Explainz extends DocumentHead, Receivers {
   readonly subject: string;
   readonly from: "client" | "leaf" | "gateway" | "route";
   readonly size: number;
+  /** The leaf node or hub that sends; absent if none is connected. */
+  readonly leaf?: string;
   /** This server is the standby of another one. */
   readonly standby_of?: string;
   readonly reply?: ExplainedReply;

@@ -14,9 +14,11 @@ import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
+import { isFrom, isOfOrigin, isWanted } from "../../routing/origin.ts";
 import { Resolver } from "../../routing/resolve.ts";
 import type {
   ImportedLeaf,
+  ImportedSubscription,
   ImportTargets,
   LeafTarget,
   QueueTarget,
@@ -27,10 +29,12 @@ import { GLOBAL_ACCOUNT } from "../../server/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { declared, parsed, text, uint, type ValueOf } from "../options.ts";
 import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
+import { linkedLeafs } from "./connection.ts";
 import { head, omitEmpty } from "./document.ts";
 import { Cost, type ExplainedMessage } from "./explainz-cost.ts";
 import { deniedRegions, explainGateways, type Patterns, patternsOf } from "./explainz-remotes.ts";
@@ -51,7 +55,9 @@ const FROM = {
 } as const;
 
 export const EXPLAINZ_OPTIONS = declared({
-  from: parsed(text("from"), (from) => senderOf(from || "client")),
+  from: parsed(text("from"), (from) => sourceNamed(from || "client")),
+  /** The name of the leaf node or hub that sends; implies `from=leaf`. */
+  leaf: text("leaf"),
   account: parsed(text("acc"), (name) => name || GLOBAL_ACCOUNT),
   subject: parsed(text("subject"), (subject) => literal("subject", subject)),
   /** "": no reply subject. */
@@ -62,7 +68,7 @@ export const EXPLAINZ_OPTIONS = declared({
 
 type ExplainzOptions = ValueOf<typeof EXPLAINZ_OPTIONS>;
 
-function senderOf(from: string): Explainz["from"] {
+function sourceNamed(from: string): Explainz["from"] {
   if (Object.hasOwn(FROM, from)) return from as keyof typeof FROM;
   throw new QueryError(`from must be client, leaf, gateway or route, not ${JSON.stringify(from)}`);
 }
@@ -75,11 +81,13 @@ function literal(option: string, subject: string): string {
 
 export function* explainz(source: MonitorSource, options: ExplainzOptions): Sliced<Explainz> {
   const { core } = source;
-  const { account: name, subject, reply, from, size } = options;
+  const { account: name, subject, reply, leaf, size } = options;
+  const from = leaf === "" ? options.from : "leaf";
   const account = core.accounts.idOf(name);
   if (!core.hasAccount(account)) throw new QueryError(`Account ${name} does not exist`);
   const asked = { reply: bytesOf(reply), size, isMapped: isMapped(core, account, reply) };
-  const explainer = new Explainer(core, asked);
+  const sender = from === "leaf" ? senderOf(core, account, leaf) : null;
+  const explainer = new Explainer(core, asked, sender);
   const found = yield* explainer.explain(account, bytesOf(subject), FROM[from], 0);
   return {
     ...head(source),
@@ -87,12 +95,27 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
     subject,
     from,
     size,
-    ...omitEmpty({ standby_of: standbyOf(core, name) }),
+    ...omitEmpty({ leaf: sender?.remoteName, standby_of: standbyOf(core, name) }),
     ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped) }),
     ...found,
     receivers: explainer.cost.receivers,
     bytes: explainer.cost.bytes,
   };
+}
+
+/** The leaf node connection with this name. Without a name: a hub, else the oldest one; null if the account
+ *  has none. Throws QueryError for an unknown name. */
+function senderOf(core: Core, account: number, name: string): LeafSession | null {
+  const links = linkedLeafs(core).filter((link) => link.account === account);
+  if (name === "") return links.find(leadsToHub) ?? links[0] ?? null;
+  const named = links.find(({ remoteName }) => remoteName === name);
+  if (named !== undefined) return named;
+  const where = `account ${core.accounts.text(account)}`;
+  throw new QueryError(`no leaf node ${JSON.stringify(name)} is connected in ${where}; /leafz has the names`);
+}
+
+function leadsToHub(link: LeafSession): boolean {
+  return !link.isHub;
 }
 
 class Explainer {
@@ -103,6 +126,7 @@ class Explainer {
   constructor(
     private readonly core: Core,
     private readonly asked: ExplainedMessage,
+    private readonly sender: LeafSession | null,
   ) {
     this.#resolver = new Resolver(core);
   }
@@ -128,14 +152,24 @@ class Explainer {
       }
       return { mapping: { by: textOf(mapping.source), to: mapped } };
     }
-    const set = this.#resolver.resolve(account, source, subject, 0, subject.length);
+    const except = this.#exceptAt(depth);
+    const set = this.#resolver.resolve(
+      account,
+      source,
+      subject,
+      0,
+      subject.length,
+      depth === 0 ? except : null,
+    );
     const patterns = yield* patternsOf(core, account, subject); // Reads them before it yields.
     const shown = textOf(subject);
     const queues: ExplainedQueue[] = [];
     for (const queue of set.queues) {
-      queues.push(this.#queue(queue, set, shown));
+      const imported = depth === 0 ? set.imports?.groups.get(queue) : undefined;
+      queues.push(...this.#queue(queue, imported ?? [], except, shown));
       yield;
     }
+    const routes = set.routes.filter((target) => isWanted(target, except?.originKey ?? ""));
     return omitEmpty({
       denied: source === Source.Gateway ? deniedRegions(core, account, subject) : [],
       clients: this.#firstOf(set.plain.filter(isSubscribed), (subscription) =>
@@ -143,14 +177,20 @@ class Explainer {
       ),
       clients_total: set.plain.length,
       queues,
-      routes: this.#firstOf(set.routes.filter(isPlain), (target) => ({
+      routes: this.#firstOf(routes, (target) => ({
         ...serverNames(target),
         bytes: this.cost.route(core.accounts.text(account), shown, this.asked),
       })),
-      leafs: this.#leafs(set, patterns, shown),
+      leafs: this.#leafs(set, patterns, except, shown),
       gateways: explainGateways(core, account, subject, set, source, patterns, this.asked, this.cost),
       ...(set.imports === null ? {} : yield* this.#imports(set.imports, depth)),
     });
+  }
+
+  /** The connection whose cluster does not get the message back. In another account that is only a hub's. */
+  #exceptAt(depth: number): LeafSession | null {
+    const { sender } = this;
+    return sender !== null && (depth === 0 || leadsToHub(sender)) ? sender : null;
   }
 
   #client(subscription: Subscription, subject: string): ExplainedReceiver {
@@ -165,13 +205,19 @@ class Explainer {
     };
   }
 
-  /** Clients are preferred to leaf nodes; one of them is chosen at random. */
-  #queue(queue: QueueTarget, set: TargetSet, subject: string): ExplainedQueue {
-    const { name, members, routes, leafs } = queue;
-    const imported = set.imports?.groups.get(queue) ?? [];
+  /** Clients are preferred to leaf nodes; one of them is chosen at random. Empty if none can be. */
+  #queue(
+    queue: QueueTarget,
+    imported: readonly ImportedSubscription[],
+    except: LeafSession | null,
+    subject: string,
+  ): ExplainedQueue[] {
+    const { name, members, routes } = queue;
+    const leafs = queue.leafs.filter((member) => !isFrom(member, except));
     const all = [...members, ...imported.map(({ subscription }) => subscription)].filter(isSubscribed);
+    if (all.length + routes.length + leafs.length === 0) return [];
     const [one] = all;
-    return {
+    const shown: ExplainedQueue = {
       queue: textOf(name),
       bytes:
         one === undefined
@@ -185,6 +231,7 @@ class Explainer {
       }),
       chosen: chosenOf(all.length, routes.length),
     };
+    return [shown];
   }
 
   #member(subscription: Subscription): ExplainedReceiver {
@@ -194,10 +241,15 @@ class Explainer {
   }
 
   /** Leaf nodes with plain interest; those chosen as queue members are listed with the queue groups. */
-  #leafs(set: TargetSet, patterns: Patterns, subject: string): ExplainedReceiver[] {
+  #leafs(
+    set: TargetSet,
+    patterns: Patterns,
+    except: LeafSession | null,
+    subject: string,
+  ): ExplainedReceiver[] {
     const reached = new Set(set.leafs.map(({ session }) => session.id));
     const plain = this.#firstOf(
-      set.leafs.filter((target) => target.plain),
+      set.leafs.filter((target) => target.plain && !isOfOrigin(target.session, except)),
       (target) => ({
         ...serverNames(target),
         by: patterns.of(target.session.id),
@@ -205,7 +257,10 @@ class Explainer {
         ...(target.session.egress.full ? { slow: true } : {}),
       }),
     );
-    const refused = patterns.leafs().filter((id) => !reached.has(id) && this.core.leaf(id)?.closing === null);
+    const refused = patterns.leafs().filter((id) => {
+      const link = this.core.leaf(id);
+      return !reached.has(id) && link?.closing === null && !isOfOrigin(link, except);
+    });
     return [
       ...plain,
       ...refused.slice(0, LIST_MAX).map((id) => ({
@@ -217,8 +272,13 @@ class Explainer {
     ];
   }
 
-  *#imports({ clients, leafs, services, answers }: ImportTargets, depth: number): Sliced<Receivers> {
+  *#imports(imports: ImportTargets, depth: number): Sliced<Receivers> {
     const { core } = this;
+    const { services, answers } = imports;
+    // Stream imports do not forward the messages of a service import.
+    const { clients, leafs } = depth === 0 ? imports : { clients: [], leafs: [] };
+    const getsCopy = ({ target: { plain, session } }: ImportedLeaf): boolean =>
+      plain && !(leadsToHub(session) && isOfOrigin(session, this.#exceptAt(depth + 1)));
     const asked: ServiceReceivers[] = [];
     for (const { service, subject } of services) {
       asked.push({
@@ -238,7 +298,7 @@ class Explainer {
           ...this.#client(subscription, textOf(subject)),
         }),
       ),
-      imported_leafs: this.#firstOf(leafs, (leaf) => this.#importedLeaf(leaf)),
+      imported_leafs: this.#firstOf(leafs.filter(getsCopy), (leaf) => this.#importedLeaf(leaf)),
       services: asked,
       answers: answers ? "this is the reply to an imported service request" : "",
     });
@@ -265,10 +325,6 @@ class Explainer {
 /** False if it was removed since the receivers were looked up. */
 function isSubscribed({ row }: Subscription): boolean {
   return row !== 0;
-}
-
-function isPlain({ origins }: RouteTarget): boolean {
-  return origins.length > 0;
 }
 
 function serverNames({ session }: LeafTarget | RouteTarget): ExplainedReceiver {
