@@ -11,7 +11,7 @@ _isthmus() {
     check) words="-c --config --json -h --help" ;;
     import) words="--sidecar -o --output -h --help" ;;
     plan) words="-c --config --from -h --help" ;;
-    explain) words="--reply --from --size --json --admin --url -h --help" ;;
+    explain) words="--reply --from --leaf --size --json --admin --url -h --help" ;;
     healthcheck) words="--ready --live --timeout --json --admin --url -h --help" ;;
     top) words="--once --interval --rows --json --admin --url -h --help" ;;
     tap) words="--account --subject --limit --rate --seconds --payload --json --admin -h --help" ;;

@@ -44,6 +44,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from plan' -l from -r -F -d 'Runn
 complete -c isthmus -n '__fish_seen_subcommand_from plan' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -l reply -x -d 'Reply subject of the message'
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -l from -x -d 'Its source'
+complete -c isthmus -n '__fish_seen_subcommand_from explain' -l leaf -x -d 'The leaf node or hub that sends it'
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -l size -x -d 'Its size'
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -l admin -r -F -d 'Admin socket of the server'

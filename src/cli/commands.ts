@@ -74,6 +74,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         pattern: /^(?:client|leaf|gateway)$/,
         says: "Its source",
       },
+      { names: ["--leaf"], takes: "name", says: "The leaf node or hub that sends it" },
       { names: ["--size"], ...COUNT, takes: "bytes", says: "Its size" },
       ...BY_SOCKET_OR_PORT,
     ],

@@ -1,21 +1,17 @@
 // A form that shows who would receive a message, from /explainz.
 
-import type { ComponentChildren, JSX } from "preact";
+import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { type ExplanationLine, explanationOf } from "../documents/explanation.ts";
+import type { Explainz } from "../documents/shapes/explainz.ts";
 import { urlOf } from "./api.ts";
 import { useAsked } from "./hooks.ts";
 import { Field } from "./table.tsx";
 
-/** Limits for the displayed part of the document. */
-const ITEMS_MAX = 100;
-const DEPTH_MAX = 6;
-
-type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
-
 export function ExplainPanel({ account }: { account: string }): JSX.Element {
   const [subject, setSubject] = useState("");
   const [asked, setAsked] = useState<string | null>(null);
-  const { answer, error } = useAsked<Json>(asked);
+  const { answer, error } = useAsked<Explainz>(asked);
   const submit = (event: Event): void => {
     event.preventDefault();
     setAsked(subject.trim() === "" ? null : urlOf("explainz", { acc: account, subject: subject.trim() }));
@@ -33,36 +29,20 @@ export function ExplainPanel({ account }: { account: string }): JSX.Element {
         <button type="submit">Explain</button>
       </form>
       {error !== "" && <p class="trouble">{error}</p>}
-      {answer !== null && <div class="json">{shown(answer, 0)}</div>}
+      {answer !== null && <Lines lines={[explanationOf(answer)]} />}
     </section>
   );
 }
 
-function shown(value: Json, depth: number): ComponentChildren {
-  if (value === null || typeof value !== "object") return <bdi>{String(value)}</bdi>;
-  if (depth >= DEPTH_MAX) return "…";
-  if (isList(value)) {
-    return (
-      <ol>
-        {value.slice(0, ITEMS_MAX).map((item, i) => (
-          <li key={i}>{shown(item, depth + 1)}</li>
-        ))}
-        {value.length > ITEMS_MAX && <li>and {value.length - ITEMS_MAX} more</li>}
-      </ol>
-    );
-  }
+function Lines({ lines }: { lines: readonly ExplanationLine[] }): JSX.Element {
   return (
-    <dl>
-      {Object.entries(value).map(([name, item]) => (
-        <div key={name}>
-          <dt>{name.replaceAll("_", " ")}</dt>
-          <dd>{shown(item, depth + 1)}</dd>
-        </div>
+    <ul class="explanation">
+      {lines.map(({ text, below }, i) => (
+        <li key={i}>
+          <bdi>{text}</bdi>
+          {below !== undefined && <Lines lines={below} />}
+        </li>
       ))}
-    </dl>
+    </ul>
   );
-}
-
-function isList(value: readonly Json[] | { readonly [name: string]: Json }): value is readonly Json[] {
-  return Array.isArray(value);
 }

@@ -299,23 +299,19 @@ describeInBrowser("the page", () => {
     expect(complaints).toEqual([]);
   });
 
-  test("shows the result of /explainz", async () => {
-    const { page } = await open(peopled());
-    const base = page.url().split("#")[0];
-    const root = base!.replace(/ui\/$/, "");
-    await page.goto(`${base}#/interest`);
-    await page.getByLabel(/Subject in account/).fill("orders.eu");
-    await page.getByRole("button", { name: "Explain" }).click();
-    await page.getByRole("region", { name: "Explain" }).getByText("receivers").waitFor();
-    await page.route(`${root}explainz?*`, (route) => {
-      const subject = new URL(route.request().url()).searchParams.get("subject");
-      return route.fulfill({ json: { subject, targets: [{ gateway: "EAST", by_rule: "<i>none</i>" }] } });
-    });
-    await page.reload();
-    await page.getByLabel(/Subject in account/).fill("orders.eu");
+  test("says in one sentence for each region whether it gets a message", async () => {
+    const instance = peopled();
+    instance.feed(instance.client("sam", "<i>billing</i>"), "SUB orders.* 1\r\n");
+    const { page } = await open(instance);
+    await page.goto(`${page.url().split("#")[0]}#/interest`);
+    await page.getByLabel("Subject in account SHOP").fill("orders.eu");
     await page.getByRole("button", { name: "Explain" }).click();
     const panel = page.getByRole("region", { name: "Explain" });
-    for (const text of ["orders.eu", "EAST", "by rule", "<i>none</i>"]) await panel.getByText(text).waitFor();
+    await panel.getByText("WEST").waitFor();
+    const lines = await panel.getByRole("listitem").allTextContents();
+    expect(lines).toContain("EAST gets the message (interest: orders.>).");
+    expect(lines).toContain("WEST does not get the message (not connected).");
+    expect(lines).toContainEqual(expect.stringContaining("<i>billing</i>, sid 1, by orders.*"));
   });
 
   test("loads 10,000 accounts and 1,000 leaf nodes in pages", async () => {

@@ -1,0 +1,119 @@
+// The answer of /explainz in words, for `isthmus explain` and the dashboard.
+
+import type {
+  ExplainedQueue,
+  ExplainedReceiver,
+  ExplainedRegion,
+  Explainz,
+  Receivers,
+} from "./shapes/explainz.ts";
+
+export interface ExplanationLine {
+  readonly text: string;
+  /** The same as a row of a table, for a terminal; absent for a heading or a remark. */
+  readonly cells?: readonly string[];
+  readonly below?: readonly ExplanationLine[];
+}
+
+/** A heading that names the message, with its receivers below it. */
+export function explanationOf(found: Explainz): ExplanationLine {
+  const { account, subject, standby_of: active, reply, receivers, bytes } = found;
+  const fate = reply?.mapped ? "gets a routed reply prefix on gateways" : "is sent unchanged";
+  return {
+    text: `${subject} in account ${account}, from ${senderText(found)}`,
+    below: [
+      ...remark(active && `standby: messages of the cluster beside it take ${active}, ask there`),
+      ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
+      ...receiverLines(found),
+      { text: `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire` },
+    ],
+  };
+}
+
+function senderText({ from, leaf }: Explainz): string {
+  if (leaf !== undefined) return `leaf node ${leaf}, whose cluster does not get it back`;
+  return from === "leaf" ? "a leaf node" : `a ${from}`;
+}
+
+function receiverLines(of: Receivers): ExplanationLine[] {
+  const { mapping, queues = [], services = [] } = of;
+  if (of.ends !== undefined) return remark(of.ends);
+  if (mapping !== undefined) {
+    return mapping.to.map((each) => ({
+      text: `mapped by ${mapping.by} to ${each.subject} (${each.percent} %)`,
+      below: receiverLines(each),
+    }));
+  }
+  const denied = of.denied?.map(({ name, rule }) => row([name, `denied by rule: ${rule}`]));
+  const lines = [
+    ...group("not accepted from gateways", denied),
+    ...group("clients", of.clients?.map(receiverRow), of.clients_total),
+    ...queues.map(queueLine),
+    ...group("leaf nodes", of.leafs?.map(receiverRow)),
+    ...group("servers of this cluster", of.routes?.map(receiverRow)),
+    ...group("gateways", of.gateways?.map(regionRow)),
+    ...group("clients in other accounts", of.imported_clients?.map(receiverRow)),
+    ...group("leaf nodes in other accounts", of.imported_leafs?.map(receiverRow)),
+    ...services.map((service) => ({
+      text: `service in account ${service.account}, imported as ${service.by}, subject ${service.subject}`,
+      below: receiverLines(service),
+    })),
+    ...remark(of.answers),
+  ];
+  return lines.length === 0 ? remark("no interest") : lines;
+}
+
+function group(what: string, rows: readonly ExplanationLine[] = [], total = rows.length): ExplanationLine[] {
+  if (total === 0) return [];
+  const more = total > rows.length ? remark(`and ${total - rows.length} more`) : [];
+  return [{ text: `${what} (${total})`, below: [...rows, ...more] }];
+}
+
+function queueLine(of: ExplainedQueue): ExplanationLine {
+  const { queue, members = [], members_total: clients = 0, routes = [], leafs = [], chosen, bytes } = of;
+  return {
+    text: `group ${queue} (${clients + routes.length + leafs.length}): ${chosen}, ${sizeText(bytes)}`,
+    below: [...members, ...routes, ...leafs].map(receiverRow),
+  };
+}
+
+function receiverRow(receiver: ExplainedReceiver): ExplanationLine {
+  const { cid, lid, rid, name = "", sid, by = "", bytes, weight, refused = "", account, subject } = receiver;
+  const labelled = (label: string, value: string | number = ""): string =>
+    value === "" ? "" : `${label} ${value}`;
+  return row([
+    cid !== undefined ? `cid:${cid}` : rid !== undefined ? `rid:${rid}` : `lid:${lid}`,
+    name,
+    labelled("sid", sid),
+    labelled("by", [by].flat().join(", ")),
+    sizeText(bytes),
+    labelled("weight", weight),
+    refused,
+    labelled("account", account),
+    labelled("as", subject),
+  ]);
+}
+
+function regionRow(region: ExplainedRegion): ExplanationLine {
+  const { name, sends, says, mode = "", by = [], queues = [], rule, bytes, cost_per_million: cost } = region;
+  const names = [...by, ...queues.map((queue) => `group ${queue}`)].join(", ");
+  const interest = names === "" ? "" : sends ? `: ${names}` : `; its interest: ${names}`;
+  const why = (rule === undefined ? says : `${says}: ${rule}`) + interest;
+  const price = cost === undefined ? "" : `${Number(cost.toPrecision(3))} for a million messages`;
+  return {
+    text: `${name} ${sends ? "gets" : "does not get"} the message (${why}).`,
+    cells: [name, sends ? "sends" : "does not send", mode, why, sizeText(bytes), price],
+  };
+}
+
+function row(cells: readonly string[]): ExplanationLine {
+  return { text: cells.filter((cell) => cell !== "").join(", "), cells };
+}
+
+function remark(text: string | undefined): ExplanationLine[] {
+  return text === undefined ? [] : [{ text }];
+}
+
+function sizeText(bytes: number | undefined): string {
+  return bytes === undefined ? "" : `${bytes} B`;
+}
