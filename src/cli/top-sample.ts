@@ -1,7 +1,7 @@
 // Samples of a server's statistics for `isthmus top`, and the rates between two of them.
 
 import { duration, millisOf } from "../documents/format.ts";
-import { LINK_STATES, type Link, linksOf } from "../documents/links.ts";
+import { LINK_STATES, type LinkSummary, linksOf } from "../documents/links.ts";
 import type { Accstatz, Client, Connz } from "../documents/shapes/clients.ts";
 import type { GatewayAccountInfo, Gatewayz, Sent } from "../documents/shapes/gatewayz.ts";
 import type { Leafz } from "../documents/shapes/leafz.ts";
@@ -77,7 +77,7 @@ export async function sample(server: ServerClient): Promise<Sample> {
 }
 
 /** A link as the dashboard shows it. */
-function linkLine(link: Link, { outbound_gateways: regions }: Gatewayz): TopLine {
+function linkLine(link: LinkSummary, { outbound_gateways: regions }: Gatewayz): TopLine {
   const { key, name, kind, account, pendingBytes } = link;
   return {
     key,

@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { count, duration, millisOf } from "../documents/format.ts";
-import { countsOf, type LinkState } from "../documents/links.ts";
+import { countsOf, type LinkHealth } from "../documents/links.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
 import { hrefOf, useLive, useRoute } from "./hooks.ts";
@@ -113,7 +113,7 @@ function Health(): JSX.Element {
   );
 }
 
-function stateOf({ picture, error }: Live): [LinkState, string] {
+function stateOf({ picture, error }: Live): [LinkHealth, string] {
   if (error !== "") return ["down", "State unknown"];
   const links = picture?.links ?? [];
   const { all, up } = countsOf(links, picture?.leafz.leafnodes ?? 0);

@@ -1,26 +1,26 @@
 // Makes the cards of the map: one for each gateway, one for all leaf node links to the same cluster, and
 // one for all routes.
 
-import { isAccepted, type Link, type LinkState } from "../documents/links.ts";
+import { isAccepted, type LinkHealth, type LinkSummary } from "../documents/links.ts";
 
 /** Number of cards for accepted leaf nodes; a table lists the others. */
 const ACCEPTED_MAX = 5;
 
 type Shown = "key" | "kind" | "name" | "state" | "why" | "since" | "nextAttempt" | "rttMillis";
 
-export interface Card extends Pick<Link, Shown> {
+export interface Card extends Pick<LinkSummary, Shown> {
   /** At least one. */
-  readonly links: readonly Link[];
+  readonly links: readonly LinkSummary[];
 }
 
 /** The state of a card is the first one that one of its links has. */
-const STATES: readonly LinkState[] = ["down", "oneway", "connecting", "up", "standby", "off"];
+const STATES: readonly LinkHealth[] = ["down", "oneway", "connecting", "up", "standby", "off"];
 
 /** Accepted leaf nodes are expected with the busiest first. */
-export function cardsOf(links: readonly Link[]): Card[] {
+export function cardsOf(links: readonly LinkSummary[]): Card[] {
   const groups = Map.groupBy(links, ({ kind, cluster }) => `${kind}:${cluster}`);
   const cards = [...groups].map(([key, members]) => {
-    const [first] = members as [Link];
+    const [first] = members as [LinkSummary];
     if (members.length > 1) return merged(key, members);
     return { ...first, name: first.kind === "hub" ? first.cluster : first.name, links: members };
   });
@@ -29,7 +29,7 @@ export function cardsOf(links: readonly Link[]): Card[] {
   return cards.filter((card) => !hidden.has(card));
 }
 
-function merged(key: string, links: readonly Link[]): Card {
+function merged(key: string, links: readonly LinkSummary[]): Card {
   const worstFirst = links.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const worst = worstFirst[0]!;
   const { kind, cluster, state, since, nextAttempt } = worst;

@@ -1,21 +1,21 @@
 // The servers of other clusters, from the system account.
 
 import { many } from "../documents/format.ts";
-import type { KnownServer } from "../documents/shapes/servers.ts";
+import type { ListedServer } from "../documents/shapes/servers.ts";
 
 /** The name of the server if it has no cluster. */
-export function clusterOf({ cluster, name }: KnownServer): string {
+export function clusterOf({ cluster, name }: ListedServer): string {
   return cluster || name;
 }
 
 /** Such as "nats-server 2.15.2". */
-export function softwareOf({ product, product_version, version }: KnownServer): string {
+export function softwareOf({ product, product_version, version }: ListedServer): string {
   if (product === undefined) return `nats-server ${version}`;
   return `${product === "isthmus" ? "Isthmus" : product} ${product_version ?? ""}`.trimEnd();
 }
 
 /** Such as "3 × nats-server 2.15.2". */
-export function softwareText(servers: readonly KnownServer[]): string {
+export function softwareText(servers: readonly ListedServer[]): string {
   const groups = Map.groupBy(servers, softwareOf);
   return [...groups]
     .map(([software, { length }]) => (length === 1 ? software : `${length} × ${software}`))
@@ -23,7 +23,7 @@ export function softwareText(servers: readonly KnownServer[]): string {
 }
 
 /** What people should know of the state of these servers; "" if all are running. */
-export function troubleText(servers: readonly KnownServer[]): string {
+export function troubleText(servers: readonly ListedServer[]): string {
   const silent = servers.filter(({ state }) => state === "silent").length;
   const lame = servers.filter(({ state }) => state === "lame duck").length;
   const texts = [

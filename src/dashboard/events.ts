@@ -3,7 +3,7 @@
 import { span, timeOf } from "../documents/format.ts";
 import type { Gatewayz, ModeEvent } from "../documents/shapes/gatewayz.ts";
 import type { Leafz } from "../documents/shapes/leafz.ts";
-import type { EndedLately, RemoteEvent } from "../documents/shapes/parts.ts";
+import type { EndedLately, HistoryEntry } from "../documents/shapes/parts.ts";
 
 export type EventKind = "up" | "down" | "failed" | "mode";
 
@@ -71,7 +71,7 @@ function withoutRepeats(events: readonly TimelineEvent[]): TimelineEvent[] {
   return kept;
 }
 
-function connectionEvents(link: string, history: readonly RemoteEvent[] = []): TimelineEvent[] {
+function connectionEvents(link: string, history: readonly HistoryEntry[] = []): TimelineEvent[] {
   return withoutRepeats(
     history.map(({ at, event, reason = "" }) => {
       const kind = KINDS[event] ?? "failed";

@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { modeMeaning } from "../documents/format.ts";
-import { busiestAccount, busiestOf, LINK_KINDS, type Link } from "../documents/links.ts";
+import { busiestAccount, busiestOf, LINK_KINDS, type LinkSummary } from "../documents/links.ts";
 import type { GatewayAccountInfo, Gatewayz } from "../documents/shapes/gatewayz.ts";
 import type { Leafz } from "../documents/shapes/leafz.ts";
 import type { SubscriptionDetail } from "../documents/shapes/parts.ts";
@@ -71,8 +71,8 @@ function useBusiestAccount(gateway: string | null): string | null {
 }
 
 interface ExplorerProps {
-  readonly links: readonly Link[];
-  readonly link: Link;
+  readonly links: readonly LinkSummary[];
+  readonly link: LinkSummary;
   /** null: not known yet. */
   readonly account: string | null;
   onLink(key: string): void;

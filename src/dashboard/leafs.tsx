@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { bytes, count, duration, millisOf } from "../documents/format.ts";
-import { compressionText, type Link, remoteLink } from "../documents/links.ts";
+import { compressionText, type LinkSummary, remoteLink } from "../documents/links.ts";
 import type { Leaf, Leafz } from "../documents/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
@@ -39,7 +39,7 @@ const COLUMNS: readonly Column<Leaf>[] = [
   { title: "Compression", cell: compressionText },
 ];
 
-const REMOTE_COLUMNS: readonly Column<Link>[] = [
+const REMOTE_COLUMNS: readonly Column<LinkSummary>[] = [
   {
     title: "Name",
     cell: ({ key, name }) => (

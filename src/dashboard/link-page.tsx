@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { bytes, bytesPerSecond, duration, many, perSecond } from "../documents/format.ts";
-import { busiestOf, LINK_KINDS, LINK_STATES, type Link } from "../documents/links.ts";
+import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../documents/links.ts";
 import { AccountsPanel } from "./accounts.tsx";
 import { Chart } from "./chart.tsx";
 import { clock } from "./clock.ts";
@@ -42,7 +42,7 @@ export function LinksPage({ path: [wanted = ""] }: { path: readonly string[] }):
   );
 }
 
-function Picker({ links, shown }: { links: readonly Link[]; shown: string }): JSX.Element {
+function Picker({ links, shown }: { links: readonly LinkSummary[]; shown: string }): JSX.Element {
   const choices = links.map((link): [string, string] => {
     return [link.key, `${link.name.slice(0, 60)} · ${LINK_KINDS[link.kind]} · ${LINK_STATES[link.state]}`];
   });
@@ -63,7 +63,7 @@ function Picker({ links, shown }: { links: readonly Link[]; shown: string }): JS
   );
 }
 
-function LinkView({ link, now }: { link: Link; now: number }): JSX.Element {
+function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Element {
   return (
     <>
       <section class={`panel link is-${link.state}`} aria-label="State">
@@ -94,7 +94,7 @@ function LinkView({ link, now }: { link: Link; now: number }): JSX.Element {
   );
 }
 
-function factsOf(link: Link, now: number): (readonly [string, string])[] {
+function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] {
   const { since, nextAttempt, state } = link;
   const isLossy = (link.lanes?.lane_drops ?? []).length > 0;
   const isUp = state === "up" || state === "oneway";
@@ -122,7 +122,7 @@ function factsOf(link: Link, now: number): (readonly [string, string])[] {
   ];
 }
 
-function Charts({ link }: { link: Link }): JSX.Element {
+function Charts({ link }: { link: LinkSummary }): JSX.Element {
   const { columns } = useLive().series(link.key);
   const both = (outs: readonly (number | null)[], ins: readonly (number | null)[]) =>
     [

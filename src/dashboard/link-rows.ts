@@ -1,10 +1,10 @@
 // The rows of the table of links: rates, and what was sent today and this month.
 
-import type { Link } from "../documents/links.ts";
+import type { LinkSummary } from "../documents/links.ts";
 import type { Rates } from "./series.ts";
 
 export interface LinkRow extends Rates {
-  readonly link: Link;
+  readonly link: LinkSummary;
   /** Bytes on the wire; null for leaf nodes, of which they are not counted by day. */
   readonly dayBytes: number | null;
   readonly monthBytes: number | null;
@@ -14,8 +14,8 @@ export type Figure = Exclude<keyof LinkRow, "link">;
 
 /** Returns the rows with the largest figure first, or by name. */
 export function rowsOf(
-  links: readonly Link[],
-  ratesOf: (link: Link) => Rates,
+  links: readonly LinkSummary[],
+  ratesOf: (link: LinkSummary) => Rates,
   order: Figure | "name",
 ): LinkRow[] {
   const rows = links.map((link) => ({

@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { bytes, bytesPerSecond, perSecond } from "../documents/format.ts";
-import type { Link } from "../documents/links.ts";
+import type { LinkSummary } from "../documents/links.ts";
 import { hrefOf, useLive } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
 import { Name, StateIcon } from "./state.tsx";
@@ -38,7 +38,7 @@ const COLUMNS: readonly Column<LinkRow>[] = [
   figure("Sent this month", "monthBytes", bytes),
 ];
 
-export function LinkTable({ links }: { links: readonly Link[] }): JSX.Element {
+export function LinkTable({ links }: { links: readonly LinkSummary[] }): JSX.Element {
   const live = useLive();
   const [sort, setSort] = useState<Figure | "name">("name");
   const [offset, setOffset] = useState(0);

@@ -1,7 +1,7 @@
 // Polls the monitoring endpoints while the page is visible, and keeps the recent history of each link.
 
 import { timeOf } from "../documents/format.ts";
-import { type Link, linksOf } from "../documents/links.ts";
+import { type LinkSummary, linksOf } from "../documents/links.ts";
 import { routeLinks } from "../documents/routes.ts";
 import type { Gatewayz, Pair } from "../documents/shapes/gatewayz.ts";
 import type { Leafz } from "../documents/shapes/leafz.ts";
@@ -24,7 +24,7 @@ const DIALLED_MAX = 100;
 export interface Picture {
   readonly varz: Varz;
   readonly leafz: Leafz;
-  readonly links: readonly Link[];
+  readonly links: readonly LinkSummary[];
   readonly pair: Pair | null;
   /** The server's time in milliseconds since 1970. */
   readonly now: number;

@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../documents/format.ts";
 import { countsOf, isAccepted, LINK_KINDS } from "../documents/links.ts";
-import type { KnownServer } from "../documents/shapes/servers.ts";
+import type { ListedServer } from "../documents/shapes/servers.ts";
 import { type Card, cardsOf } from "./cards.ts";
 import { clusterOf } from "./clusters.ts";
 import { hrefOf, useLive } from "./hooks.ts";
@@ -28,7 +28,7 @@ export function MapPage(): JSX.Element {
   const all = cardsOf(links);
   const home = picture.varz.gateway?.name ?? picture.varz.cluster?.name;
   const linked = new Set([home, ...links.map(({ cluster }) => cluster)]);
-  const serversOf = ({ kind, links: [link] }: Card): readonly KnownServer[] =>
+  const serversOf = ({ kind, links: [link] }: Card): readonly ListedServer[] =>
     clusters.get((kind === "route" ? home : link!.cluster) ?? "") ?? [];
   const shownLeafs = all.flatMap((card) => card.links).filter(isAccepted).length;
   const hiddenLeafs = picture.leafz.leafnodes - shownLeafs;
@@ -186,7 +186,7 @@ function seriesOf(live: Live, { links }: Card): Series[] {
   return links.map(({ key }) => live.series(key));
 }
 
-function CardView(props: { place: Place; servers: readonly KnownServer[] }): JSX.Element {
+function CardView(props: { place: Place; servers: readonly ListedServer[] }): JSX.Element {
   const { card, x, y } = props.place;
   const live = useLive();
   const columns = sumOf(seriesOf(live, card), SPARK_SAMPLES);

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { count, duration, many, timeOf } from "../documents/format.ts";
-import type { Link } from "../documents/links.ts";
-import type { KnownServer, Serversz } from "../documents/shapes/servers.ts";
+import type { LinkSummary } from "../documents/links.ts";
+import type { ListedServer, Serversz } from "../documents/shapes/servers.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { clusterOf, softwareOf, softwareText, troubleText } from "./clusters.ts";
@@ -16,12 +16,12 @@ const SERVERS_MAX = 500;
 /** Maximum number of other clusters on the map. */
 const CLUSTERS_MAX = 24;
 
-export function useServers(): readonly KnownServer[] {
+export function useServers(): readonly ListedServer[] {
   return useAsked<Serversz>(urlOf("serversz", { limit: SERVERS_MAX })).answer?.servers ?? [];
 }
 
 /** Software and state of a cluster's servers in one line. */
-export function ServersLine({ servers }: { servers: readonly KnownServer[] }): JSX.Element {
+export function ServersLine({ servers }: { servers: readonly ListedServer[] }): JSX.Element {
   const trouble = troubleText(servers);
   return (
     <span class="servers">
@@ -33,7 +33,7 @@ export function ServersLine({ servers }: { servers: readonly KnownServer[] }): J
 
 /** Clusters without a link to this server, by name. */
 export function OtherClusters(props: {
-  clusters: readonly (readonly [string, readonly KnownServer[]])[];
+  clusters: readonly (readonly [string, readonly ListedServer[]])[];
 }): JSX.Element | null {
   const { clusters } = props;
   if (clusters.length === 0) return null;
@@ -58,7 +58,7 @@ export function OtherClusters(props: {
 }
 
 /** The servers at the other end of a link. */
-export function ServersPanel({ link, now }: { link: Link; now: number }): JSX.Element | null {
+export function ServersPanel({ link, now }: { link: LinkSummary; now: number }): JSX.Element | null {
   const servers = useServers().filter((server) => clusterOf(server) === link.cluster);
   if (servers.length === 0) return null;
   return (
@@ -72,7 +72,7 @@ export function ServersPanel({ link, now }: { link: Link; now: number }): JSX.El
   );
 }
 
-function columnsAt(now: number): Column<KnownServer>[] {
+function columnsAt(now: number): Column<ListedServer>[] {
   const since = (text: string | undefined): string => {
     const at = timeOf(text);
     return duration(at === null ? null : Math.max(0, now - at));

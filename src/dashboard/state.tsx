@@ -1,9 +1,9 @@
 // Icons and badges for the state of a link; each state has its own shape and text besides its colour.
 
 import type { JSX } from "preact";
-import { LINK_STATES, type LinkState } from "../documents/links.ts";
+import { LINK_STATES, type LinkHealth } from "../documents/links.ts";
 
-const SHAPES: Readonly<Record<LinkState, JSX.Element>> = {
+const SHAPES: Readonly<Record<LinkHealth, JSX.Element>> = {
   up: (
     <>
       <circle cx="8" cy="8" r="7" class="fill" />
@@ -37,7 +37,7 @@ const SHAPES: Readonly<Record<LinkState, JSX.Element>> = {
   ),
 };
 
-export function StateIcon({ state }: { state: LinkState }): JSX.Element {
+export function StateIcon({ state }: { state: LinkHealth }): JSX.Element {
   return (
     <svg class={`state-icon is-${state}`} viewBox="0 0 16 16" aria-hidden="true">
       {SHAPES[state]}
@@ -45,7 +45,7 @@ export function StateIcon({ state }: { state: LinkState }): JSX.Element {
   );
 }
 
-export function StateBadge({ state }: { state: LinkState }): JSX.Element {
+export function StateBadge({ state }: { state: LinkHealth }): JSX.Element {
   return (
     <span class={`badge is-${state}`}>
       <StateIcon state={state} />

@@ -4,8 +4,8 @@ import type {
   ExplainedQueue,
   ExplainedReceiver,
   ExplainedRegion,
+  ExplainedSubject,
   Explainz,
-  Receivers,
 } from "./shapes/explainz.ts";
 
 export interface ExplanationLine {
@@ -35,7 +35,7 @@ function senderText({ from, leaf }: Explainz): string {
   return from === "leaf" ? "a leaf node" : `a ${from}`;
 }
 
-function receiverLines(of: Receivers): ExplanationLine[] {
+function receiverLines(of: ExplainedSubject): ExplanationLine[] {
   const { mapping, queues = [], services = [] } = of;
   if (of.ends !== undefined) return remark(of.ends);
   if (mapping !== undefined) {

@@ -2,7 +2,7 @@
 // and inbound connections; a leaf node link is a single connection.
 
 import { many, millisOf, sentText, timeOf } from "./format.ts";
-import type { GatewayInfo, Gatewayz, OutboundGateway } from "./shapes/gatewayz.ts";
+import type { GatewayEntry, Gatewayz, OutboundGateway } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { LaneFields, RemoteFields } from "./shapes/parts.ts";
 import { type CurrentUsage, currentUsage } from "./usage.ts";
@@ -10,7 +10,7 @@ import { type CurrentUsage, currentUsage } from "./usage.ts";
 /**
  * oneway: a gateway with a connection in only one direction. down: closed, or dialing fails. off: disabled.
  */
-export type LinkState = "up" | "oneway" | "connecting" | "down" | "standby" | "off";
+export type LinkHealth = "up" | "oneway" | "connecting" | "down" | "standby" | "off";
 
 export type LinkKind = "gateway" | "route" | "hub" | "spoke";
 
@@ -19,7 +19,7 @@ export interface LinkCounts {
   readonly bytes: number;
 }
 
-export interface Link {
+export interface LinkSummary {
   /** Identifies the link in URLs. Inbound leaf nodes get a new key after each reconnect. */
   readonly key: string;
   readonly kind: LinkKind;
@@ -31,7 +31,7 @@ export interface Link {
   readonly cluster: string;
   /** The account of a leaf node link; "" for gateways, which carry all accounts. */
   readonly account: string;
-  readonly state: LinkState;
+  readonly state: LinkHealth;
   /** Why the link is not up. */
   readonly why: string;
   /** When the link came up or went down; null: unknown. */
@@ -60,7 +60,7 @@ export const LINK_KINDS: Readonly<Record<LinkKind, string>> = {
   spoke: "Leaf node",
 };
 
-export const LINK_STATES: Readonly<Record<LinkState, string>> = {
+export const LINK_STATES: Readonly<Record<LinkHealth, string>> = {
   up: "Connected",
   oneway: "One way",
   connecting: "Connecting",
@@ -78,7 +78,7 @@ const NEVER_TRIED = "Not Connected Yet";
 const NO_COUNTS: LinkCounts = { messages: 0, bytes: 0 };
 
 /** Returns gateways by name, then leaf node remotes, then inbound leaf nodes. */
-export function linksOf(gatewayz: Gatewayz, leafz: Leafz): Link[] {
+export function linksOf(gatewayz: Gatewayz, leafz: Leafz): LinkSummary[] {
   const outbounds = gatewayz.outbound_gateways ?? {};
   const names = new Set([...Object.keys(outbounds), ...Object.keys(gatewayz.inbound_gateways)]);
   const gateways = [...names].sort().map((name) => {
@@ -90,13 +90,13 @@ export function linksOf(gatewayz: Gatewayz, leafz: Leafz): Link[] {
 }
 
 /** Whether the peer is a leaf node that connected to this server. */
-export function isAccepted({ key }: Link): boolean {
+export function isAccepted({ key }: LinkSummary): boolean {
   return key.startsWith("leaf:");
 }
 
 /** How many links should be connected, and how many are. `leafNodes`: the number of accepted leaf nodes, of
  *  which `links` may have only some. */
-export function countsOf(links: readonly Link[], leafNodes: number): { all: number; up: number } {
+export function countsOf(links: readonly LinkSummary[], leafNodes: number): { all: number; up: number } {
   const others = links.filter(
     (link) => !isAccepted(link) && link.state !== "off" && link.state !== "standby",
   );
@@ -105,8 +105,8 @@ export function countsOf(links: readonly Link[], leafNodes: number): { all: numb
 }
 
 /** Returns the connected link with the most messages; null if none is connected. */
-export function busiestOf(links: readonly Link[]): Link | null {
-  const messages = (link: Link): number => link.out.messages + link.in.messages;
+export function busiestOf(links: readonly LinkSummary[]): LinkSummary | null {
+  const messages = (link: LinkSummary): number => link.out.messages + link.in.messages;
   const connected = links.filter(({ state }) => state === "up" || state === "oneway");
   return connected.toSorted((a, b) => messages(b) - messages(a))[0] ?? null;
 }
@@ -124,9 +124,9 @@ export function busiestAccount(gatewayz: Gatewayz, gateway: string, systemAccoun
 function gatewayLink(
   name: string,
   outbound: OutboundGateway | undefined,
-  inbounds: readonly GatewayInfo[],
+  inbounds: readonly GatewayEntry[],
   now: string,
-): Link {
+): LinkSummary {
   const out = outbound !== undefined && outbound.connection.cid !== 0 ? outbound : undefined;
   const peer = out ?? inbounds[0];
   const came = inbounds.map(({ connection }) => connection);
@@ -168,8 +168,8 @@ function gatewayLink(
 function gatewayState(
   outbound: OutboundGateway | undefined,
   isOut: boolean,
-  inbounds: readonly GatewayInfo[],
-): Pick<Link, "state" | "why" | "since" | "nextAttempt"> {
+  inbounds: readonly GatewayEntry[],
+): Pick<LinkSummary, "state" | "why" | "since" | "nextAttempt"> {
   const start = timeOf((isOut ? outbound?.connection : inbounds[0]?.connection)?.start);
   if (isOut && inbounds.length > 0) return { state: "up", why: "", since: start, nextAttempt: null };
   if (isOut)
@@ -196,7 +196,7 @@ function gatewayState(
 function dialState(
   remote: RemoteFields,
   active?: string,
-): Pick<Link, "state" | "why" | "since" | "nextAttempt"> {
+): Pick<LinkSummary, "state" | "why" | "since" | "nextAttempt"> {
   const { down_since, last_error, reason, state } = remote;
   const since = timeOf(down_since);
   const nextAttempt = timeOf(remote.next_attempt);
@@ -210,7 +210,7 @@ function dialState(
   return { state: isDown ? "down" : "connecting", why: why || "no response yet", since, nextAttempt };
 }
 
-export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link {
+export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): LinkSummary {
   const kind = remote.is_spoke ? "hub" : "spoke";
   const base = leaf === undefined ? null : leafLink(leaf);
   const more = facts({
@@ -247,7 +247,7 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
   };
 }
 
-function leafLink(leaf: Leaf): Link {
+function leafLink(leaf: Leaf): LinkSummary {
   return {
     key: `leaf:${leaf.id}`,
     id: leaf.id,

@@ -1,7 +1,7 @@
 // Routes to the other servers of the cluster as links, also to those that are down.
 
 import { many, millisOf, timeOf } from "./format.ts";
-import type { Link } from "./links.ts";
+import type { LinkSummary } from "./links.ts";
 import type { Routez } from "./shapes/routez.ts";
 
 const NO_COUNTS = { messages: 0, bytes: 0 };
@@ -14,11 +14,11 @@ const COMMON = {
   reconnects: 0,
 } as const;
 
-export function routeLinks({ routes, remotes = [] }: Routez): Link[] {
+export function routeLinks({ routes, remotes = [] }: Routez): LinkSummary[] {
   const up = [...Map.groupBy(routes, ({ remote_name }) => remote_name).values()].map(linkTo);
   const down = remotes
     .filter(({ state }) => state === "waiting" || state === "dialing")
-    .map((remote): Link => {
+    .map((remote): LinkSummary => {
       const why = [remote.reason, remote.last_error].filter((text) => text !== undefined).join("; ");
       return {
         ...COMMON,
@@ -40,7 +40,7 @@ export function routeLinks({ routes, remotes = [] }: Routez): Link[] {
 }
 
 /** All connections to one server as one link. */
-function linkTo(connections: Routez["routes"]): Link {
+function linkTo(connections: Routez["routes"]): LinkSummary {
   const first = connections[0]!;
   const sum = (count: (route: typeof first) => number): number =>
     connections.reduce((total, route) => total + count(route), 0);

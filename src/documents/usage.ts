@@ -1,6 +1,6 @@
 // What was sent to other regions on the current day and in the current month.
 
-import type { Sent, Usage } from "./shapes/gatewayz.ts";
+import type { Sent, UsageByDate } from "./shapes/gatewayz.ts";
 
 export interface CurrentUsage {
   readonly today: Sent;
@@ -8,7 +8,7 @@ export interface CurrentUsage {
 }
 
 /** The sums over several links or accounts. `now`: the server's time, which begins with the date in UTC. */
-export function currentUsage(now: string, usages: readonly (Usage | undefined)[]): CurrentUsage {
+export function currentUsage(now: string, usages: readonly (UsageByDate | undefined)[]): CurrentUsage {
   return {
     today: sumOf(usages.map((usage) => usage?.days[now.slice(0, "2026-12-31".length)])),
     month: sumOf(usages.map((usage) => usage?.months[now.slice(0, "2026-12".length)])),

@@ -25,7 +25,7 @@ export interface Option<T> {
   read(given: GivenOptions): T;
 }
 
-export type ValueOf<Declared> = Declared extends Option<infer T> ? T : never;
+export type OptionValue<Declared> = Declared extends Option<infer T> ? T : never;
 
 /** Each of these takes the name in a URL, and the name in a body if bodies have the option. */
 export const text = ofType("string", (query, name) => query.text(name));

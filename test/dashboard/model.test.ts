@@ -17,7 +17,13 @@ import {
   sentText,
   timeOf,
 } from "../../src/documents/format.ts";
-import { busiestAccount, busiestOf, compressionText, type Link, linksOf } from "../../src/documents/links.ts";
+import {
+  busiestAccount,
+  busiestOf,
+  compressionText,
+  type LinkSummary,
+  linksOf,
+} from "../../src/documents/links.ts";
 import { routeLinks } from "../../src/documents/routes.ts";
 import type { Gatewayz } from "../../src/documents/shapes/gatewayz.ts";
 import type { Leaf, Leafz } from "../../src/documents/shapes/leafz.ts";
@@ -134,7 +140,7 @@ const remote = (more: object): object => ({
 });
 
 describe("a gateway", () => {
-  const stateOf = (outbound: object | undefined, inbounds: object[] = []): Partial<Link> => {
+  const stateOf = (outbound: object | undefined, inbounds: object[] = []): Partial<LinkSummary> => {
     const [link] = linksOf(
       gateways(outbound === undefined ? {} : { X: outbound }, { X: inbounds }),
       NO_LEAFS,
@@ -163,8 +169,8 @@ describe("a gateway", () => {
 });
 
 test("the busiest link and account are those with the most messages, but not the system account", () => {
-  const link = (name: string, state: string, out: number, back: number): Link =>
-    ({ name, state, out: { messages: out }, in: { messages: back } }) as unknown as Link;
+  const link = (name: string, state: string, out: number, back: number): LinkSummary =>
+    ({ name, state, out: { messages: out }, in: { messages: back } }) as unknown as LinkSummary;
   const links = [link("a", "up", 5, 5), link("b", "up", 0, 20), link("c", "down", 99, 0)];
   expect([busiestOf(links)?.name, busiestOf([])]).toEqual(["b", null]);
   const accounts = [{ name: "$SYS" }, { name: "SHOP" }];
@@ -280,8 +286,9 @@ test("the timeline shows changes of interest modes only on request", () => {
 });
 
 test("cards of the map do not overlap with up to five in a row; more are shown as a list", () => {
-  const card = (kind: Link["kind"], i: number): Card => ({ kind, key: `${kind}${i}` }) as unknown as Card;
-  const many = (kind: Link["kind"], length: number) => Array.from({ length }, (_, i) => card(kind, i));
+  const card = (kind: LinkSummary["kind"], i: number): Card =>
+    ({ kind, key: `${kind}${i}` }) as unknown as Card;
+  const many = (kind: LinkSummary["kind"], length: number) => Array.from({ length }, (_, i) => card(kind, i));
   // The size of a card and of the appliance in the middle: in percent of the smallest map's width, which is
   // 930 pixels, and in pixels.
   const [width, height] = [20, 150];

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import type { ExplainedReceiver, Receivers } from "../../src/documents/shapes/explainz.ts";
+import type { ExplainedReceiver, ExplainedSubject } from "../../src/documents/shapes/explainz.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/documents/explainz.ts";
 import { inUrl } from "../../src/monitoring/options.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
@@ -63,7 +63,7 @@ const SUBSCRIPTIONS = fc.array(
 );
 
 /** Connection ids, one list for each copy of the message: one connection of each list must get it. */
-function promisesOf(found: Receivers): number[][] {
+function promisesOf(found: ExplainedSubject): number[][] {
   const idsOf = (...lists: (readonly ExplainedReceiver[] | undefined)[]): number[] =>
     lists.flatMap((list) => list ?? []).map(({ cid, lid }) => cid ?? lid!);
   return [

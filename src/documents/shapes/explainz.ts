@@ -2,7 +2,7 @@
 
 import type { DocumentHead } from "./parts.ts";
 
-export interface Explainz extends DocumentHead, Receivers {
+export interface Explainz extends DocumentHead, ExplainedSubject {
   readonly account: string;
   readonly subject: string;
   readonly from: "client" | "leaf" | "gateway" | "route";
@@ -24,7 +24,7 @@ export interface ExplainedReply {
 }
 
 /** The receivers of one subject in one account. */
-export interface Receivers {
+export interface ExplainedSubject {
   readonly denied?: readonly DeniedRegion[];
   readonly mapping?: { readonly by: string; readonly to: readonly MappedReceivers[] };
   readonly clients?: readonly ExplainedReceiver[];
@@ -46,12 +46,12 @@ export interface DeniedRegion {
   readonly rule: string;
 }
 
-export interface MappedReceivers extends Receivers {
+export interface MappedReceivers extends ExplainedSubject {
   readonly subject: string;
   readonly percent: number;
 }
 
-export interface ServiceReceivers extends Receivers {
+export interface ServiceReceivers extends ExplainedSubject {
   readonly account: string;
   readonly subject: string;
   readonly by: string;

@@ -18,13 +18,13 @@ export interface Gatewayz extends DocumentHead {
   readonly pair?: Pair;
   /** By region. As in nats-server, null if the requested region is unknown. */
   readonly outbound_gateways: Readonly<Record<string, OutboundGateway>> | null;
-  readonly inbound_gateways: Readonly<Record<string, readonly GatewayInfo[]>>;
+  readonly inbound_gateways: Readonly<Record<string, readonly GatewayEntry[]>>;
   /** Only with `history`. */
   readonly ended_lately?: readonly EndedLately[];
 }
 
 /** An inbound connection, and what an outbound one has in common with it. */
-export interface GatewayInfo extends GatewayAccounts {
+export interface GatewayEntry extends GatewayAccounts {
   readonly configured: boolean;
   readonly connection: GatewayConnection;
   readonly server_name?: string;
@@ -33,9 +33,9 @@ export interface GatewayInfo extends GatewayAccounts {
 }
 
 /** While the region is down, `connection.cid` is 0. */
-export interface OutboundGateway extends GatewayInfo, RemoteFields, LaneFields {
+export interface OutboundGateway extends GatewayEntry, RemoteFields, LaneFields {
   readonly resumptions?: number;
-  readonly usage: Usage;
+  readonly usage: UsageByDate;
 }
 
 export interface GatewayConnection extends ConnectionInfo {
@@ -68,7 +68,7 @@ export interface GatewayAccountInfo extends ModeFields, TransitionFields, Subjec
   readonly refused_interest?: number;
   readonly num_subs?: number;
   readonly num_queue_subs?: number;
-  readonly usage?: Usage;
+  readonly usage?: UsageByDate;
 }
 
 export interface ModeFields {
@@ -101,7 +101,7 @@ export interface ModeEvent {
 }
 
 /** By date in UTC, such as 2026-12-31 and 2026-12. */
-export interface Usage {
+export interface UsageByDate {
   readonly days: Readonly<Record<string, Sent>>;
   readonly months: Readonly<Record<string, Sent>>;
 }

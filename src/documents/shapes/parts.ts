@@ -92,11 +92,11 @@ export interface RemoteFields {
   readonly last_error?: string;
   readonly last_close?: { readonly reason: string; readonly at: string };
   readonly next_attempt?: string;
-  readonly history?: readonly RemoteEvent[];
+  readonly history?: readonly HistoryEntry[];
 }
 
 /** An event in the history of a remote. */
-export interface RemoteEvent {
+export interface HistoryEntry {
   readonly at: string;
   readonly event: string;
   readonly reason?: string;

@@ -38,11 +38,11 @@ export type CountsByKind = Readonly<Record<"clients" | "routes" | "gateways" | "
 
 export interface Serversz extends DocumentHead {
   readonly total: number;
-  readonly servers: readonly KnownServer[];
+  readonly servers: readonly ListedServer[];
 }
 
 /** A server as it describes itself in the system account. */
-export interface KnownServer {
+export interface ListedServer {
   readonly name: string;
   readonly id: string;
   readonly cluster: string;

@@ -2,7 +2,7 @@
 
 import type { AccountDetail, Accountz } from "../../documents/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
-import { declared, text, type ValueOf } from "../options.ts";
+import { declared, type OptionValue, text } from "../options.ts";
 import { pick } from "../pick.ts";
 import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
@@ -23,7 +23,7 @@ export const ACCOUNTZ_OPTIONS = declared(
   "Accountz",
 );
 
-type AccountzOptions = ValueOf<typeof ACCOUNTZ_OPTIONS>;
+type AccountzOptions = OptionValue<typeof ACCOUNTZ_OPTIONS>;
 
 export function* accountz(source: MonitorSource, { account, listing }: AccountzOptions): Sliced<Accountz> {
   const { core } = source;

@@ -5,7 +5,7 @@ import type { Core } from "../../server/core.ts";
 import { type AccountFlows, type Direction, Flows, noFlows } from "../../server/flows.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { declared, flag, texts, type ValueOf } from "../options.ts";
+import { declared, flag, type OptionValue, texts } from "../options.ts";
 import { pick } from "../pick.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
@@ -32,7 +32,7 @@ export const ACCSTATZ_OPTIONS = declared(
   "AccountStatz",
 );
 
-type AccstatzOptions = ValueOf<typeof ACCSTATZ_OPTIONS>;
+type AccstatzOptions = OptionValue<typeof ACCSTATZ_OPTIONS>;
 
 export function* accstatz(
   source: MonitorSource,

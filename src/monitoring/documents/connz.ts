@@ -15,7 +15,7 @@ import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { declared, flag, int, type Option, parsed, SUBS, text, uint, type ValueOf } from "../options.ts";
+import { declared, flag, int, type Option, type OptionValue, parsed, SUBS, text, uint } from "../options.ts";
 import { pick } from "../pick.ts";
 import { QueryError, type Subs } from "../query.ts";
 import { forEachInSlices, Pace, rowsOf, type Sliced } from "../slices.ts";
@@ -59,7 +59,7 @@ export const CONNZ_OPTIONS = declared(
   "Connz",
 );
 
-type ConnzOptions = ValueOf<typeof CONNZ_OPTIONS>;
+type ConnzOptions = OptionValue<typeof CONNZ_OPTIONS>;
 
 function checkCombination({ sort, state, filterSubject, account }: ConnzOptions): void {
   if ((sort === "stop" || sort === "reason") && state !== "closed")

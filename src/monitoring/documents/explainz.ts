@@ -5,9 +5,9 @@ import type {
   ExplainedQueue,
   ExplainedReceiver,
   ExplainedReply,
+  ExplainedSubject,
   Explainz,
   MappedReceivers,
-  Receivers,
   ServiceReceivers,
 } from "../../documents/shapes/explainz.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
@@ -30,7 +30,7 @@ import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { declared, parsed, text, uint, type ValueOf } from "../options.ts";
+import { declared, type OptionValue, parsed, text, uint } from "../options.ts";
 import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
@@ -66,7 +66,7 @@ export const EXPLAINZ_OPTIONS = declared({
   size: uint("size"),
 });
 
-type ExplainzOptions = ValueOf<typeof EXPLAINZ_OPTIONS>;
+type ExplainzOptions = OptionValue<typeof EXPLAINZ_OPTIONS>;
 
 function sourceNamed(from: string): Explainz["from"] {
   if (Object.hasOwn(FROM, from)) return from as keyof typeof FROM;
@@ -138,7 +138,7 @@ class Explainer {
     source: Source,
     depth: number,
     isMapped = false,
-  ): Sliced<Receivers> {
+  ): Sliced<ExplainedSubject> {
     yield;
     const { core } = this;
     if (depth > IMPORT_DEPTH_MAX || --this.#left < 0) return { ends: "too many service imports in a row" };
@@ -272,7 +272,7 @@ class Explainer {
     ];
   }
 
-  *#imports(imports: ImportTargets, depth: number): Sliced<Receivers> {
+  *#imports(imports: ImportTargets, depth: number): Sliced<ExplainedSubject> {
     const { core } = this;
     const { services, answers } = imports;
     // Stream imports do not forward the messages of a service import.

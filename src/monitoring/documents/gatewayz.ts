@@ -4,7 +4,7 @@
 import type {
   GatewayAccounts,
   GatewayConnection,
-  GatewayInfo,
+  GatewayEntry,
   Gatewayz,
   ModeEvent,
   OutboundGateway,
@@ -20,7 +20,7 @@ import type { ModeHistory } from "../../sessions/gateway/mode-history.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { declared, flag, SUBS, text, type ValueOf } from "../options.ts";
+import { declared, flag, type OptionValue, SUBS, text } from "../options.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { connectionFields, noConnection, pendingFields, tlsFields } from "./connection.ts";
@@ -54,7 +54,7 @@ export const GATEWAYZ_OPTIONS = declared(
   "Gatewayz",
 );
 
-type GatewayzOptions = ValueOf<typeof GATEWAYZ_OPTIONS>;
+type GatewayzOptions = OptionValue<typeof GATEWAYZ_OPTIONS>;
 
 export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced<Gatewayz> {
   const accounts = asked.accounts || asked.account !== "";
@@ -108,7 +108,7 @@ class GatewayView {
   }
 
   *inbounds(): Sliced<Gatewayz["inbound_gateways"]> {
-    const byName = new Map<string, GatewayInfo[]>();
+    const byName = new Map<string, GatewayEntry[]>();
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
       if (
@@ -156,11 +156,11 @@ class GatewayView {
     return yield* accountFields(this.#core, session, this.options, this.#budget);
   }
 
-  #modesOf({ modes }: GatewayOutbound | GatewayInbound): Pick<GatewayInfo, "modes"> {
+  #modesOf({ modes }: GatewayOutbound | GatewayInbound): Pick<GatewayEntry, "modes"> {
     return this.options.history && modes.recent.length > 0 ? { modes: modeEvents(this.#core, modes) } : {};
   }
 
-  #inbound(session: GatewayInbound, accounts: GatewayAccounts): GatewayInfo {
+  #inbound(session: GatewayInbound, accounts: GatewayAccounts): GatewayEntry {
     let unwanted = 0;
     for (const state of session.accounts.values()) unwanted += state.undelivered;
     return {
@@ -191,7 +191,7 @@ class GatewayView {
   }
 }
 
-function peerFields(session: GatewayInbound | GatewayOutbound): Partial<GatewayInfo> {
+function peerFields(session: GatewayInbound | GatewayOutbound): Partial<GatewayEntry> {
   return omitEmpty({ server_name: session.serverName, version: session.version });
 }
 

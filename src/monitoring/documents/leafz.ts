@@ -13,7 +13,7 @@ import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { declared, flag, type Option, text, uint, type ValueOf } from "../options.ts";
+import { declared, flag, type Option, type OptionValue, text, uint } from "../options.ts";
 import { pick } from "../pick.ts";
 import { rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
@@ -72,7 +72,7 @@ export const LEAFZ_OPTIONS = declared(
   "Leafz",
 );
 
-type LeafzOptions = ValueOf<typeof LEAFZ_OPTIONS>;
+type LeafzOptions = OptionValue<typeof LEAFZ_OPTIONS>;
 
 export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Leafz> {
   const { core } = source;

@@ -1,7 +1,7 @@
 // State, last error and history of configured remotes, gateways and hubs, which nats-server does not report.
 // /gatewayz, /leafz and /healthz include them.
 
-import type { RemoteEvent, RemoteFields } from "../../documents/shapes/parts.ts";
+import type { HistoryEntry, RemoteFields } from "../../documents/shapes/parts.ts";
 import { type Clock, NEVER } from "../../lib/clock.ts";
 import type { DownReason } from "../../sessions/common/close.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -34,7 +34,7 @@ export function downSince(clock: Clock, remote: GatewayRemote | LeafRemote): { d
   return since === null || remoteState(remote) === "connected" ? {} : { down_since: timeText(clock, since) };
 }
 
-/** `urls` are shown as they are: without credentials, please. */
+/** `urls` appear in the document unchanged, so they must have no credentials. */
 export function remoteFields(
   clock: Clock,
   remote: GatewayRemote | LeafRemote,
@@ -57,7 +57,7 @@ export function remoteFields(
 }
 
 /** Oldest first. */
-export function remoteHistory(clock: Clock, remote: GatewayRemote | LeafRemote): RemoteEvent[] {
+export function remoteHistory(clock: Clock, remote: GatewayRemote | LeafRemote): HistoryEntry[] {
   return remote.history
     .toArray()
     .map(({ at, what, why }) => ({ at: timeText(clock, at), event: what, ...omitEmpty({ reason: why }) }));

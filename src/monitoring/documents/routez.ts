@@ -7,7 +7,7 @@ import type { Core } from "../../server/core.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import { declared, SUBS, type ValueOf } from "../options.ts";
+import { declared, type OptionValue, SUBS } from "../options.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
 import { tlsFields, trafficFields, wireFields } from "./connection.ts";
@@ -18,7 +18,7 @@ import { EVERY_SUBJECT } from "./subject-list.ts";
 
 export const ROUTEZ_OPTIONS = declared({ subs: SUBS }, "Routez");
 
-export function* routez(source: MonitorSource, { subs }: ValueOf<typeof ROUTEZ_OPTIONS>): Sliced<Routez> {
+export function* routez(source: MonitorSource, { subs }: OptionValue<typeof ROUTEZ_OPTIONS>): Sliced<Routez> {
   const { core } = source;
   const { ready, remotes } = core.routes;
   const lists = subs === "none" ? null : yield* peerSubjects(core, ready, EVERY_SUBJECT, new Budget());

@@ -1,8 +1,8 @@
 // /serversz: the other servers of the super-cluster, as they describe themselves in the system account.
 // nats-server has no such endpoint.
 
-import type { KnownServer, Serversz } from "../../documents/shapes/servers.ts";
-import { declared, parsed, type ValueOf } from "../options.ts";
+import type { ListedServer, Serversz } from "../../documents/shapes/servers.ts";
+import { declared, type OptionValue, parsed } from "../options.ts";
 import { pick } from "../pick.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
@@ -24,7 +24,7 @@ export const SERVERSZ_OPTIONS = declared({
 
 export function* serversz(
   source: MonitorSource,
-  { listing }: ValueOf<typeof SERVERSZ_OPTIONS>,
+  { listing }: OptionValue<typeof SERVERSZ_OPTIONS>,
 ): Sliced<Serversz> {
   const { core, servers: known } = source;
   const now = core.now();
@@ -46,7 +46,7 @@ export function* serversz(
   return { ...head(source), total, servers };
 }
 
-function fieldsOf(server: OtherServer, state: KnownServer["state"], last_heard: string): KnownServer {
+function fieldsOf(server: OtherServer, state: ListedServer["state"], last_heard: string): ListedServer {
   const { id, name, cluster, version, product, productVersion, start, connections } = server;
   return {
     name,

@@ -7,7 +7,7 @@ import { matches } from "../../protocol/subject/match.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { declared, flag, int, parsed, text, type ValueOf } from "../options.ts";
+import { declared, flag, int, type OptionValue, parsed, text } from "../options.ts";
 import { QueryError } from "../query.ts";
 import { Pace, type Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
@@ -46,7 +46,7 @@ export const SUBSZ_OPTIONS = declared(
   "Subsz",
 );
 
-type SubszOptions = ValueOf<typeof SUBSZ_OPTIONS>;
+type SubszOptions = OptionValue<typeof SUBSZ_OPTIONS>;
 
 export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Subsz> {
   const { core } = source;

@@ -1,7 +1,7 @@
 // What was sent to a remote cluster by day and month, in the bytes that a provider bills.
 
 import type { ExplainedRegion } from "../../documents/shapes/explainz.ts";
-import type { Sent, Usage } from "../../documents/shapes/gatewayz.ts";
+import type { Sent, UsageByDate } from "../../documents/shapes/gatewayz.ts";
 import type { Core } from "../../server/core.ts";
 import type { Period } from "../../server/wire-usage.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";
@@ -11,7 +11,12 @@ const GB = 1e9;
 
 /** Days and months by their date in UTC; only those in which something was sent. `account`: "" for the sum of
  *  the cluster. `all`: also those before the current ones. */
-export function usageFields(core: Core, cluster: string, account: string, all: boolean): { usage: Usage } {
+export function usageFields(
+  core: Core,
+  cluster: string,
+  account: string,
+  all: boolean,
+): { usage: UsageByDate } {
   const { usage } = core.gateways!;
   const { pricePerGb } = optionsOf(core.options.gateway!.links, cluster);
   const sent = (periods: readonly Period[]): Record<string, Sent> => {

@@ -1,6 +1,6 @@
 // /metrics: Isthmus's own metrics, and those of prometheus-nats-exporter.
 
-import { declared, parsed, text, type ValueOf } from "../options.ts";
+import { declared, type OptionValue, parsed, text } from "../options.ts";
 import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorListener, MonitorSource } from "../source.ts";
@@ -25,7 +25,7 @@ export const METRICS_OPTIONS = declared({
   }),
 });
 
-type MetricsOptions = ValueOf<typeof METRICS_OPTIONS>;
+type MetricsOptions = OptionValue<typeof METRICS_OPTIONS>;
 
 /** A connection may close between two slices. Each series therefore adds up the closed and the open
  *  connections in one step, so that no counter ever decreases. */

@@ -102,8 +102,8 @@ function quoted(character: string): string {
 function kindOf(value: unknown, wanted?: GoType): string {
   if (Array.isArray(value)) return "array";
   if (typeof value === "boolean") return "bool";
-  const isTold = typeof value === "number" && (wanted === "int" || wanted === "uint64");
-  return isTold ? `number ${value}` : typeof value;
+  const showsValue = typeof value === "number" && (wanted === "int" || wanted === "uint64");
+  return showsValue ? `number ${value}` : typeof value;
 }
 
 function isOfKind(value: unknown, kind: GoType): boolean {
