@@ -273,7 +273,7 @@ export class Link {
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
     else if (egress.pendingBytes > 0) return;
     else if (session.wantsTls && !this.hasDeferredInput) this.#secure();
-    else if (session.streamRequest !== null) this.#startStream();
+    else if (session.stream?.request) this.#startStream();
   }
 
   /** The TLS handshake that the session waited for is done. */

@@ -30,7 +30,7 @@ import { DirtyList, Egress } from "../sessions/common/egress.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
 import { LaneQueue } from "../sessions/common/lanes/lane-queue.ts";
 import type { LinkOptions } from "../sessions/common/lanes/options.ts";
-import type { Address, Session } from "../sessions/common/session.ts";
+import type { Address, Connection, Session } from "../sessions/common/session.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
@@ -52,6 +52,9 @@ import { admitted, reviewLogins } from "./review-users.ts";
 import { Routes } from "./routes.ts";
 import { System } from "./system.ts";
 import { type CountedKind, PastTraffic, type Totals, totalsOf } from "./totals.ts";
+
+/** What the network code knows of a new connection. */
+export type OpenSocket = Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport };
 
 export class Core implements ClientHost, RoutingHost {
   readonly frame = new Frame();
@@ -150,9 +153,11 @@ export class Core implements ClientHost, RoutingHost {
   /** Accepts a client connection. */
   acceptClient(remote: Address, now: Millis, transport: SessionTransport = CLEAR): ClientSession {
     const options = transport.webSocket ? this.#webSocketOptions : this.#clientOptions;
-    const egress = this.egress(options.pendingMax);
-    const id = this.nextId();
-    const session = new ClientSession(id, egress, remote, this.#log, options, this, now, transport);
+    const session = new ClientSession(
+      this.connection({ remote, now, transport }, options.pendingMax),
+      options,
+      this,
+    );
     this.opened(session);
     // Client lines have debug level, as in nats-server: there may be thousands a second.
     if (this.#log.debugs) this.#log.debug(`${session.name} - Client connection created`, session.fields);
@@ -165,17 +170,17 @@ export class Core implements ClientHost, RoutingHost {
 
   /** Accepts an inbound gateway connection. Only called when a gateway is configured. */
   acceptGateway(remote: Address, now: Millis, certificate: CertificateNames | null = null): GatewayInbound {
-    return this.opened(this.gateways!.accept(this.nextId(), remote, now, certificate));
+    return this.opened(this.gateways!.accept({ remote, now, transport: { ...CLEAR, certificate } }));
   }
 
   /** An outbound gateway connection is open, TLS handshake included. */
   dialed(request: DialRequest, remote: Address, now: Millis): GatewayOutbound {
-    return this.opened(this.gateways!.dialed(this.nextId(), request, remote, now));
+    return this.opened(this.gateways!.dialed(request, { remote, now }));
   }
 
   /** Accepts a leaf node connection. Only called when leaf nodes may connect. */
   acceptLeaf(remote: Address, now: Millis, transport: SessionTransport): LeafSession {
-    return this.opened(this.leafs!.accept(this.nextId(), remote, transport, now));
+    return this.opened(this.leafs!.accept({ remote, now, transport }));
   }
 
   /** A connection to a hub is open. */
@@ -185,7 +190,7 @@ export class Core implements ClientHost, RoutingHost {
     now: Millis,
     transport: SessionTransport,
   ): LeafSession {
-    return this.opened(this.leafs!.dialed(this.nextId(), request, remote, transport, now));
+    return this.opened(this.leafs!.dialed(request, { remote, now, transport }));
   }
 
   leafDialFailed(request: LeafDialRequest, why: string, now: Millis): void {
@@ -289,6 +294,10 @@ export class Core implements ClientHost, RoutingHost {
     return this.world.clock.now();
   }
 
+  get ownAccounts(): ReadonlySet<number> {
+    return this.users.own;
+  }
+
   hasAccount(account: number): boolean {
     return this.users.own.has(account);
   }
@@ -371,10 +380,6 @@ export class Core implements ClientHost, RoutingHost {
     return this.leafs?.leaf(id);
   }
 
-  clientMessage(session: ClientSession, now: Millis): void {
-    this.forwarder.fromClient(session, now);
-  }
-
   clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void {
     this.clients.delete(session);
     this.connections.remove(session);
@@ -427,10 +432,17 @@ export class Core implements ClientHost, RoutingHost {
     return session;
   }
 
-  /** `link`: for a connection that sends messages to another server; null for all others. */
-  egress(pendingMax: number, link: LinkOptions | null = null, namesAccounts = false): Egress {
+  /** Returns what a new session gets. `link`: for a connection that sends messages to another server.
+   *  `namesAccounts`: each of these messages names its account. */
+  connection(
+    { remote, now, transport = CLEAR }: OpenSocket,
+    pendingMax: number,
+    link: LinkOptions | null = null,
+    namesAccounts = false,
+  ): Connection {
     const lanes = link && new LaneQueue(this.accounts, link, () => this.now(), namesAccounts);
-    return new Egress(this.arena, this.dirties, pendingMax, lanes);
+    const egress = new Egress(this.arena, this.dirties, pendingMax, lanes);
+    return { id: this.nextId(), egress, remote, transport, log: this.#log, now };
   }
 
   /** Messages and bytes of all connections, open and closed. */

@@ -8,8 +8,8 @@ import type { CoreOptions } from "./options.ts";
 
 /** Maximum time a write to this connection may block. A stream notices itself that its peer takes nothing,
  *  and goes on over another connection. */
-function writeDeadlineOf(options: CoreOptions, { kind, hasStream }: Session): Millis {
-  if (hasStream) return NEVER;
+function writeDeadlineOf(options: CoreOptions, { kind, stream }: Session): Millis {
+  if (stream !== null) return NEVER;
   if (kind === Kind.Leaf) return options.leafWriteDeadlineMillis;
   if (kind === Kind.Client) return options.clientWriteDeadlineMillis;
   return kind === Kind.Route ? options.route!.writeDeadlineMillis : options.gatewayWriteDeadlineMillis;

@@ -5,12 +5,9 @@ import { loginFor } from "../accounts/passwords.ts";
 import { dateOf, type Millis } from "../lib/clock.ts";
 import type { GatewayInfo } from "../protocol/documents.ts";
 import { CommandWriter, gossipLine } from "../protocol/gateway-writer.ts";
-import type { LineReader } from "../protocol/line-reader.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { Kind } from "../sessions/common/kind.ts";
-import type { Address } from "../sessions/common/session.ts";
 import type { StreamOptions } from "../sessions/common/stream.ts";
-import type { CertificateNames } from "../sessions/common/transport.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../sessions/gateway/admission.ts";
 import type { GatewayHost } from "../sessions/gateway/host.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -20,7 +17,7 @@ import { type DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts
 import { rulesFor } from "../sessions/gateway/rules.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { BRIDGE_WAITS } from "./bridge.ts";
-import type { Core } from "./core.ts";
+import type { Core, OpenSocket } from "./core.ts";
 import type { Waiter } from "./password-checks.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { closeOlderInbounds } from "./returning-peers.ts";
@@ -58,40 +55,18 @@ export class Gateways implements GatewayHost {
 
   // ---- called by the network driver, through the core ----
 
-  accept(id: number, remote: Address, now: Millis, certificate: CertificateNames | null): GatewayInbound {
+  accept(socket: OpenSocket): GatewayInbound {
     const { core, options } = this;
-    const egress = core.egress(options.pendingMax);
-    const session = new GatewayInbound(
-      id,
-      egress,
-      remote,
-      core.world.log,
-      options,
-      core,
-      this,
-      now,
-      certificate,
-    );
+    const session = new GatewayInbound(core.connection(socket, options.pendingMax), options, core, this);
     this.inbounds.add(session);
     return session;
   }
 
   /** The connection is open, TLS handshake included. */
-  dialed(id: number, { remote: name, url }: DialRequest, remote: Address, now: Millis): GatewayOutbound {
+  dialed({ remote: name, url }: DialRequest, socket: OpenSocket): GatewayOutbound {
     const { core, options, remotes } = this;
-    const egress = core.egress(options.pendingMax, optionsOf(options.links, name), true);
-    const session = new GatewayOutbound(
-      id,
-      egress,
-      remote,
-      core.world.log,
-      name,
-      url,
-      options,
-      core,
-      this,
-      now,
-    );
+    const connection = core.connection(socket, options.pendingMax, optionsOf(options.links, name), true);
+    const session = new GatewayOutbound(connection, name, url, options, core, this);
     const known = remotes.all.get(name);
     if (known?.state === "dialing" && known.next === null) remotes.opened(known, session);
     else session.close("Duplicate Remote Gateway");
@@ -132,9 +107,9 @@ export class Gateways implements GatewayHost {
 
   /** Logs in again if our login has changed. Else the connection would be closed as soon as the region no
    *  longer accepts the earlier one. */
-  #renew({ gateway, url, hasStream, closing }: GatewayOutbound, before: GatewayOptions, now: Millis): void {
+  #renew({ gateway, url, stream, closing }: GatewayOutbound, before: GatewayOptions, now: Millis): void {
     const remote = this.remotes.all.get(gateway);
-    if (remote === undefined || !hasStream || closing !== null) return;
+    if (remote === undefined || stream === null || closing !== null) return;
     const known = remote.urls.all.find((each) => urlKey(each) === urlKey(url)) ?? url;
     if (!isDeepStrictEqual(loginFor(url, before), loginFor(known, this.options)))
       this.remotes.renew(remote, now);
@@ -213,12 +188,8 @@ export class Gateways implements GatewayHost {
 
   // ---- called by sessions ----
 
-  ownAccounts(): Iterable<number> {
-    return this.core.users.own;
-  }
-
   accountsToAskFor(): Iterable<number> {
-    if (this.core.routes.bridge !== null) return this.ownAccounts();
+    if (this.core.routes.bridge !== null) return this.core.ownAccounts;
     return this.core.leafs?.accountsInUse() ?? [];
   }
 
@@ -233,15 +204,6 @@ export class Gateways implements GatewayHost {
   refusalOf(login: GatewayLogin, from: Waiter): GatewayRefusal | "waits" | null {
     const refusal = refusalOf(this.options, login, this.core.passwords.checkFor(from));
     return refusal ?? (this.core.routes.bridge?.isActive === false ? BRIDGE_WAITS : null);
-  }
-
-  inboundMessage(session: GatewayInbound, now: Millis): void {
-    this.core.forwarder.fromGateway(session, now);
-  }
-
-  inboundMessages(session: GatewayInbound, input: LineReader, now: Millis): number {
-    if (this.core.choices.size > 0) return 0;
-    return this.core.fastPath?.fromGateway(session, input.account, input, now) ?? 0;
   }
 
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {

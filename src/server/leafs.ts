@@ -6,12 +6,9 @@ import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
 import type { LeafConnect } from "../protocol/leaf-documents.ts";
-import type { LineReader } from "../protocol/line-reader.ts";
 import type { RegionLink } from "../sessions/common/choice.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import type { Address } from "../sessions/common/session.ts";
 import { isPlain, type StreamOptions } from "../sessions/common/stream.ts";
-import type { SessionTransport } from "../sessions/common/transport.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../sessions/leaf/host.ts";
 import { type Mark, type RegionServers, regionsIn } from "../sessions/leaf/marks.ts";
@@ -26,15 +23,14 @@ import { type LeafDialRequest, LeafRemotes } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import { LeafSolicited } from "../sessions/leaf/solicited.ts";
 import type { ConnectingPeer } from "./configured-users.ts";
-import type { Core } from "./core.ts";
+import type { Core, OpenSocket } from "./core.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 import type { AskPassword } from "./password-checks.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
 import { admitted } from "./review-users.ts";
 
-/** Characters after `$LDS.`, and in a nonce. */
+/** Characters after `$LDS.`. */
 const LOOP_CHARACTERS = 22;
-const NONCE_CHARACTERS = 15;
 
 /** With more leaf nodes, new connections are plain: each stream can take 2 MB for its compression. */
 const STREAM_LEAFS_MAX = 500;
@@ -76,56 +72,22 @@ export class Leafs implements LeafHost {
 
   // ---- called by the network driver, through the core ----
 
-  accept(id: number, remote: Address, transport: SessionTransport, now: Millis): LeafAccepted {
+  accept(socket: OpenSocket): LeafAccepted {
+    const { core } = this;
     const { identity, limits } = this.options;
-    const session = new LeafAccepted(
-      id,
-      this.core.egress(limits.pendingMax, limits.link),
-      remote,
-      this.core.world.log,
-      transport,
-      identity,
-      limits,
-      this.#listen!,
-      this.core,
-      this,
-      base62(this.core.random, NONCE_CHARACTERS),
-      now,
-    );
-    return this.#open(session);
+    const connection = core.connection(socket, limits.pendingMax, limits.link);
+    return this.#open(new LeafAccepted(connection, { core, host: this, identity, limits }, this.#listen!));
   }
 
-  dialed(
-    id: number,
-    request: LeafDialRequest,
-    remote: Address,
-    transport: SessionTransport,
-    now: Millis,
-  ): LeafSolicited {
+  dialed(request: LeafDialRequest, socket: OpenSocket): LeafSolicited {
+    const { core } = this;
     const { limits } = this.options;
     const { remote: to, replaces = null } = request;
-    const { options } = to;
     const instead =
       replaces === null ? {} : { serverName: replaces.appliance, loginCluster: replaces.cluster };
     const identity = { ...this.options.identity, ...instead };
-    const session = new LeafSolicited(
-      id,
-      this.core.egress(limits.pendingMax, limits.link),
-      remote,
-      this.core.world.log,
-      transport,
-      identity,
-      limits,
-      options,
-      request.url,
-      this.core,
-      this,
-      this.core.accounts.idOf(options.account),
-      now,
-      replaces,
-      to.pair.silent,
-      to.pair.awaited,
-    );
+    const connection = core.connection(socket, limits.pendingMax, limits.link);
+    const session = new LeafSolicited(connection, { core, host: this, identity, limits }, request);
     if (replaces !== null) return this.#open(session);
     if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
     else session.close("Configuration Changed");
@@ -292,19 +254,6 @@ export class Leafs implements LeafHost {
     if (this.core.gateways?.regions.reaches(gatewayOf(cluster), account) === true) return true;
     if (!solicited) return false;
     return this.leafsOf(account).some((link) => !link.solicited && link.isHub && link.cluster === cluster);
-  }
-
-  weightFor(session: LeafSession, node: number, queue: number): number {
-    return this.core.interest.weightFor(session, node, queue);
-  }
-
-  leafMessage(session: LeafSession, now: Millis): void {
-    this.core.forwarder.fromLeaf(session, now);
-  }
-
-  leafMessages(session: LeafSession, input: LineReader, now: Millis): number {
-    if (this.core.choices.size > 0) return 0;
-    return this.core.fastPath?.fromLeaf(session, input, now) ?? 0;
   }
 
   leafPaused(session: LeafSession, why: string, now: Millis): void {

@@ -19,7 +19,7 @@ export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSess
   for (const other of others) {
     const isSame = other.remoteName === remoteName && other.cluster === cluster;
     if (!isSame || other.remoteAccount !== remoteAccount || other.solicited) continue;
-    if (other.hasStream && leafLoginOf(other) !== leafLoginOf(session)) continue;
+    if (other.stream !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
     if (other.awaySince !== NEVER) {
       // The leaf node has restarted, and does not continue the stream that it lost.
       other.close("Not Resumed", null, true);

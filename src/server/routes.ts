@@ -53,10 +53,8 @@ export class Routes implements RouteHost, RouteTable {
    *  called when routes are configured. */
   opened(remote: RouteRemote | null, address: Address, now: Millis): RouteSession {
     const { core, options } = this;
-    const egress = core.egress(options!.pendingMax, ONE_LANE);
-    const { log } = core.world;
-    const id = core.nextId();
-    const session = new RouteSession(id, egress, address, log, options!, core, this, now, remote);
+    const connection = core.connection({ remote: address, now }, options!.pendingMax, ONE_LANE);
+    const session = new RouteSession(connection, options!, core, this, remote);
     core.opened(session);
     this.all.add(session);
     if (remote === null) return session;
@@ -152,10 +150,6 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   // ---- called by sessions ----
-
-  ownAccounts(): Iterable<number> {
-    return this.core.users.own;
-  }
 
   accountMissing(account: number): void {
     this.core.operator?.needed(this.core.accounts.text(account));
@@ -293,15 +287,6 @@ export class Routes implements RouteHost, RouteTable {
     if (url === null || serverId === identity.serverId || this.#isConnected(serverId)) return;
     const login = authRequired ? { user, password: password && currentOf(password) } : {};
     this.remotes.learn({ ...url, ...login }, gossipMode, now);
-  }
-
-  interestFor(
-    session: RouteSession,
-    node: number,
-    queue: number,
-    tell: (origin: string | null, weight: number) => void,
-  ): void {
-    this.core.interest.tellRoute(session, node, queue, tell);
   }
 
   routeMessage(session: RouteSession, now: Millis): void {

@@ -13,8 +13,9 @@ import type { LeafTls, ListenerTls, TlsSettings } from "../../src/net/tls/settin
 import type { CloseReason } from "../../src/sessions/common/close.ts";
 import { DirtyList, Egress } from "../../src/sessions/common/egress.ts";
 import { Kind } from "../../src/sessions/common/kind.ts";
-import { type Address, Session } from "../../src/sessions/common/session.ts";
+import { type Address, type Connection, Session } from "../../src/sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../../src/sessions/common/transport.ts";
+import { CLEAR } from "../../src/sessions/common/transport.ts";
 import type { RouteRemote } from "../../src/sessions/route/remotes.ts";
 import { until } from "../support/wait.ts";
 
@@ -35,17 +36,13 @@ export class FakeSession extends Session {
   #line = "";
 
   constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
-    readonly transport: SessionTransport | null,
+    connection: Connection,
     readonly of: "client" | "leaf" | "gateway" | "route",
   ) {
-    super(id, egress, remote, log, 120_000, 2);
+    super(connection, { pingMillis: 120_000, pingMax: 2 });
   }
 
-  receive(chunk: Uint8Array): void {
+  read(chunk: Uint8Array): void {
     this.onBytes(chunk);
     if (this.isQuiet) return;
     const text = Buffer.from(chunk).toString("latin1");
@@ -125,12 +122,12 @@ export class FakeCore implements ServerCore {
     this.failures.push(why);
   }
 
-  acceptClient(remote: Address, _now: Millis, transport: SessionTransport | null = null): FakeSession {
+  acceptClient(remote: Address, _now: Millis, transport: SessionTransport = CLEAR): FakeSession {
     return this.#open(remote, "client", transport, this.onClient);
   }
 
   acceptGateway(remote: Address): FakeSession {
-    return this.#open(remote, "gateway", null, this.onGateway);
+    return this.#open(remote, "gateway", CLEAR, this.onGateway);
   }
 
   dialed(): never {
@@ -141,7 +138,7 @@ export class FakeCore implements ServerCore {
 
   readonly routes = {
     opened: (_remote: RouteRemote | null, address: Address) =>
-      this.#open(address, "route", null, this.onRoute),
+      this.#open(address, "route", CLEAR, this.onRoute),
     dialFailed: () => {},
   };
 
@@ -165,15 +162,10 @@ export class FakeCore implements ServerCore {
     await until(`the log says ${text}`, () => this.lines.some((line) => line.includes(text)));
   }
 
-  #open(
-    remote: Address,
-    of: FakeSession["of"],
-    transport: SessionTransport | null,
-    script: Script,
-  ): FakeSession {
+  #open(remote: Address, of: FakeSession["of"], transport: SessionTransport, script: Script): FakeSession {
     const egress = new Egress(this.arena, this.dirties, PENDING_MAX);
     const id = this.sessions.length + 1;
-    const session = new FakeSession(id, egress, remote, this.world.log, transport, of);
+    const session = new FakeSession({ id, egress, remote, log: this.world.log, transport, now: 0 }, of);
     this.sessions.push(session);
     script(session);
     return session;

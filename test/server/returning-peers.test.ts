@@ -2,6 +2,7 @@
 // with another login.
 
 import { expect, test } from "bun:test";
+import { SessionStream } from "../../src/sessions/common/stream.ts";
 import { infoOf, TestServer } from "../support/test-server.ts";
 
 const users = ["owner", "other"].map((user) => ({ user, password: user, account: "$G" }));
@@ -11,7 +12,7 @@ const as = (user: string) => ({ user, pass: user });
 test("the stream of a leaf node that is away ends only when the same user takes its name", () => {
   const server = new TestServer({ accounts });
   const away = server.spoke("edge", as("owner"));
-  away.session.hasStream = true;
+  away.session.stream ??= new SessionStream();
   away.session.streamPaused("Read Error", server.now);
   server.spoke("edge", as("other"));
   expect(away.ended).toBeNull();
@@ -27,6 +28,7 @@ test("the stream of a gateway that is away ends only when the same certificate t
     return peer;
   };
   const away = connect("owner", "N1");
+  away.session.stream ??= new SessionStream();
   away.session.streamPaused("Read Error", server.now);
   connect("other", "N2");
   expect(away.ended).toBeNull();

@@ -50,8 +50,10 @@ export class Streams {
   /** The session of this connection requested a stream, and everything before it is sent. */
   begin(link: Link): void {
     const session = link.session!;
-    const request = session.streamRequest!;
-    const input = session.takeStreamInput();
+    const stream = session.stream!;
+    const request = stream.request!;
+    stream.request = null;
+    const input = session.release();
     if (request.side === "dialer") this.#dialed(link, session, request);
     else this.#awaitOpening(link, session, request);
     if (input.length > 0) link.data(input);
@@ -159,7 +161,7 @@ export class Streams {
           driver.core.world.log.warn(`${session.name} - Stream given up: ${why}`, fields);
           session.lastError = why;
         }
-        session.unconfirmedBytes = transport.unconfirmedBytes;
+        session.stream!.unconfirmedBytes = transport.unconfirmedBytes;
         driver.linkClosed(above, reason);
       },
     });
@@ -171,7 +173,6 @@ export class Streams {
     const login = request.side === "acceptor" ? (request.login ?? owner) : null;
     this.#entries.set(id, { transport, session, link: above, login });
     driver.bind(above, session);
-    session.hasStream = true;
     session.streamBegins(clock.now());
     return transport;
   }

@@ -15,21 +15,19 @@ import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { parseDecimal } from "../../lib/decimal.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
 import { base62 } from "../../lib/random.ts";
 import { type Connect, connect, isSameLogin, readConnect } from "../../protocol/connect.ts";
-import { FAULTS, type FaultName } from "../../protocol/fault.ts";
+import { FAULTS } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import { isPublishable, isValidSubject, tokenCount } from "../../protocol/subject/subject.ts";
 import { CLIENT } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
 import { Count } from "../common/counters.ts";
-import type { Egress } from "../common/egress.ts";
 import { Kind } from "../common/kind.ts";
-import { type Address, Session } from "../common/session.ts";
-import { type CertificateNames, CLEAR, type SessionTransport } from "../common/transport.ts";
+import { ProtocolSession } from "../common/protocol-session.ts";
+import type { Connection } from "../common/session.ts";
+import type { CertificateNames } from "../common/transport.ts";
 import type { ClientHost } from "./host.ts";
 import { AsyncInfo, clientInfoLine, isTlsHandshake, UNEXPECTED_TLS, unsupported } from "./info.ts";
 import { type ClientOptions, limitsOf } from "./options.ts";
@@ -42,7 +40,7 @@ const FIRST_CLIENT_PING_MILLIS = 2_000;
 const NONCE_CHARACTERS = 15;
 const FULL = "maximum subscriptions exceeded";
 
-export class ClientSession extends Session {
+export class ClientSession extends ProtocolSession {
   readonly kind = Kind.Client;
   readonly label = "cid";
   account = 0;
@@ -67,7 +65,6 @@ export class ClientSession extends Session {
   #verbose = false;
   #pedantic = false;
   readonly asyncInfo = new AsyncInfo((more) => this.egress.text(clientInfoLine(this.options, this, more)));
-  protected override readonly reader: LineReader;
   #authDeadline: Millis;
   certificate: CertificateNames | null;
   /** True after the first bytes, which are checked for a TLS handshake. */
@@ -79,25 +76,18 @@ export class ClientSession extends Session {
   limits: ReturnType<typeof limitsOf>;
 
   constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
+    connection: Connection,
     private options: ClientOptions,
     private readonly host: ClientHost,
-    now: Millis,
-    readonly transport: SessionTransport = CLEAR,
   ) {
-    super(id, egress, remote, log, options.pingMillis, options.pingMax);
-    this.startedAt = this.lastActivity = now;
+    super(connection, options, host, CLIENT);
     this.subscriptions = new SidTable(host.subscriptions, host.seed);
+    const { transport } = connection;
     this.certificate = transport.certificate;
     // TLS starts after INFO. With WebSocket, it is already established or not used.
     this.wantsTls = options.tls?.allowClear === false && !transport.secure && !transport.webSocket;
-    this.#authDeadline = now + options.authTimeoutMillis;
-    this.reader = new LineReader(CLIENT, host);
+    this.#authDeadline = connection.now + options.authTimeoutMillis;
     this.reader.lineMax = Math.max(options.maxControlLine, UNKNOWN_LINE_BYTES);
-    this.reader.messageFault = "message-early";
     this.limits = limitsOf(options, null);
     this.reader.payloadMax = options.maxPayload;
     this.nonce = options.asksSignatures ? base62(host.random, NONCE_CHARACTERS) : "";
@@ -121,29 +111,16 @@ export class ClientSession extends Session {
     this.#authDeadline = now + this.options.authTimeoutMillis;
   }
 
-  receive(chunk: Uint8Array, now: Millis): void {
-    if (this.closing !== null || this.deferWhileHeld(chunk)) return;
-    this.lastActivity = now;
-    if (!this.#hasSpoken && isTlsHandshake(chunk))
+  override receive(chunk: Uint8Array, now: Millis): void {
+    if (!this.#hasSpoken && this.reads && isTlsHandshake(chunk))
       return this.refuse("Protocol Violation", UNEXPECTED_TLS, FAULTS["verb-unknown"].answer);
     this.#hasSpoken = true;
-    const reader = this.reader;
-    reader.feed(chunk);
-    if (!this.#verbose && !this.#pedantic) this.tryFastPath(reader, now);
-    while (this.readsNext(reader)) {
-      const op = reader.next();
-      if (op === Op.Starved) return this.enforcePendingMax();
-      if (this.isTraced) this.trace(op, this.host.frame);
-      if (op !== Op.Message) this.#control(op, now);
-      else {
-        this.#message(now);
-        if (!this.#verbose && !this.#pedantic) this.tryFastPath(reader, now);
-      }
-    }
+    this.read(chunk, now);
   }
 
-  protected override fastPath(reader: LineReader, now: Millis): number {
-    return this.host.fastPath?.fromClient(this, reader, now) ?? 0;
+  protected override fastPath(now: Millis): number {
+    if (this.#verbose || this.#pedantic) return 0;
+    return this.host.fastPath?.fromClient(this, this.reader, now) ?? 0;
   }
 
   tick(now: Millis): void {
@@ -175,7 +152,7 @@ export class ClientSession extends Session {
   }
 
   /** @hot */
-  #message(now: Millis): void {
+  protected onMessage(now: Millis): void {
     const { frame } = this.host;
     const { counters } = this;
     if (frame.headerBytes >= 0 && !this.headers) return this.#headersUnannounced();
@@ -183,7 +160,7 @@ export class ClientSession extends Session {
     counters[Count.InBytes]! += frame.size;
     if (this.#pedantic && !isPublishable(frame.buf, frame.subjectFrom, frame.subjectTo))
       this.egress.text("-ERR 'Invalid Publish Subject'\r\n");
-    this.host.clientMessage(this, now);
+    this.core.forwarder.fromClient(this, now);
   }
 
   /** HPUB requires `headers` in CONNECT (client-and-auth.md §1.1). */
@@ -211,10 +188,10 @@ export class ClientSession extends Session {
     this.log.warn(`${this.name} - ${text}`);
   }
 
-  #control(op: Op, now: Millis): void {
+  protected onLine(op: Op, now: Millis): void {
     switch (op) {
       case Op.Broken:
-        return this.#protocolFault(this.reader.fault);
+        return this.closeForFault(this.reader.fault);
       case Op.Connect:
         return this.#connect(now);
       case Op.Ping:
@@ -228,7 +205,7 @@ export class ClientSession extends Session {
     if (op === Op.Subscribe) return this.#subscribe(now);
     if (op === Op.Unsubscribe) return this.#unsubscribe();
     if (op === Op.Err) return this.close("Client Closed");
-    this.#protocolFault("verb-unknown");
+    this.closeForFault("verb-unknown");
   }
 
   #ping(): void {
@@ -241,7 +218,7 @@ export class ClientSession extends Session {
   #connect(now: Millis): void {
     const { frame } = this.host;
     const fields = readConnect(frame.buf, frame.lineFrom, frame.lineTo);
-    if (fields === null) return this.#protocolFault("json-unreadable");
+    if (fields === null) return this.closeForFault("json-unreadable");
     const before = this.#lastConnect;
     const asked = connect(fields, false, before);
     const lost = `Rejecting connection from gateway "${asked.gateway}" on the client port`;
@@ -268,7 +245,7 @@ export class ClientSession extends Session {
   #authorize(asked: Connect, now: Millis): void {
     const login = asked.account === "" ? this.host.login(asked, this) : null;
     if (login === "waits") {
-      return this.postpone(this.reader, (later) => this.#authorize(asked, later));
+      return this.postpone((later) => this.#authorize(asked, later));
     }
     if (login === null) {
       const why = `authentication error${asked.user === "" ? "" : ` - User "${asked.user}"`}`;
@@ -364,7 +341,7 @@ export class ClientSession extends Session {
       return this.#violation("Subscription to", textOf(buf, from, to), ", too many tokens");
     }
     const isRoom = subscriptions.size < this.limits.subscriptionsMax && this.host.store.hasRoom(this.account);
-    const queue = group === null ? 0 : this.groupId(this.host.queues, this.account, group, 0, group.length);
+    const queue = group === null ? 0 : this.groupId(this.account, group, 0, group.length);
     if (!isRoom || (hasQueue && queue === 0)) {
       return this.egress.text(`-ERR '${FULL}'\r\n`);
     }
@@ -389,10 +366,6 @@ export class ClientSession extends Session {
 
   #ok(): void {
     if (this.#verbose) this.egress.text("+OK\r\n");
-  }
-
-  #protocolFault(fault: FaultName): void {
-    this.closeForFault(this.reader, fault);
   }
 
   protected onClosing(): void {

@@ -3,8 +3,6 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { S2_BLOCK_BYTES_MAX, S2_UNKNOWN_BLOCK_BYTES_MAX } from "../../lib/limits.ts";
-import type { LineReader } from "../../protocol/line-reader.ts";
-import { Op } from "../../protocol/op.ts";
 import { S2Decoder } from "../../protocol/s2/s2-decoder.ts";
 import { S2Encoder } from "../../protocol/s2/s2-encoder.ts";
 import {
@@ -14,10 +12,9 @@ import {
   levelFor,
   negotiated,
 } from "./compression.ts";
-import type { SessionCore } from "./core.ts";
-import { Session } from "./session.ts";
+import { ProtocolSession } from "./protocol-session.ts";
 
-export abstract class CompressibleSession extends Session {
+export abstract class CompressibleSession extends ProtocolSession {
   /** The compression that the peer announced, or the level that we use, for monitoring. */
   compression = "off";
   decoder: S2Decoder | null = null;
@@ -25,34 +22,7 @@ export abstract class CompressibleSession extends Session {
   /** null: the level does not depend on the round-trip time. */
   #levels: CompressionOptions | null = null;
 
-  protected abstract readonly core: SessionCore;
-
-  protected abstract override readonly reader: LineReader;
-
-  /** Handles the message in the frame. */
-  protected abstract onMessage(now: Millis): void;
-  /** Handles any other line. */
-  protected abstract onLine(op: Op, now: Millis): void;
-
-  /** Handles received bytes after decompression. */
-  override read(plain: Uint8Array, now: Millis): void {
-    if (this.closing !== null || this.deferWhileHeld(plain)) return;
-    this.lastActivity = now;
-    this.reader.feed(plain);
-    this.tryFastPath(this.reader, now);
-    while (this.readsNext(this.reader)) {
-      const op = this.reader.next();
-      if (op === Op.Starved) return this.enforcePendingMax();
-      if (this.isTraced) this.trace(op, this.core.frame);
-      if (op !== Op.Message) this.onLine(op, now);
-      else {
-        this.onMessage(now);
-        this.tryFastPath(this.reader, now);
-      }
-    }
-  }
-
-  receive(chunk: Uint8Array, now: Millis): void {
+  override receive(chunk: Uint8Array, now: Millis): void {
     this.lastActivity = now;
     if (this.decoder === null) return this.read(chunk, now);
     const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.mayDecode);

@@ -9,9 +9,11 @@ import type { Millis } from "../../lib/clock.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
+import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Shared } from "../../protocol/s2/s2-shared.ts";
 import type { Choice } from "./choice.ts";
 import type { InterestKind } from "./kind.ts";
+import type { Session } from "./session.ts";
 
 export interface SessionCore {
   readonly arena: Arena;
@@ -26,7 +28,17 @@ export interface SessionCore {
   readonly queues: NameTable;
   readonly store: InterestStore;
   readonly generations: Generations;
-  readonly interest: SharedInterest;
+  readonly interest: SharedInterest & VisibleInterest;
+  /** Delivers the message in the frame: src/routing/forward.ts. */
+  readonly forwarder: {
+    fromClient(from: Session, now: Millis): void;
+    fromGateway(from: Session, now: Millis): void;
+    fromLeaf(from: Session, now: Millis): void;
+  };
+  /** null if it is not available. */
+  readonly fastPath: SessionFastPath | null;
+  /** The ids of the accounts that exist on this server. */
+  readonly ownAccounts: ReadonlySet<number>;
   /** By account. */
   readonly choices: Map<number, Choice>;
   /** Whether routed replies arrive here; leaf nodes then get interest in them. */
@@ -39,6 +51,13 @@ export interface SessionCore {
   recentInterest(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void;
   /** Invalidates cached routes of the account and of the accounts from which it imports. */
   stale(account: number): void;
+}
+
+/** Each call forwards messages from the front of the input, and returns how many. */
+export interface SessionFastPath {
+  fromClient(from: Session, input: LineReader, now: Millis): number;
+  fromGateway(from: Session, account: number, input: LineReader, now: Millis): number;
+  fromLeaf(from: Session, input: LineReader, now: Millis): number;
 }
 
 /** A row of the interest store whose class is known. */
@@ -58,4 +77,18 @@ export interface SharedInterest {
   remove(row: number): void;
   /** Changes the number of queue group members behind this row. */
   changeWeight(row: number, weight: number): void;
+}
+
+/** What a peer may see of that interest. */
+interface VisibleInterest {
+  /** Number of members for a subject and queue group of the store, as this leaf node may see it. */
+  weightFor(leaf: Session, node: number, queue: number): number;
+  /** Calls `tell` with each part of that interest that this route gets. `origin` is null for clients, else
+   *  the cluster of leaf nodes. */
+  tellRoute(
+    route: Session,
+    node: number,
+    queue: number,
+    tell: (origin: string | null, weight: number) => void,
+  ): void;
 }

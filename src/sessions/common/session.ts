@@ -1,26 +1,22 @@
-// The base class of all protocol sessions. A session gets bytes and the time, and produces bytes, a deadline
+// A session as the network code sees it. A session gets bytes and the time, and produces bytes, a deadline
 // and at most one request to close. It never blocks, reads a clock or touches a socket, so the simulator runs
 // the same code.
 
-import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import type { NameTable } from "../../lib/intern.ts";
-import { CONTROL_SLACK_BYTES, HELD_BYTES_MAX } from "../../lib/limits.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
-import { FAULTS, type FaultName, WireError } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
-import { OP_VERBS, Op } from "../../protocol/op.ts";
+import type { Op } from "../../protocol/op.ts";
 import type { CloseReason } from "./close.ts";
 import { makeCounters } from "./counters.ts";
 import type { Egress } from "./egress.ts";
-import { FastPathBackoff } from "./fast-path-backoff.ts";
 import { Heartbeat } from "./heartbeat.ts";
+import type { HeldInput } from "./held-input.ts";
 import { KIND_WORDS, type Kind } from "./kind.ts";
 import { PendingAge } from "./pending-age.ts";
 import { RoutedReplies } from "./routed-replies.ts";
-import type { StreamRequest } from "./stream.ts";
-import type { CertificateNames } from "./transport.ts";
+import type { SessionStream } from "./stream.ts";
+import type { CertificateNames, SessionTransport } from "./transport.ts";
 
 /** The remote address, as text. */
 export interface Address {
@@ -28,9 +24,22 @@ export interface Address {
   readonly port: number;
 }
 
-/** A slow line counts as much as this many messages of the fast path, as a power of two. One read of the
- *  smallest messages stays below the limit, while a decoded block of megabytes does not. */
-const FAST_SHIFT = 8;
+/** What every new session gets. */
+export interface Connection {
+  readonly id: number;
+  readonly egress: Egress;
+  readonly remote: Address;
+  readonly transport: SessionTransport;
+  readonly log: Log;
+  /** When the connection was opened. */
+  readonly now: Millis;
+}
+
+export interface PingOptions {
+  readonly pingMillis: Millis;
+  /** Unanswered PINGs after which the peer is stale. */
+  readonly pingMax: number;
+}
 
 /** For calls of receive() whose bytes are already in the reader. */
 const NOTHING = new Uint8Array(0);
@@ -47,6 +56,11 @@ export abstract class Session {
   abstract readonly kind: Kind;
   /** The prefix of the connection's id in log lines: "cid" for clients, "gid" for gateways. */
   abstract readonly label: string;
+  readonly id: number;
+  readonly egress: Egress;
+  readonly remote: Address;
+  readonly transport: SessionTransport;
+  readonly log: Log;
   readonly counters = makeCounters();
   readonly heartbeat: Heartbeat;
   /** Routed replies that a client or our hub received without their prefix; spokes return the prefix. */
@@ -67,19 +81,12 @@ export abstract class Session {
   /** Messages from this connection are not sent to others with the same origin. "" means that only the
    *  connection itself is excluded. */
   originKey = "";
-  /** The session needs TLS: the driver flushes pending bytes, starts TLS and calls secured(). */
+  /** The session needs TLS: the driver flushes pending bytes, starts TLS and calls tlsEstablished(). */
   wantsTls = false;
-  /** From here on, the connection is a stream: the driver flushes pending bytes, starts it and calls
-   *  streamBegins(). null: it is none, or has begun. */
-  streamRequest: StreamRequest | null = null;
-  /** Since when the stream is without a connection; NEVER while it has one. */
-  awaySince: Millis = NEVER;
+  /** The stream below the session, from its request on; null on a plain connection. */
+  stream: SessionStream | null = null;
   /** An earlier session goes on over this connection. */
   isReplaced = false;
-  /** A stream is below the session. */
-  hasStream = false;
-  /** With a stream: bytes that may not have arrived when it was over. */
-  unconfirmedBytes = 0;
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
   /** Input has low priority: it is read in pieces, and other connections get their turn in between. */
@@ -94,33 +101,29 @@ export abstract class Session {
   undecoded = 0;
   /** Since when the transport has taken nothing although bytes are pending. Set and cleared by the driver. */
   blockedSince: Millis = NEVER;
-  /** Input received during a login decision; null if there is none. */
-  #held: Uint8Array[] | null = null;
-  #heldBytes = 0;
-  #heldMax = HELD_BYTES_MAX;
-  #decide: ((now: Millis) => void) | null = null;
-  readonly #fastPathBackoff = new FastPathBackoff();
-  #observer: Observer | null = null;
+  /** null: input is read as it arrives. */
+  protected held: HeldInput | null = null;
+  protected observer: Observer | null = null;
 
-  constructor(
-    readonly id: number,
-    readonly egress: Egress,
-    readonly remote: Address,
-    protected readonly log: Log,
-    pingMillis: Millis,
-    pingMax: number,
-  ) {
+  constructor(connection: Connection, { pingMillis, pingMax }: PingOptions) {
+    const { egress } = connection;
+    this.id = connection.id;
+    this.egress = egress;
+    this.remote = connection.remote;
+    this.transport = connection.transport;
+    this.log = connection.log;
+    this.startedAt = this.lastActivity = connection.now;
     this.heartbeat = new Heartbeat(pingMillis, pingMax);
     if (egress.lanes !== null) egress.lanes.counters = this.counters;
   }
 
   /** Handles received bytes. The session copies what it keeps. */
-  abstract receive(chunk: Uint8Array, now: Millis): void;
+  receive(chunk: Uint8Array, now: Millis): void {
+    this.read(chunk, now);
+  }
 
   /** Reads plain bytes: those of the transport, unless there is a decoder. */
-  read(plain: Uint8Array, now: Millis): void {
-    this.receive(plain, now);
-  }
+  abstract read(plain: Uint8Array, now: Millis): void;
 
   /** Parses the input. null: receive() is the only way in. */
   protected readonly reader: LineReader | null = null;
@@ -164,17 +167,9 @@ export abstract class Session {
   /** TLS is established. The certificate's names are null if the peer has no certificate. */
   tlsEstablished(_certificate: CertificateNames | null, _now: Millis): void {}
 
-  /** The rest of the input is kept for the stream. */
-  protected requestStream(reader: LineReader, request: StreamRequest): void {
-    this.hold(reader);
-    this.streamRequest = request;
-    this.egress.mark();
-  }
-
-  /** The stream begins, or goes on for an earlier session. Returns the input that belongs to it. */
-  takeStreamInput(): Uint8Array {
-    this.streamRequest = null;
-    return this.release();
+  /** Since when the stream is without a connection; NEVER while it has one, and without a stream. */
+  get awaySince(): Millis {
+    return this.stream?.awaySince ?? NEVER;
   }
 
   /** From now on, everything written goes into the stream. */
@@ -182,7 +177,7 @@ export abstract class Session {
 
   /** The stream lost its connection, or an attempt to continue it failed. `why`: "" or a readable reason. */
   streamPaused(_why: string, now: Millis): void {
-    this.awaySince = Math.min(this.awaySince, now);
+    this.stream!.awaySince = Math.min(this.awaySince, now);
     if (this.closing !== null) this.egress.mark(); // Its last bytes are not worth another connection.
   }
 
@@ -191,7 +186,7 @@ export abstract class Session {
 
   /** The stream goes on, over a new connection. */
   streamResumed(now: Millis): void {
-    this.awaySince = NEVER;
+    this.stream!.awaySince = NEVER;
     this.lastActivity = now;
   }
 
@@ -214,10 +209,10 @@ export abstract class Session {
       this.onClosing();
     }
     this.heartbeat.stop();
-    this.#held = null;
+    this.held = null;
     // Cached results may refer to the session for a while, so its buffers are released now.
     this.reader?.drop();
-    this.lostBytes = this.egress.pendingBytes + this.unconfirmedBytes;
+    this.lostBytes = this.egress.pendingBytes + (this.stream?.unconfirmedBytes ?? 0);
     this.egress.clear();
     this.onEnd(this.closing, now);
   }
@@ -271,73 +266,23 @@ export abstract class Session {
 
   /** True if frames are read now; false during a login decision and after close. */
   protected get reads(): boolean {
-    return this.closing === null && this.#held === null;
+    return this.closing === null && this.held === null;
   }
 
-  /** @hot Tries to forward the next messages by the fast path. */
-  protected tryFastPath(reader: LineReader, now: Millis): void {
-    if (!this.#fastPathBackoff.shouldTry(reader.near) || this.closing !== null || this.isTraced) return;
-    if (reader.messageFault !== null) return;
-    const messages = this.fastPath(reader, now);
-    this.#fastPathBackoff.record(messages);
-    this.linesLeft -= messages >> FAST_SHIFT;
-  }
-
-  /** Forwards messages from the front of the input by the fast path, and returns how many. */
-  protected fastPath(_reader: LineReader, _now: Millis): number {
-    return 0;
-  }
-
-  /** Stops reading until a decision, such as the login, is made. Returns the unread input, which is kept with
-   *  everything that follows. A peer that sends more than `bytesMax` is closed. */
-  protected hold(reader: LineReader, bytesMax = HELD_BYTES_MAX): Uint8Array {
-    const rest = reader.take();
-    this.#held = [rest];
-    this.#heldBytes = rest.length;
-    this.#heldMax = bytesMax;
-    return rest;
-  }
-
-  /** Postpones a decision until resume(), which then reads the input received meanwhile. */
-  protected postpone(reader: LineReader, decide: (now: Millis) => void, bytesMax = HELD_BYTES_MAX): void {
-    this.hold(reader, bytesMax);
-    this.#decide = decide;
-  }
-
-  /** Makes the postponed login decision. Does nothing if there is none or the connection is closed. */
+  /** Makes the postponed decision and reads the held input. Does nothing if no decision is postponed or the
+   *  connection is closed. */
   resume(now: Millis): void {
-    const decide = this.#decide;
-    this.#decide = null;
+    const decide = this.held?.decide ?? null;
     if (decide === null || this.closing !== null) return;
-    const held = this.release();
+    const input = this.release();
     decide(now);
-    this.read(held, now);
-  }
-
-  /** Reports whether the next line is read now. If there were enough, puts the rest of the input into `left`.
-   *  What came in clear must be read before TLS starts. */
-  protected readsNext(reader: LineReader): boolean {
-    if (!this.reads) return false;
-    if (this.linesLeft-- > 0 || this.wantsTls) return true;
-    const left = reader.take();
-    if (left.length > 0) this.unread = left;
-    this.enforcePendingMax();
-    return false;
-  }
-
-  /** Keeps a chunk during a login decision; returns false if there is none. */
-  protected deferWhileHeld(chunk: Uint8Array): boolean {
-    if (this.#held === null) return false;
-    this.#heldBytes += chunk.length;
-    if (this.#heldBytes > this.#heldMax) this.close("Authentication Failure", "Authorization Violation");
-    else this.#held.push(chunk.slice());
-    return true;
+    this.read(input, now);
   }
 
   /** Ends the wait for a decision, and returns the kept input. */
-  protected release(): Uint8Array {
-    const held = Buffer.concat(this.#held ?? []);
-    this.#held = null;
+  release(): Uint8Array {
+    const held = this.held?.all() ?? NOTHING;
+    this.held = null;
     return held;
   }
 
@@ -375,60 +320,12 @@ export abstract class Session {
 
   /** Passes everything that is read and written from now on to `observer`; null ends it. */
   observe(observer: Observer | null): void {
-    this.#observer = observer;
+    this.observer = observer;
     this.egress.observe(observer && ((lines) => observer.written(lines)));
   }
 
   get isObserved(): boolean {
-    return this.#observer !== null;
-  }
-
-  /** @hot Whether each frame must be passed to trace(): for an observer, or because the log has trace
-   *  level. */
-  protected get isTraced(): boolean {
-    return this.#observer !== null || this.log.traces;
-  }
-
-  /** Passes a frame to the observer, and logs it at trace level, without payload and credentials. */
-  protected trace(op: Op, frame: Frame): void {
-    this.#observer?.read(op, frame);
-    if (!this.log.traces) return;
-    const { buf, lineFrom, lineTo, subjectFrom, subjectTo, size } = frame;
-    let said = "";
-    if (op === Op.Message) said = `${textOf(buf, subjectFrom, subjectTo)} ${size}`;
-    else if (op === Op.Connect) said = "…";
-    else if (op !== Op.Broken) said = textOf(buf, lineFrom, lineTo);
-    this.log.trace(`${this.name} - <<- [${OP_VERBS[op]}${said === "" ? "" : ` ${said}`}]`);
-  }
-
-  /** Handles a protocol violation: logs the place and the fault, sends an -ERR and closes the connection. */
-  protected closeForFault(
-    reader: LineReader,
-    fault: FaultName,
-    answer: string | null = FAULTS[fault].answer,
-  ): void {
-    if (fault !== reader.fault) reader.brokenLine(fault);
-    const error = new WireError(fault, reader.where(this.name));
-    this.log.error(error.message, { ...this.fields, reason: FAULTS[fault].close });
-    this.close(FAULTS[fault].close, answer);
-    this.lastError = error.message;
-  }
-
-  /** Returns the id of the queue group in a subscription; 0, with a log line, if the account uses too many
-   *  names. */
-  protected groupId(queues: NameTable, account: number, buf: Uint8Array, from: number, to: number): number {
-    const id = queues.internBytes(buf, from, to, account);
-    const why = "too many queue groups in its account";
-    if (id === 0) this.log.warn(`${this.name} - Subscription rejected: ${why}`, this.fields);
-    return id;
-  }
-
-  /** Closes a peer that causes responses and does not read them. Call it after writing control lines. */
-  protected enforcePendingMax(): void {
-    // What waits in lanes has limits of its own.
-    const { bytesBeforeLines, pendingMax, blockBytesMax } = this.egress;
-    if (bytesBeforeLines > pendingMax + 2 * blockBytesMax + CONTROL_SLACK_BYTES)
-      this.close("Slow Consumer (Pending Bytes)", null, true);
+    return this.observer !== null;
   }
 
   /** The peer's identity, for structured logs. */

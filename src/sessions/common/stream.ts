@@ -1,7 +1,7 @@
 // What a session asks of its transport when the rest of its connection is a stream: one that compresses, and
 // that goes on over the next connection when this one breaks. Only between two appliances.
 
-import type { Millis } from "../../lib/clock.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Session } from "./session.ts";
 
 /** `auto` follows the link; a number is the level of zstd, 1 to 19. */
@@ -31,6 +31,18 @@ export const NO_STREAM: StreamOptions = {
 
 export function isPlain({ awayMillisMax, compression }: StreamOptions): boolean {
   return awayMillisMax === 0 && compression === "off";
+}
+
+/** What a session knows of its stream. */
+export class SessionStream {
+  /** Since when the stream is without a connection; NEVER while it has one. */
+  awaySince: Millis = NEVER;
+  /** Bytes that may not have arrived when the stream was over. */
+  unconfirmedBytes = 0;
+
+  /** While there is a `request`, the driver flushes pending bytes, starts the stream and calls the session's
+   *  streamBegins(). */
+  constructor(public request: StreamRequest | null = null) {}
 }
 
 /** How the stream begins. `options` returns them as they are now, and `version` is what both ends know. */

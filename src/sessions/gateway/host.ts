@@ -3,7 +3,6 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
-import type { LineReader } from "../../protocol/line-reader.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { StreamOptions } from "../common/stream.ts";
 import type { GatewayLogin, GatewayRefusal } from "./admission.ts";
@@ -21,8 +20,6 @@ export interface GatewayHost {
   readonly systemAccount: string;
   /** How the stream to this cluster is used now. */
   streamOptions(cluster: string): StreamOptions;
-  /** The ids of the accounts that exist here. */
-  ownAccounts(): Iterable<number>;
   /** Accounts in which other servers must be told all interest of regions. */
   accountsToAskFor(): Iterable<number>;
 
@@ -37,10 +34,6 @@ export interface GatewayHost {
   inboundResumed(session: GatewayInbound, now: Millis): void;
   /** Other gateways and their URLs, for gossip. */
   gossip(except: string): { serverId: string; name: string; urls: readonly string[] }[];
-  /** Forwards the message in the frame. */
-  inboundMessage(session: GatewayInbound, now: Millis): void;
-  /** Forwards messages from the front of the input by the fast path, and returns how many. */
-  inboundMessages(session: GatewayInbound, input: LineReader, now: Millis): number;
   /** Answers a PING of the remote, now or soon. */
   inboundPinged(session: GatewayInbound, now: Millis): void;
   inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void;

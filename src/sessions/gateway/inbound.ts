@@ -4,23 +4,20 @@
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_PING_MILLIS, SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo, readObject } from "../../protocol/documents.ts";
 import { FAULTS } from "../../protocol/fault.ts";
 import { accountRemoveLine, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
-import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import type { GroupChange, RegionLink } from "../common/choice.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
 import { Count } from "../common/counters.ts";
-import type { Egress } from "../common/egress.ts";
 import { Kind } from "../common/kind.ts";
-import { type Address, Session } from "../common/session.ts";
+import { ProtocolSession } from "../common/protocol-session.ts";
+import type { Connection, Session } from "../common/session.ts";
 import type { StreamOptions } from "../common/stream.ts";
-import type { CertificateNames } from "../common/transport.ts";
 import { type GatewayLogin, ownerOf } from "./admission.ts";
 import type { GatewayHost } from "./host.ts";
 import {
@@ -43,7 +40,7 @@ const REFUSED_COUNT_MAX = 10_000;
 /** Length of `RMSG ` and `HMSG `. */
 const VERB_BYTES = 5;
 
-export class GatewayInbound extends Session implements RegionLink {
+export class GatewayInbound extends ProtocolSession implements RegionLink {
   readonly kind = Kind.GatewayInbound;
   readonly label = "gid";
   /** The remote cluster's name in its CONNECT, checked against its login. */
@@ -57,7 +54,6 @@ export class GatewayInbound extends Session implements RegionLink {
   readonly modes = new ModeHistory();
   readonly #refused = new Set<string>();
   #rules: RemoteRules;
-  protected override readonly reader: LineReader;
   readonly #interestSender: GatewayInterestSender;
   #connected = false;
   /** The accepted login; null before. */
@@ -67,23 +63,16 @@ export class GatewayInbound extends Session implements RegionLink {
   #now: Millis;
 
   constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
+    connection: Connection,
     private readonly options: GatewayOptions,
-    private readonly core: SessionCore,
+    core: SessionCore,
     private readonly host: GatewayHost,
-    now: Millis,
-    /** Names in the peer's certificate; null without TLS. */
-    private readonly certificate: CertificateNames | null = null,
   ) {
-    super(id, egress, remote, log, options.pingMillis, options.pingMax);
-    this.startedAt = this.lastActivity = this.#now = now;
-    this.#authDeadline = now + options.authTimeoutMillis;
-    this.reader = new LineReader(GATEWAY, core);
+    super(connection, options, core, GATEWAY);
+    const { egress } = connection;
+    this.#now = connection.now;
+    this.#authDeadline = connection.now + options.authTimeoutMillis;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
-    this.reader.messageFault = "message-early";
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.#rules = rulesOf(options.rules, "", core.accounts);
     this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.#rules.in(account)));
@@ -98,34 +87,23 @@ export class GatewayInbound extends Session implements RegionLink {
       : super.deadline;
   }
 
-  receive(chunk: Uint8Array, now: Millis): void {
-    if (this.closing !== null || this.deferWhileHeld(chunk)) return;
-    this.lastActivity = this.#now = now;
-    const reader = this.reader;
-    reader.feed(chunk);
-    if (!this.#verbose) this.tryFastPath(reader, now);
-    while (this.readsNext(reader)) {
-      const op = reader.next();
-      if (op === Op.Starved) return this.enforcePendingMax();
-      if (this.isTraced) this.trace(op, this.core.frame);
-      if (op !== Op.Message) this.#control(op, now);
-      else {
-        this.#message(now);
-        if (!this.#verbose) this.tryFastPath(reader, now);
-      }
-    }
+  override read(plain: Uint8Array, now: Millis): void {
+    this.#now = now;
+    super.read(plain, now);
   }
 
-  protected override fastPath(reader: LineReader, now: Millis): number {
-    return this.host.inboundMessages(this, reader, now);
+  protected override fastPath(now: Millis): number {
+    const { core, reader } = this;
+    if (this.#verbose || core.choices.size > 0) return 0;
+    return core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
   }
 
   /** @hot */
-  #message(now: Millis): void {
+  protected onMessage(now: Millis): void {
     const { counters } = this;
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += this.core.frame.size;
-    this.host.inboundMessage(this, now);
+    this.core.forwarder.fromGateway(this, now);
     if (this.#verbose) this.egress.text("+OK\r\n");
   }
 
@@ -289,7 +267,7 @@ export class GatewayInbound extends Session implements RegionLink {
       this.#interestSender.write(true, account, subject, from, to, 0);
   }
 
-  #control(op: Op, now: Millis): void {
+  protected onLine(op: Op, now: Millis): void {
     if (op === Op.Broken) return this.#protocolFault();
     if (op === Op.Connect) return this.#connect(now);
     // Also before CONNECT: our INFO may show the other end that it dialed the wrong address.
@@ -316,9 +294,9 @@ export class GatewayInbound extends Session implements RegionLink {
   }
 
   #authorize(asked: Connect, now: Millis): void {
-    const login = { asked, certificate: this.certificate };
+    const login = { asked, certificate: this.transport.certificate };
     const refusal = this.host.refusalOf(login, this);
-    if (refusal === "waits") return this.postpone(this.reader, (later) => this.#authorize(asked, later));
+    if (refusal === "waits") return this.postpone((later) => this.#authorize(asked, later));
     if (refusal !== null) return this.refuse(refusal.reason, refusal.why, refusal.answer);
     this.login = login;
     this.#verbose = asked.verbose;
@@ -332,7 +310,7 @@ export class GatewayInbound extends Session implements RegionLink {
 
   #requestStream(login: GatewayLogin): void {
     const options = (): StreamOptions => this.host.streamOptions(this.gateway);
-    this.requestStream(this.reader, {
+    this.requestStream({
       side: "acceptor",
       version: login.asked.streamVersion,
       owner: ownerOf(login),
@@ -377,7 +355,7 @@ export class GatewayInbound extends Session implements RegionLink {
   /** Sends queue groups first, then gossip, then the lists of accounts that are interest-only from the start.
    *  Source: gateway.md §1.2, §3.4, §3.6. */
   #announceAll(): void {
-    for (const account of this.host.ownAccounts()) {
+    for (const account of this.core.ownAccounts) {
       const { in: rules } = this.accounts.state(account);
       if (this.core.store.queueGroups(account) > 0 && !rules.isClosed)
         this.#interestSender.add(account, "queues", rules);
@@ -387,7 +365,7 @@ export class GatewayInbound extends Session implements RegionLink {
       this.egress.text(gossipLine(serverId, name, urls));
     }
     const waits = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
-    for (const account of this.host.ownAccounts()) {
+    for (const account of this.core.ownAccounts) {
       if (!waits || this.core.isSystem(account)) this.switchAccount(account, "handshake");
     }
   }
@@ -396,7 +374,7 @@ export class GatewayInbound extends Session implements RegionLink {
     // Before CONNECT the peer is unauthenticated, and gets an authorization error for most faults (gateway.md
     // §1.4). Only a too long line and unreadable JSON are answered as such.
     const strange = !this.#connected && fault !== "line-too-long" && fault !== "json-unreadable";
-    this.closeForFault(this.reader, fault, strange ? "Authorization Violation" : FAULTS[fault].answer);
+    this.closeForFault(fault, strange ? "Authorization Violation" : FAULTS[fault].answer);
   }
 
   #refusedByPeer(): void {

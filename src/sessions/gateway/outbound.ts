@@ -5,20 +5,17 @@ import { loginFor } from "../../accounts/passwords.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS, FIRST_PING_MILLIS, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
 import { makeStreamId } from "../../lib/random.ts";
 import { commandAccount, type GatewayInfo, gatewayInfo, readObject } from "../../protocol/documents.ts";
-import type { FaultName } from "../../protocol/fault.ts";
 import { connectLine, infoLine } from "../../protocol/gateway-writer.ts";
-import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
-import type { Egress } from "../common/egress.ts";
 import { Kind } from "../common/kind.ts";
-import { type Address, Session } from "../common/session.ts";
+import { ProtocolSession } from "../common/protocol-session.ts";
+import type { Connection } from "../common/session.ts";
 import { isPlain, type StreamOptions, UNREACHABLE_MILLIS } from "../common/stream.ts";
 import type { GatewayHost } from "./host.ts";
 import type { ModeHistory } from "./mode-history.ts";
@@ -29,7 +26,7 @@ import { RemoteInterest } from "./remote-interest.ts";
 import { RemoteRows } from "./remote-rows.ts";
 import { rulesOf } from "./rules.ts";
 
-export class GatewayOutbound extends Session {
+export class GatewayOutbound extends ProtocolSession {
   readonly kind = Kind.GatewayOutbound;
   readonly label = "gid";
   /** The connection receives no messages, only interest, which can be millions of lines at a time. */
@@ -52,29 +49,22 @@ export class GatewayOutbound extends Session {
   readonly #interest: RemoteInterest;
   /** Kinds of names that exceeded a limit and are already in the log. */
   readonly #warned = new Set<string>();
-  protected override readonly reader: LineReader;
   #infoDeadline: Millis;
 
   constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
+    connection: Connection,
     /** The name of the remote cluster. */
     readonly gateway: string,
     readonly url: GatewayUrl,
     private readonly options: GatewayOptions,
-    private readonly core: SessionCore,
+    core: SessionCore,
     private readonly host: GatewayHost,
-    now: Millis,
   ) {
-    super(id, egress, remote, log, options.pingMillis, options.pingMax);
-    this.startedAt = this.lastActivity = now;
-    this.#infoDeadline = now + FIRST_INFO_MILLIS;
-    this.reader = new LineReader(GATEWAY, core);
+    super(connection, options, core, GATEWAY);
+    this.#infoDeadline = connection.now + FIRST_INFO_MILLIS;
     this.reader.messageFault = "message-from-acceptor";
     const rules = rulesOf(options.rules, gateway, core.accounts);
-    this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, id));
+    this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id));
   }
 
   /** The interest received for each account. */
@@ -124,10 +114,11 @@ export class GatewayOutbound extends Session {
       : this.#infoDeadline;
   }
 
-  receive(chunk: Uint8Array, now: Millis): void {
-    if (this.closing !== null || this.deferWhileHeld(chunk)) return;
-    this.lastActivity = now;
-    this.reader.feed(chunk);
+  /** The reader reports a message as a fault. */
+  protected onMessage(): void {}
+
+  /** Its own loop, because compiled code reads as much interest as it can before each line. */
+  protected override readLines(now: Millis): void {
     while (this.reads) {
       if (this.confirmed && !this.isTraced) {
         this.#interest.readBatch(this.reader, now);
@@ -138,7 +129,7 @@ export class GatewayOutbound extends Session {
       if (this.isTraced) this.trace(op, this.core.frame);
       if (!this.confirmed && this.ready && op !== Op.Err) this.host.outboundConfirmed(this, now);
       if ((op === Op.Subscribe || op === Op.Unsubscribe) && this.ready) this.#line(op === Op.Subscribe);
-      else this.#control(op, now);
+      else this.onLine(op, now);
     }
     this.#logSwitches(now);
     if (this.closing === null) this.enforcePendingMax();
@@ -174,10 +165,10 @@ export class GatewayOutbound extends Session {
     this.egress.text(`RMSG ${this.host.systemAccount} ${subject} ${Buffer.byteLength(body)}\r\n${body}\r\n`);
   }
 
-  #control(op: Op, now: Millis): void {
+  protected onLine(op: Op, now: Millis): void {
     switch (op) {
       case Op.Broken:
-        return this.#protocolFault(this.reader.fault);
+        return this.closeForFault(this.reader.fault);
       case Op.Info:
         return this.#info(now);
       case Op.Ping:
@@ -190,13 +181,13 @@ export class GatewayOutbound extends Session {
       case Op.Ok:
         return;
     }
-    if (!this.ready) return this.#protocolFault("verb-unknown");
+    if (!this.ready) return this.closeForFault("verb-unknown");
     switch (op) {
       case Op.AccountAdd:
       case Op.AccountRemove:
         return this.#interest.accountLine(op === Op.AccountAdd ? "A+" : "A-", now);
       default:
-        return this.#protocolFault("verb-unknown");
+        return this.closeForFault("verb-unknown");
     }
   }
 
@@ -204,7 +195,7 @@ export class GatewayOutbound extends Session {
     const { frame } = this.core;
     const isValid = isValidSubject(frame.buf, frame.subjectFrom, frame.subjectTo);
     if (isValid) this.#interest.line(added);
-    else this.#protocolFault("subject-invalid");
+    else this.closeForFault("subject-invalid");
   }
 
   warnOfLimit(what: string): void {
@@ -237,7 +228,7 @@ export class GatewayOutbound extends Session {
   #info(now: Millis): void {
     const { frame } = this.core;
     const fields = readObject(frame.buf, frame.lineFrom, frame.lineTo);
-    if (fields === null) return this.#protocolFault("json-unreadable");
+    if (fields === null) return this.closeForFault("json-unreadable");
     const info = gatewayInfo(fields);
     if (info.command === 1) return this.host.urlsReceived(this, info.gateway, info.urls, now);
     const { gateway: self, serverId, serverName } = this.options.identity;
@@ -285,7 +276,7 @@ export class GatewayOutbound extends Session {
   #requestStream(version: number, earlier: GatewayOutbound | null): void {
     const options = (): StreamOptions => this.host.streamOptions(this.gateway);
     const id = makeStreamId(this.core.random);
-    this.requestStream(this.reader, { side: "dialer", version, id, earlier, options });
+    this.requestStream({ side: "dialer", version, id, earlier, options });
   }
 
   /** The peer has our CONNECT. */
@@ -294,10 +285,6 @@ export class GatewayOutbound extends Session {
     this.ready = true;
     for (const account of this.host.accountsToAskFor()) this.askForInterest(account);
     this.heartbeat.start(now, FIRST_PING_MILLIS * (1 + (this.id % 20) / 100));
-  }
-
-  #protocolFault(fault: FaultName): void {
-    this.closeForFault(this.reader, fault);
   }
 
   #refusedByPeer(): void {

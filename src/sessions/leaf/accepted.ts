@@ -14,7 +14,7 @@ import { ResponsePermissions } from "../../accounts/response-permissions.ts";
 import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { LEAF_INTEREST_MAX, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
+import { base62 } from "../../lib/random.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { readObject } from "../../protocol/documents.ts";
 import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
@@ -25,15 +25,14 @@ import {
   leafUpdateInfoLine,
 } from "../../protocol/leaf-writer.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
-import type { SessionCore } from "../common/core.ts";
-import type { Egress } from "../common/egress.ts";
-import type { Address } from "../common/session.ts";
+import type { Connection } from "../common/session.ts";
 import type { StreamOptions } from "../common/stream.ts";
-import type { CertificateNames, SessionTransport } from "../common/transport.ts";
-import type { LeafHost } from "./host.ts";
-import type { LeafIdentity, LeafLimits, LeafListenOptions } from "./options.ts";
+import type { CertificateNames } from "../common/transport.ts";
+import type { LeafContext } from "./host.ts";
+import type { LeafIdentity, LeafListenOptions } from "./options.ts";
 import { LeafSession } from "./session.ts";
 
+const NONCE_CHARACTERS = 15;
 const EVERYTHING = { allow: null, deny: [] };
 
 /** Errors that a leaf node sends right before it closes the connection. */
@@ -42,6 +41,9 @@ const ENDINGS: ReadonlySet<CloseReason> = new Set(["Loop Detected", "Maximum Mes
 export class LeafAccepted extends LeafSession {
   readonly solicited = false;
   user = "";
+  /** The text that the leaf node signs. */
+  readonly nonce = base62(this.core.random, NONCE_CHARACTERS);
+  readonly #own: LeafIdentity;
   readonly #authDeadline: Millis;
   certificate: CertificateNames | null;
   /** null: not a user of operator mode. */
@@ -52,25 +54,17 @@ export class LeafAccepted extends LeafSession {
   #admitted: readonly [LeafConnect, Login] | null = null;
 
   constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
-    transport: SessionTransport,
-    private readonly own: LeafIdentity,
-    limits: LeafLimits,
+    connection: Connection,
+    context: LeafContext,
     private options: LeafListenOptions,
-    core: SessionCore,
-    host: LeafHost,
-    /** The 15 characters that the leaf node signs. */
-    readonly nonce: string,
-    now: Millis,
   ) {
-    super(id, egress, remote, log, transport, limits, core, host, now, true);
+    super(connection, context, true);
+    const { egress, transport } = connection;
+    this.#own = context.identity;
     this.certificate = transport.certificate;
-    this.#authDeadline = now + options.authTimeoutMillis;
+    this.#authDeadline = connection.now + options.authTimeoutMillis;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
-    this.reader.payloadMax = own.maxPayload;
+    this.reader.payloadMax = this.#own.maxPayload;
     egress.text(leafInfoLine(this.#info()));
     // TLS follows the first INFO. A WebSocket has its TLS already, or has none.
     this.wantsTls = options.tlsRequired && !transport.secure && !transport.webSocket;
@@ -129,7 +123,7 @@ export class LeafAccepted extends LeafSession {
   /** Applies the smaller of the server's and the account's limits. */
   #limit({ subs, payload }: ConnectionLimits): void {
     this.interestMax = subs < 0 ? LEAF_INTEREST_MAX : Math.min(LEAF_INTEREST_MAX, subs);
-    const { maxPayload } = this.own;
+    const { maxPayload } = this.#own;
     this.reader.payloadMax = payload < 0 ? maxPayload : Math.min(maxPayload, payload);
   }
 
@@ -181,7 +175,7 @@ export class LeafAccepted extends LeafSession {
   #authorize(asked: LeafConnect, now: Millis): void {
     const login = asked.account === "" ? this.host.leafLogin(asked, this) : null;
     if (login === "waits") {
-      return this.postpone(this.reader, (later) => this.#authorize(asked, later));
+      return this.postpone((later) => this.#authorize(asked, later));
     }
     if (login === null) {
       const user = asked.user === "" ? "" : ` - User "${asked.user}"`;
@@ -192,7 +186,7 @@ export class LeafAccepted extends LeafSession {
     this.#admitted = [asked, login];
     const owner = ownerOf(asked, login, this.certificate);
     const options = (): StreamOptions => this.host.streamOptions;
-    this.requestStream(this.reader, {
+    this.requestStream({
       side: "acceptor",
       version: asked.streamVersion,
       owner,
@@ -252,7 +246,7 @@ export class LeafAccepted extends LeafSession {
     if (lang !== "") return refuse("attempted to connect to leaf node port", "Incorrect Port");
     if (/\s/.test(cluster)) return refuse("cluster name cannot contain spaces", "Protocol Violation");
     if (cluster === "_") return refuse("cluster name is reserved", "Protocol Violation");
-    if (cluster !== "" && cluster === this.own.cluster) {
+    if (cluster !== "" && cluster === this.#own.cluster) {
       return refuse("remote leafnode has same cluster name", "Cluster Names Identical");
     }
     if (gateway !== "") {
@@ -270,7 +264,8 @@ export class LeafAccepted extends LeafSession {
   }
 
   #info(): LeafServerInfo {
-    const { own, options, transport } = this;
+    const own = this.#own;
+    const { options, transport } = this;
     const { mode } = options.compression;
     return {
       serverId: own.serverId,

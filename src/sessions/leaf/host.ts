@@ -3,12 +3,13 @@
 import type { LoginAnswer } from "../../accounts/login.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
-import type { LineReader } from "../../protocol/line-reader.ts";
 import type { RegionLink } from "../common/choice.ts";
 import type { CloseReason } from "../common/close.ts";
+import type { SessionCore } from "../common/core.ts";
 import type { StreamOptions } from "../common/stream.ts";
 import type { LeafAccepted } from "./accepted.ts";
 import type { Mark, RegionServers } from "./marks.ts";
+import type { LeafIdentity, LeafLimits } from "./options.ts";
 import type { LeafRemotes } from "./remotes.ts";
 import type { LeafSession } from "./session.ts";
 
@@ -19,6 +20,14 @@ export interface StandbyOf {
   readonly why: string;
   /** It is connected to the same hub. */
   readonly isBeside: boolean;
+}
+
+/** What a new session gets from the server. Identity and limits stay as they were at that moment. */
+export interface LeafContext {
+  readonly core: SessionCore;
+  readonly host: LeafHost;
+  readonly identity: LeafIdentity;
+  readonly limits: LeafLimits;
 }
 
 export interface LeafHost {
@@ -54,12 +63,6 @@ export interface LeafHost {
   replaceDuplicate(session: LeafAccepted): void;
   /** The handshake is done: the connection now sends and receives messages. */
   leafReady(session: LeafSession, now: Millis): void;
-  /** Number of members for a subject and queue group of the store, as this connection may see it. */
-  weightFor(session: LeafSession, node: number, queue: number): number;
-  /** Forwards the message in the frame. */
-  leafMessage(session: LeafSession, now: Millis): void;
-  /** Forwards messages from the front of the input by the fast path, and returns how many. */
-  leafMessages(session: LeafSession, input: LineReader, now: Millis): number;
   /** The number of configured connections to hubs, in all accounts. */
   readonly hubConnections: number;
   /** This server is about to join the hub's cluster in place of this other appliance. */

@@ -4,14 +4,10 @@
 import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { SURVEY_BYTES_MAX, SURVEY_MILLIS } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
-import type { SessionCore } from "../common/core.ts";
-import type { Egress } from "../common/egress.ts";
-import type { Address } from "../common/session.ts";
-import type { SessionTransport } from "../common/transport.ts";
+import type { Connection } from "../common/session.ts";
 import { HandOver } from "./hand-over.ts";
-import type { LeafHost } from "./host.ts";
+import type { LeafContext } from "./host.ts";
 import { HUB_ROLES, type HubEvent, type HubRole } from "./hub-roles.ts";
 import {
   isStandbySignal,
@@ -24,8 +20,9 @@ import {
   type Rival,
   readMark,
 } from "./marks.ts";
-import type { LeafIdentity, LeafLimits, LeafRemoteOptions } from "./options.ts";
+import type { LeafIdentity, LeafRemoteOptions } from "./options.ts";
 import { Pulse, pulseMillis } from "./pulse.ts";
+import type { LeafRemote } from "./remotes.ts";
 import { LeafSession } from "./session.ts";
 import { type StandbyContext, StandbyRole, whyStandby } from "./standby-role.ts";
 import { StandbySignal } from "./standby-signal.ts";
@@ -35,6 +32,10 @@ const PULSE_WAIT_MILLIS = 1_000;
 
 export abstract class HubSession extends LeafSession {
   readonly solicited = true;
+  protected readonly identity: LeafIdentity;
+  protected readonly options: LeafRemoteOptions;
+  /** The mark of an active server that waits for us to take over; null for none. */
+  readonly #awaitedBy: Mark | null;
   #role: HubRole = "handshake";
   /** The time limit of the current step of the handshake or the survey. */
   protected stepDeadline: Millis = NEVER;
@@ -55,27 +56,19 @@ export abstract class HubSession extends LeafSession {
   #hasJoined = false;
 
   constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
-    transport: SessionTransport,
-    protected readonly identity: LeafIdentity,
-    limits: LeafLimits,
-    protected readonly options: LeafRemoteOptions,
-    core: SessionCore,
-    host: LeafHost,
-    now: Millis,
+    connection: Connection,
+    context: LeafContext,
+    { options, pair }: LeafRemote,
     /** What servers with the same login have in common, see markOf(). */
     private readonly secret: string,
-    /** Active servers that stopped responding, see RegionMarks. */
-    silent: Set<string>,
-    /** The mark of an active server that waits for us to take over; null for none. */
-    private readonly awaitedBy: Mark | null,
   ) {
-    super(id, egress, remote, log, transport, limits, core, host, now, options.hub);
+    super(connection, context, options.hub);
+    const { core, host, identity } = context;
+    this.identity = identity;
+    this.options = options;
+    this.#awaitedBy = pair.awaited?.mark ?? null;
     this.#pulse = new Pulse(pulseMillis(host.hubConnections));
-    this.marks = new RegionMarks(identity.serverName, core.random, secret, silent);
+    this.marks = new RegionMarks(identity.serverName, core.random, secret, pair.silent);
     this.#signal = new StandbySignal(this.marks, host);
   }
 
@@ -168,7 +161,7 @@ export abstract class HubSession extends LeafSession {
   #handOverTick(now: Millis): void {
     const handOver = this.#handOver;
     if (handOver === null || this.closing !== null || now < handOver.deadline) return;
-    const { appliance = "", nonce: answers = "" } = this.awaitedBy ?? {};
+    const { appliance = "", nonce: answers = "" } = this.#awaitedBy ?? {};
     const isGone = !this.marks.hears(appliance);
     const action = handOver.tick({ hasJoined: this.#hasJoined, isGone }, now);
     const joined = { signal: JOINED, answers };
@@ -213,7 +206,7 @@ export abstract class HubSession extends LeafSession {
     this.marks.learn(servers);
     this.stepDeadline = now + SURVEY_MILLIS;
     this.#survey = new MarkSurvey(this.limits.maxControlLine, this.marks);
-    this.#survey.read(this.hold(this.reader, 2 * SURVEY_BYTES_MAX));
+    this.#survey.read(this.hold(2 * SURVEY_BYTES_MAX));
     // Active servers answer with a pulse.
     this.#signal.missing = this.host.missingRegions();
     this.#showSignal(true);
@@ -267,7 +260,7 @@ export abstract class HubSession extends LeafSession {
     for (const [subject, mark] of survey.marks) this.marks.add(subject, mark);
     const rival = this.marks.rival();
     if (rival === null) this.#start("alone", now);
-    else if (rival.mark.appliance === this.awaitedBy?.appliance && this.host.mayHandOver(this.account)) {
+    else if (rival.mark.appliance === this.#awaitedBy?.appliance && this.host.mayHandOver(this.account)) {
       this.#beginHandOver("joining", rival.mark.appliance, now);
       this.#start("awaited", now);
     } else this.#standBy(rival, now);
@@ -343,7 +336,7 @@ export abstract class HubSession extends LeafSession {
 
   /** The server that must be active instead of this one. Both servers of a hand-over are active. */
   #rival(marks?: Iterable<Mark>): Rival | null {
-    return this.marks.rival(marks, this.#role === "joining" ? this.awaitedBy?.appliance : this.#heir);
+    return this.marks.rival(marks, this.#role === "joining" ? this.#awaitedBy?.appliance : this.#heir);
   }
 
   /** Closes the connection; the next one is a standby. */

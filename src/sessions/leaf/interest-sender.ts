@@ -101,7 +101,7 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     if (!isAllowed && !this.#removesDenied) return;
     let isWanted = false;
     for (const queue of this.queuesAt(node, ALL_HOLDERS)) {
-      const weight = this.host.weightFor(session, node, queue);
+      const weight = this.core.interest.weightFor(session, node, queue);
       if (weight === 0) continue;
       isWanted = true;
       if (own !== "skip") this.write(subject, 0, length, queue, isAllowed && own === "add" ? weight : 0);

@@ -7,9 +7,7 @@ import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
 import type { FaultName } from "../../protocol/fault.ts";
-import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import {
   behindPrefixes,
@@ -23,16 +21,13 @@ import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { LEAF } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
 import { CompressibleSession } from "../common/compressible-session.ts";
-import type { SessionCore } from "../common/core.ts";
 import { Count } from "../common/counters.ts";
-import type { Egress } from "../common/egress.ts";
 import { InterestKind, Kind } from "../common/kind.ts";
 import { OwnedRows } from "../common/owned-rows.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
-import type { Address } from "../common/session.ts";
-import type { SessionTransport } from "../common/transport.ts";
+import type { Connection } from "../common/session.ts";
 import { AwayQueues } from "./away-queues.ts";
-import type { LeafHost } from "./host.ts";
+import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
 import { PayloadBound } from "./payload-bound.ts";
@@ -75,34 +70,23 @@ export abstract class LeafSession extends CompressibleSession {
   answers: ResponsePermissions | null = null;
   /** Maximum number of the peer's subscriptions. */
   protected interestMax = LEAF_INTEREST_MAX;
+  protected readonly limits: LeafLimits;
+  protected readonly host: LeafHost;
   readonly rows: OwnedRows;
   readonly #replyInterest: ReplyInterest;
   readonly #awayQueues: AwayQueues;
-  protected override readonly reader: LineReader;
   protected readonly interestSender: LeafInterestSender;
 
-  constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
-    readonly transport: SessionTransport,
-    protected readonly limits: LeafLimits,
-    protected readonly core: SessionCore,
-    protected readonly host: LeafHost,
-    now: Millis,
-    isHub: boolean,
-  ) {
-    super(id, egress, remote, log, limits.pingMillis, limits.pingMax);
+  constructor(connection: Connection, { limits, core, host }: LeafContext, isHub: boolean) {
+    super(connection, limits, core, LEAF);
+    this.limits = limits;
+    this.host = host;
     this.isHub = isHub;
-    this.startedAt = this.lastActivity = now;
-    this.reader = new LineReader(LEAF, core);
-    this.reader.messageFault = "message-early";
     this.rows = new OwnedRows(core);
     this.interestSender = new LeafInterestSender(core, host, this);
     this.#replyInterest = new ReplyInterest(
       core,
-      (node) => host.weightFor(this, node, 0),
+      (node) => core.interest.weightFor(this, node, 0),
       (_account, subject, weight) => this.interestSender.tell(subject, 0, subject.length, 0, weight),
     );
     this.#awayQueues = new AwayQueues(core, this.rows);
@@ -124,8 +108,9 @@ export abstract class LeafSession extends CompressibleSession {
     return false;
   }
 
-  protected override fastPath(reader: LineReader, now: Millis): number {
-    return this.host.leafMessages(this, reader, now);
+  protected override fastPath(now: Millis): number {
+    const { choices, fastPath } = this.core;
+    return choices.size > 0 ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
   }
 
   /** @hot */
@@ -139,7 +124,7 @@ export abstract class LeafSession extends CompressibleSession {
       this.counters[Count.Refused]!++;
       return;
     }
-    this.host.leafMessage(this, now);
+    this.core.forwarder.fromLeaf(this, now);
   }
 
   #mayReceive(buf: Uint8Array, from: number, to: number): boolean {
@@ -193,9 +178,7 @@ export abstract class LeafSession extends CompressibleSession {
     // The other appliance of a hand-over is in this group, not a member in the cluster.
     const { group = NOTHING } = core.choices.get(this.account) ?? {};
     if (hasQueue && rangeEquals(buf, frame.queuesFrom, frame.queuesTo, group)) return;
-    const queue = hasQueue
-      ? this.groupId(core.queues, this.account, buf, frame.queuesFrom, frame.queuesTo)
-      : 0;
+    const queue = hasQueue ? this.groupId(this.account, buf, frame.queuesFrom, frame.queuesTo) : 0;
     const hasNoId = hasQueue && queue === 0;
     const row = hasNoId ? "full" : this.rows.add(this.#interestOf(queue), frame.weight, this.interestMax);
     if (row === "full") this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
@@ -374,8 +357,8 @@ export abstract class LeafSession extends CompressibleSession {
     const strange = !this.isKnown && !ANSWERED_BEFORE_LOGIN.includes(fault);
     // Before login, any unknown verb is an authorization error.
     if (strange && fault === "verb-unknown") this.close("Authentication Failure", "Authorization Violation");
-    if (strange) this.closeForFault(this.reader, fault, "Authorization Violation");
-    else this.closeForFault(this.reader, fault);
+    if (strange) this.closeForFault(fault, "Authorization Violation");
+    else this.closeForFault(fault);
   }
 
   protected override onClosing(): void {

@@ -7,22 +7,20 @@ import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
 import { CONNECT_INFO_MILLIS } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
 import { makeStreamId } from "../../lib/random.ts";
 import { readObject } from "../../protocol/documents.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
-import type { SessionCore } from "../common/core.ts";
-import type { Egress } from "../common/egress.ts";
-import type { Address } from "../common/session.ts";
+import type { Connection } from "../common/session.ts";
 import { isPlain, type StreamOptions } from "../common/stream.ts";
-import type { CertificateNames, SessionTransport } from "../common/transport.ts";
-import type { LeafHost } from "./host.ts";
+import type { CertificateNames } from "../common/transport.ts";
+import type { LeafContext } from "./host.ts";
 import { HubSession } from "./hub-session.ts";
 import type { HubLogin } from "./marks.ts";
-import type { LeafIdentity, LeafLimits, LeafRemoteOptions, LeafUrl } from "./options.ts";
+import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 import type { Awaited } from "./pair-memory.ts";
+import type { LeafDialRequest } from "./remotes.ts";
 import type { LeafSession } from "./session.ts";
 
 /** What the handshake waits for. info: the hub's first INFO. tls: the TLS handshake. compressed: the INFO
@@ -58,36 +56,25 @@ export class LeafSolicited extends HubSession {
   #info: LeafInfo | null = null;
   #secure: boolean;
 
-  constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
-    transport: SessionTransport,
-    identity: LeafIdentity,
-    limits: LeafLimits,
-    options: LeafRemoteOptions,
-    readonly url: LeafUrl,
-    core: SessionCore,
-    host: LeafHost,
-    account: number,
-    now: Millis,
-    /** The connection only replaces that of another appliance at this hub. */
-    private readonly replaced: HubLogin | null = null,
-    silent = new Set<string>(),
-    /** An active appliance waits for us to take over at its hub. */
-    private readonly awaited: Awaited | null = null,
-  ) {
-    const secret = secretOf(options, url);
-    const by = awaited?.mark ?? null;
-    super(id, egress, remote, log, transport, identity, limits, options, core, host, now, secret, silent, by);
-    this.#secure = transport.secure;
+  readonly url: LeafUrl;
+  /** The connection only replaces that of another server at this hub. */
+  private readonly replaced: HubLogin | null;
+  /** An active server waits for us to take over at its hub. */
+  private readonly awaited: Awaited | null;
+
+  constructor(connection: Connection, context: LeafContext, { remote, url, replaces }: LeafDialRequest) {
+    super(connection, context, remote, secretOf(remote.options, url));
+    const { options, identity, limits } = this;
+    this.url = url;
+    this.replaced = replaces ?? null;
+    this.awaited = remote.pair.awaited;
+    this.#secure = connection.transport.secure;
     this.imports = SubjectFilter.ALL.alsoDenying({ deny: options.denyImports });
     this.isolated = options.isolate;
-    this.stepDeadline = now + options.firstInfoTimeoutMillis;
+    this.stepDeadline = connection.now + options.firstInfoTimeoutMillis;
     this.reader.payloadMax = identity.maxPayload;
     this.reader.lineMax = limits.maxControlLine;
-    this.bind(account);
+    this.bind(context.core.accounts.idOf(options.account));
   }
 
   protected onHandshakeDue(now: Millis): void {
@@ -250,7 +237,7 @@ export class LeafSolicited extends HubSession {
   #requestStream(version: number, earlier: LeafSession | null): void {
     const options = (): StreamOptions => this.host.streamOptions;
     const id = makeStreamId(this.core.random);
-    this.requestStream(this.reader, { side: "dialer", version, id, earlier, options });
+    this.requestStream({ side: "dialer", version, id, earlier, options });
   }
 
   #up(info: LeafInfo, now: Millis): void {

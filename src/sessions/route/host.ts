@@ -24,8 +24,6 @@ export interface RouteHost {
   readonly bridge: RouteBridge | null;
   /** The replies to requests of regions that the other servers got. Any of them may send the response. */
   readonly prefixed: RoutedReplies;
-  /** The ids of the accounts that exist here. */
-  ownAccounts(): Iterable<number>;
   /** The other server has interest in an account that does not exist here. */
   accountMissing(account: number): void;
   /** Returns a source with a new id, which is the owner of its rows until `sourceGone`. */
@@ -42,14 +40,6 @@ export interface RouteHost {
   routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits";
   /** A later INFO: about the server itself, about another one, or about a gateway. */
   infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void;
-  /** Calls `tell` with each part of the interest in a subject and queue group of the store that this route is
-   *  told. `origin` is null for clients, else the cluster of leaf nodes. */
-  interestFor(
-    session: RouteSession,
-    node: number,
-    queue: number,
-    tell: (origin: string | null, weight: number) => void,
-  ): void;
   /** Forwards the message in the frame. */
   routeMessage(session: RouteSession, now: Millis): void;
   /** Forwards messages from the front of the input by the fast path, and returns how many. */

@@ -6,7 +6,6 @@ import type { InterestLine } from "../../protocol/interest-writer.ts";
 import type { SessionCore } from "../common/core.ts";
 import { InterestSender } from "../common/interest-sender.ts";
 import { RECEIVERS } from "../common/receivers.ts";
-import type { RouteHost } from "./host.ts";
 import type { RouteSession } from "./session.ts";
 
 interface RouteList {
@@ -16,7 +15,6 @@ interface RouteList {
 export class RouteInterestSender extends InterestSender<RouteList> {
   constructor(
     core: SessionCore,
-    private readonly host: RouteHost,
     private readonly session: RouteSession,
   ) {
     super(core, session.egress);
@@ -34,7 +32,7 @@ export class RouteInterestSender extends InterestSender<RouteList> {
       const length = this.copySubject(node);
       const tell = (origin: string | null, weight: number): void =>
         this.write(account, this.subject, length, queue, origin, weight);
-      this.host.interestFor(this.session, node, queue, tell);
+      this.core.interest.tellRoute(this.session, node, queue, tell);
     }
   }
 

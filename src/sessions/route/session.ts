@@ -13,11 +13,9 @@ import {
   SERVER_PAYLOAD_BYTES,
   UNKNOWN_LINE_BYTES,
 } from "../../lib/limits.ts";
-import type { Log } from "../../lib/log.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { readObject } from "../../protocol/documents.ts";
 import type { FaultName } from "../../protocol/fault.ts";
-import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import {
   type GossipMode,
@@ -36,11 +34,10 @@ import { type CloseReason, reasonOfError } from "../common/close.ts";
 import { CompressibleSession } from "../common/compressible-session.ts";
 import type { SessionCore } from "../common/core.ts";
 import { Count } from "../common/counters.ts";
-import type { Egress } from "../common/egress.ts";
 import { Kind } from "../common/kind.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
 import type { RoutedReplies } from "../common/routed-replies.ts";
-import type { Address } from "../common/session.ts";
+import type { Connection } from "../common/session.ts";
 import { clusterRefusal, refusalText, serverRefusal, slotRefusal, strangerRefusal } from "./admission.ts";
 import type { RouteHost, RouteLogin } from "./host.ts";
 import { RouteInterestSender } from "./interest-sender.ts";
@@ -90,7 +87,6 @@ export class RouteSession extends CompressibleSession {
   readonly in: SubjectFilter;
   readonly out: SubjectFilter;
   readonly interest: RemoteInterest;
-  protected override readonly reader: LineReader;
   readonly interestSender: RouteInterestSender;
   readonly #replyInterest: ReplyInterest;
   /** Kinds of names that exceeded a limit and are already in the log. */
@@ -102,30 +98,23 @@ export class RouteSession extends CompressibleSession {
   #originText = "";
 
   constructor(
-    id: number,
-    egress: Egress,
-    remote: Address,
-    log: Log,
+    connection: Connection,
     private readonly options: RouteOptions,
-    protected readonly core: SessionCore,
+    core: SessionCore,
     private readonly host: RouteHost,
-    now: Millis,
     /** null: the other server opened the connection. */
     readonly solicited: Solicited | null,
   ) {
-    super(id, egress, remote, log, options.pingMillis, options.pingMax);
-    this.startedAt = this.lastActivity = now;
-    this.#authDeadline = now + options.authTimeoutMillis;
+    super(connection, options, core, ROUTE);
+    this.#authDeadline = connection.now + options.authTimeoutMillis;
     this.#isConnected = solicited !== null;
     this.share = new PoolShare(core.accounts, options.dedicated, options.poolSize, solicited?.slot ?? 0);
-    this.reader = new LineReader(ROUTE, core);
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
-    this.reader.messageFault = "message-early";
     this.in = new SubjectFilter(options.import);
     this.out = new SubjectFilter(options.export);
     this.interest = new RemoteInterest(core, host, this);
-    this.interestSender = new RouteInterestSender(core, host, this);
+    this.interestSender = new RouteInterestSender(core, this);
     this.prefixed = host.prefixed;
     this.#replyInterest = new ReplyInterest(
       core,
@@ -151,9 +140,9 @@ export class RouteSession extends CompressibleSession {
     return this.ready ? Math.min(super.deadline, this.#replyInterest.deadline) : this.#authDeadline;
   }
 
-  protected override fastPath(reader: LineReader, now: Millis): number {
+  protected override fastPath(now: Millis): number {
     if (!this.in.isOpen) return 0;
-    return this.host.routeMessages(this, reader, now);
+    return this.host.routeMessages(this, this.reader, now);
   }
 
   /** @hot */
@@ -235,7 +224,7 @@ export class RouteSession extends CompressibleSession {
 
   #weightAt(node: number): number {
     let sum = 0;
-    this.host.interestFor(this, node, 0, (origin, weight) => {
+    this.core.interest.tellRoute(this, node, 0, (origin, weight) => {
       if (origin === null) sum += weight;
     });
     return sum;
@@ -324,7 +313,7 @@ export class RouteSession extends CompressibleSession {
 
   #authorize(asked: Connect, now: Millis): void {
     const isAdmitted = this.host.admits(asked, this);
-    if (isAdmitted === "waits") return this.postpone(this.reader, (later) => this.#authorize(asked, later));
+    if (isAdmitted === "waits") return this.postpone((later) => this.#authorize(asked, later));
     if (!isAdmitted) {
       const why = `a server presents another login than cluster.authorization: user "${asked.user}"`;
       return this.refuse("Authentication Failure", why, "Authorization Violation");
@@ -414,20 +403,20 @@ export class RouteSession extends CompressibleSession {
     const answer = this.host.routeReady(this, info, now);
     if (answer === "duplicate") return this.close("Duplicate Route");
     if (answer === "waits") {
-      return this.postpone(this.reader, (later) => this.#begin(info, later), ROUTE_WAITING_BYTES_MAX);
+      return this.postpone((later) => this.#begin(info, later), ROUTE_WAITING_BYTES_MAX);
     }
     this.ready = true;
     this.reader.messageFault = null;
     this.reader.lineMax = SERVER_LINE_BYTES;
     if (this.solicited !== null) this.heartbeat.start(now, 0);
-    this.interestSender.list(this.host.ownAccounts());
+    this.interestSender.list(this.core.ownAccounts);
   }
 
   #protocolFault(fault: FaultName): void {
     // Before CONNECT, the other end is not known to be a server.
     const isStrange = !this.#isConnected && fault !== "line-too-long" && fault !== "json-unreadable";
-    if (isStrange) this.closeForFault(this.reader, fault, "Authorization Violation");
-    else this.closeForFault(this.reader, fault);
+    if (isStrange) this.closeForFault(fault, "Authorization Violation");
+    else this.closeForFault(fault);
   }
 
   #refusedByPeer(): void {

@@ -6,6 +6,8 @@ import type { CloseReason } from "../../../src/sessions/common/close.ts";
 import { DirtyList, Egress } from "../../../src/sessions/common/egress.ts";
 import { Kind } from "../../../src/sessions/common/kind.ts";
 import { Session } from "../../../src/sessions/common/session.ts";
+import { SessionStream } from "../../../src/sessions/common/stream.ts";
+import { CLEAR } from "../../../src/sessions/common/transport.ts";
 import { countBlocks } from "../../support/blocks.ts";
 import { latin } from "../../support/bytes.ts";
 
@@ -18,10 +20,20 @@ class Plain extends Session {
   readonly seen: string[] = [];
 
   constructor(readonly dirties = new DirtyList()) {
-    super(7, new Egress(arena, dirties, 1e6), { ip: "10.0.0.1", port: 50 }, log, 100, 2);
+    super(
+      {
+        id: 7,
+        egress: new Egress(arena, dirties, 1e6),
+        remote: { ip: "10.0.0.1", port: 50 },
+        transport: CLEAR,
+        log,
+        now: 0,
+      },
+      { pingMillis: 100, pingMax: 2 },
+    );
   }
 
-  receive(): void {}
+  read(): void {}
 
   tick(now: number): void {
     this.checkHeartbeat(now);
@@ -77,6 +89,7 @@ test("a session that closes and loses its connection meanwhile does not wait for
   session.close("Client Closed");
   session.dirties.list.length = 0;
   session.egress.dirty = false;
+  session.stream ??= new SessionStream();
   session.streamPaused("Read Error", 1);
   expect(session.dirties.list).toEqual([session.egress]);
 });

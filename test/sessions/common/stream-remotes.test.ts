@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { streamField } from "../../../src/protocol/stream-field.ts";
-import { NO_STREAM } from "../../../src/sessions/common/stream.ts";
+import { NO_STREAM, SessionStream } from "../../../src/sessions/common/stream.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 /** A server whose stream to region B was just cut. Its first dial is under way. */
@@ -11,13 +11,14 @@ function cut() {
   const streams = { others: { ...NO_STREAM, awayMillisMax: 30_000 }, remotes: new Map() };
   const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }], streams } });
   const away = server.outbound("B");
+  away.session.stream ??= new SessionStream();
   away.session.streamPaused("Read Error", server.now);
   server.wait(1);
   /** The dial reaches the same process, and hands its connection to the stream, as the network does. */
   const handOver = (): void => {
     const next = server.rawOutbound("B");
     next.send(infoOf("B", streamField(true)));
-    expect(next.session.streamRequest).toHaveProperty("earlier.id", away.session.id);
+    expect(next.session.stream?.request).toHaveProperty("earlier.id", away.session.id);
     next.session.isReplaced = true;
     next.disconnect();
   };
@@ -29,6 +30,7 @@ test("a failed handshake and a refused stream are failed dials, and the stream c
   server.rawOutbound("B").disconnect();
   server.wait(250);
   handOver();
+  away.session.stream ??= new SessionStream();
   away.session.streamPaused("Read Error", server.now);
   expect([remote.state, remote.outage.attempts, remote.lastClose]).toEqual(["waiting", 2, ""]);
   server.wait(250);

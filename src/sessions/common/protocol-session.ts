@@ -1,0 +1,155 @@
+// A session that reads a NATS protocol: the one loop over its input, and what all protocols do with a line.
+
+import { textOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { CONTROL_SLACK_BYTES, HELD_BYTES_MAX } from "../../lib/limits.ts";
+import { FAULTS, type FaultName, WireError } from "../../protocol/fault.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { LineReader } from "../../protocol/line-reader.ts";
+import { OP_VERBS, Op } from "../../protocol/op.ts";
+import type { Verb } from "../../protocol/verbs.ts";
+import type { SessionCore } from "./core.ts";
+import { FastPathBackoff } from "./fast-path-backoff.ts";
+import { HeldInput } from "./held-input.ts";
+import { type Connection, type PingOptions, Session } from "./session.ts";
+import type { StreamRequest } from "./stream.ts";
+import { SessionStream } from "./stream.ts";
+
+/** A slow line counts as much as this many messages of the fast path, as a power of two. One read of the
+ *  smallest messages stays below the limit, while a decoded block of megabytes does not. */
+const FAST_SHIFT = 8;
+
+export abstract class ProtocolSession extends Session {
+  override readonly reader: LineReader;
+  readonly #fastPathBackoff = new FastPathBackoff();
+
+  /** `verbs`: the table of the protocol. Messages are a fault until the handshake allows them. */
+  constructor(
+    connection: Connection,
+    pings: PingOptions,
+    readonly core: SessionCore,
+    verbs: readonly Verb[],
+  ) {
+    super(connection, pings);
+    this.reader = new LineReader(verbs, core);
+    this.reader.messageFault = "message-early";
+  }
+
+  /** Handles the message in the frame. */
+  protected abstract onMessage(now: Millis): void;
+  /** Handles any other line. */
+  protected abstract onLine(op: Op, now: Millis): void;
+
+  /** Forwards messages from the front of the input by the fast path, and returns how many. */
+  protected fastPath(_now: Millis): number {
+    return 0;
+  }
+
+  read(plain: Uint8Array, now: Millis): void {
+    if (this.closing !== null) return;
+    if (this.held === null) {
+      this.lastActivity = now;
+      this.reader.feed(plain);
+      this.readLines(now);
+    } else if (!this.held.add(plain)) this.close("Authentication Failure", "Authorization Violation");
+  }
+
+  /** Reads what is in the reader. */
+  protected readLines(now: Millis): void {
+    const { reader } = this;
+    this.#tryFastPath(now);
+    while (this.#readsNext()) {
+      const op = reader.next();
+      if (op === Op.Starved) return this.enforcePendingMax();
+      if (this.isTraced) this.trace(op, this.core.frame);
+      if (op !== Op.Message) this.onLine(op, now);
+      else {
+        this.onMessage(now);
+        this.#tryFastPath(now);
+      }
+    }
+  }
+
+  /** @hot Tries to forward the next messages by the fast path. */
+  #tryFastPath(now: Millis): void {
+    if (!this.#fastPathBackoff.shouldTry(this.reader.near) || this.closing !== null || this.isTraced) return;
+    if (this.reader.messageFault !== null) return;
+    const messages = this.fastPath(now);
+    this.#fastPathBackoff.record(messages);
+    this.linesLeft -= messages >> FAST_SHIFT;
+  }
+
+  /** Reports whether the next line is read now. If there were enough, puts the rest of the input in `unread`.
+   *  What came in clear must be read before TLS starts. */
+  #readsNext(): boolean {
+    if (!this.reads) return false;
+    if (this.linesLeft-- > 0 || this.wantsTls) return true;
+    const left = this.reader.take();
+    if (left.length > 0) this.unread = left;
+    this.enforcePendingMax();
+    return false;
+  }
+
+  /** Stops reading until release(). Returns the unread input, which is kept with everything that follows. A
+   *  peer that sends more than `bytesMax` is closed. */
+  protected hold(bytesMax = HELD_BYTES_MAX): Uint8Array {
+    this.held = new HeldInput(this.reader.take(), bytesMax, null);
+    return this.held.first;
+  }
+
+  /** Stops reading until resume(), which calls `decide` first. */
+  postpone(decide: (now: Millis) => void, bytesMax = HELD_BYTES_MAX): void {
+    this.held = new HeldInput(this.reader.take(), bytesMax, decide);
+  }
+
+  /** The rest of the connection is a stream. Input is kept for it. */
+  requestStream(request: StreamRequest): void {
+    this.hold();
+    this.stream = new SessionStream(request);
+    this.egress.mark();
+  }
+
+  /** @hot Whether each frame must be passed to trace(): for an observer, or because the log has trace
+   *  level. */
+  protected get isTraced(): boolean {
+    return this.observer !== null || this.log.traces;
+  }
+
+  /** Passes a frame to the observer, and logs it at trace level, without payload and credentials. */
+  protected trace(op: Op, frame: Frame): void {
+    this.observer?.read(op, frame);
+    if (!this.log.traces) return;
+    const { buf, lineFrom, lineTo, subjectFrom, subjectTo, size } = frame;
+    let said = "";
+    if (op === Op.Message) said = `${textOf(buf, subjectFrom, subjectTo)} ${size}`;
+    else if (op === Op.Connect) said = "…";
+    else if (op !== Op.Broken) said = textOf(buf, lineFrom, lineTo);
+    this.log.trace(`${this.name} - <<- [${OP_VERBS[op]}${said === "" ? "" : ` ${said}`}]`);
+  }
+
+  /** Handles a protocol violation: logs the place and the fault, sends an -ERR and closes the connection. */
+  protected closeForFault(fault: FaultName, answer: string | null = FAULTS[fault].answer): void {
+    if (fault !== this.reader.fault) this.reader.brokenLine(fault);
+    const error = new WireError(fault, this.reader.where(this.name));
+    this.log.error(error.message, { ...this.fields, reason: FAULTS[fault].close });
+    this.close(FAULTS[fault].close, answer);
+    this.lastError = error.message;
+  }
+
+  /** Returns the id of the queue group in a subscription; 0, with a log line, if the account uses too many
+   *  names. */
+  groupId(account: number, buf: Uint8Array, from: number, to: number): number {
+    const id = this.core.queues.internBytes(buf, from, to, account);
+    const why = "too many queue groups in its account";
+    if (id === 0) this.log.warn(`${this.name} - Subscription rejected: ${why}`, this.fields);
+    return id;
+  }
+
+  /** Closes a peer that causes responses and does not read them. Call it after writing control lines. */
+  enforcePendingMax(): void {
+    // What waits in lanes has limits of its own.
+    const { bytesBeforeLines, pendingMax, blockBytesMax } = this.egress;
+    if (bytesBeforeLines > pendingMax + 2 * blockBytesMax + CONTROL_SLACK_BYTES)
+      this.close("Slow Consumer (Pending Bytes)", null, true);
+  }
+}
