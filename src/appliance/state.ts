@@ -34,7 +34,7 @@ function* coreState(core: Core): Sliced<object> {
   });
   return {
     connections: sessions.length,
-    clients: core.clients.size,
+    clients: core.clients.all.size,
     inbound_gateways: core.inbounds.size,
     outbound_gateways: core.outbounds.length,
     leafs: core.leafs?.all.size ?? 0,

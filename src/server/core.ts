@@ -1,7 +1,6 @@
-// The whole appliance without its sockets: connects sessions, interest and forwarder. Both `net` and the
+// The whole server without its sockets: connects sessions, interest and forwarder. Both `net` and the
 // tests drive it.
 
-import type { LoginAnswer } from "../accounts/login.ts";
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
 import { Arena, arenaBytes } from "../lib/arena.ts";
@@ -11,7 +10,6 @@ import { ACCOUNT_COUNT_MAX, CLOSED_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts
 import type { Log } from "../lib/log.ts";
 import type { Random } from "../lib/random.ts";
 import { Ring } from "../lib/ring.ts";
-import type { Connect } from "../protocol/connect.ts";
 import { Frame } from "../protocol/frame.ts";
 import { S2Shared } from "../protocol/s2/s2-shared.ts";
 import { FastPathMemory } from "../routing/fast-path/memory.ts";
@@ -20,14 +18,12 @@ import type { RoutingHost } from "../routing/host.ts";
 import { ImportTable } from "../routing/imports/import-table.ts";
 import { Propagator } from "../routing/propagate.ts";
 import { type ReplyWindow, ReplyWindows } from "../routing/routed-replies/reply-window.ts";
-import type { ClientHost } from "../sessions/client/host.ts";
-import type { ClientOptions } from "../sessions/client/options.ts";
-import { ClientSession } from "../sessions/client/session.ts";
-import { type Subscription, SubscriptionTable } from "../sessions/client/subscriptions.ts";
+import type { ClientSession } from "../sessions/client/session.ts";
+import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { Choice } from "../sessions/common/choice.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
+import type { SessionCore } from "../sessions/common/core.ts";
 import { DirtyList, Egress } from "../sessions/common/egress.ts";
-import { InterestKind } from "../sessions/common/kind.ts";
 import { LaneQueue } from "../sessions/common/lanes/lane-queue.ts";
 import type { LinkOptions } from "../sessions/common/lanes/options.ts";
 import type { Address, Connection, Session } from "../sessions/common/session.ts";
@@ -38,6 +34,7 @@ import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import { AccountConnections } from "./account-connections.ts";
+import { Clients } from "./clients.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
 import { deadlineOf, tickAll } from "./deadlines.ts";
 import { type Closed, EndedSession } from "./ended.ts";
@@ -48,7 +45,7 @@ import { Leafs } from "./leafs.ts";
 import { Operator } from "./operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import { PasswordChecks } from "./password-checks.ts";
-import { admitted, reviewLogins } from "./review-users.ts";
+import { reviewLogins } from "./review-users.ts";
 import { Routes } from "./routes.ts";
 import { System } from "./system.ts";
 import { type CountedKind, PastTraffic, type Totals, totalsOf } from "./totals.ts";
@@ -56,7 +53,7 @@ import { type CountedKind, PastTraffic, type Totals, totalsOf } from "./totals.t
 /** What the network code knows of a new connection. */
 export type OpenSocket = Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport };
 
-export class Core implements ClientHost, RoutingHost {
+export class Core implements SessionCore, RoutingHost {
   readonly frame = new Frame();
   readonly arena: Arena;
   readonly seed: number;
@@ -86,7 +83,7 @@ export class Core implements ClientHost, RoutingHost {
   readonly dirties = new DirtyList();
   /** All open connections by id. */
   readonly sessions = new Map<number, Session>();
-  readonly clients = new Set<ClientSession>();
+  readonly clients: Clients;
   /** Logged-in connections, by account. */
   readonly connections: AccountConnections;
   readonly passwords: PasswordChecks;
@@ -100,12 +97,10 @@ export class Core implements ClientHost, RoutingHost {
   lostBytes = 0;
   readonly startedAt: Millis;
   readonly #replyWindows = new ReplyWindows();
-  #clientOptions: ClientOptions;
-  #webSocketOptions: ClientOptions;
   readonly #log: Log;
   /** Empty defaults, used when gateways and leaf nodes are not configured. */
   readonly #noInbounds: ReadonlySet<GatewayInbound> = new Set();
-  readonly #nobody: readonly never[] = [];
+  readonly #none: readonly never[] = [];
   #lastId = 0;
 
   constructor(
@@ -141,8 +136,7 @@ export class Core implements ClientHost, RoutingHost {
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
     this.leafs = options.leaf === null ? null : new Leafs(this, options.leaf);
     this.routes = new Routes(this, options.route ?? null);
-    this.#clientOptions = this.clientOptions(false);
-    this.#webSocketOptions = this.clientOptions(true);
+    this.clients = new Clients(this);
     const { operator = null } = options.accounts;
     this.operator = operator === null ? null : new Operator(this, operator);
     if (operator === null) this.traffic.replace(options.traffic ?? []);
@@ -150,22 +144,8 @@ export class Core implements ClientHost, RoutingHost {
 
   // ---- called by the network driver ----
 
-  /** Accepts a client connection. */
   acceptClient(remote: Address, now: Millis, transport: SessionTransport = CLEAR): ClientSession {
-    const options = transport.webSocket ? this.#webSocketOptions : this.#clientOptions;
-    const session = new ClientSession(
-      this.connection({ remote, now, transport }, options.pendingMax),
-      options,
-      this,
-    );
-    this.opened(session);
-    // Client lines have debug level, as in nats-server: there may be thousands a second.
-    if (this.#log.debugs) this.#log.debug(`${session.name} - Client connection created`, session.fields);
-    this.clients.add(session);
-    if (this.clients.size > this.options.maxConnections) {
-      session.close("Maximum Connections Exceeded", "maximum connections exceeded");
-    }
-    return session;
+    return this.opened(this.clients.accept({ remote, now, transport }));
   }
 
   /** Accepts an inbound gateway connection. Only called when a gateway is configured. */
@@ -200,11 +180,6 @@ export class Core implements ClientHost, RoutingHost {
   /** An outbound gateway connection failed; `why` is a readable reason. */
   dialFailed(request: DialRequest, why: string, now: Millis): void {
     this.gateways?.dialFailed(request, why, now);
-  }
-
-  /** Applies a newer JWT of an account to its connections. Returns why it is rejected, or null. */
-  accountUpdated(jwt: string): string | null {
-    return this.operator === null ? "no operator is configured" : this.operator.updated(jwt);
   }
 
   /** Starts to connect to remotes. The listeners must accept connections already. */
@@ -248,17 +223,8 @@ export class Core implements ClientHost, RoutingHost {
     }
     if (this.operator === null) this.traffic.replace(options.traffic ?? []);
     reviewLogins(this, before.accounts);
-    this.renewClients(now);
+    this.clients.renew(now);
     this.#dialAll(now);
-  }
-
-  /** Gives the current options to new and connected clients. */
-  renewClients(now: Millis): void {
-    this.#clientOptions = this.clientOptions(false);
-    this.#webSocketOptions = this.clientOptions(true);
-    for (const client of this.clients) {
-      client.reconfigure(client.webSocket ? this.#webSocketOptions : this.#clientOptions, now);
-    }
   }
 
   #reconfigureLeafs({ leaf }: CoreOptions, now: Millis): void {
@@ -284,12 +250,6 @@ export class Core implements ClientHost, RoutingHost {
     for (const session of this.sessions.values()) session.close("Server Shutdown");
   }
 
-  login(asked: Connect, from: ClientSession): LoginAnswer {
-    this.system.loggingIn(from, asked.user || asked.nkey);
-    if (this.operator !== null) return this.operator.login(asked, from);
-    return admitted(this, from, asked, (matches) => this.users.login(asked, from, matches));
-  }
-
   now(): Millis {
     return this.world.clock.now();
   }
@@ -310,39 +270,9 @@ export class Core implements ClientHost, RoutingHost {
     return this.#replyWindows.find(account);
   }
 
-  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): void {
-    this.subscriptions.add(subscription);
-    const { session, queue, id } = subscription;
-    const { account, id: owner } = session;
-    const holder = InterestKind.Client;
-    subscription.row = this.interest.add({
-      account,
-      buf,
-      from,
-      to,
-      queue,
-      holder,
-      owner,
-      tag: id,
-      weight: 1,
-    });
-    this.recentInterest(account, buf, from, to, now);
-  }
-
   /** Remembers a new subscription, so that replies to it are routed back to this cluster. */
   recentInterest(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void {
     if (this.hasGateways) this.#replyWindows.of(account).subscribed(buf, from, to, now);
-  }
-
-  unsubscribed(subscription: Subscription): void {
-    this.interest.remove(subscription.row);
-    this.subscriptions.remove(subscription);
-  }
-
-  unsubscribeAll({ account, subscriptions }: ClientSession): void {
-    if (subscriptions.size === 0) return;
-    this.cleanup.removeSubscriptions(subscriptions.takeAll(), (each) => this.unsubscribed(each));
-    if (!this.cleanup.isIdle) this.stale(account);
   }
 
   /** Invalidates cached routes of the account and of the accounts from which it imports. */
@@ -369,27 +299,15 @@ export class Core implements ClientHost, RoutingHost {
 
   /** Outbound gateway connections whose handshake is done, nearest first. */
   get outbounds(): readonly GatewayOutbound[] {
-    return this.gateways?.outbounds ?? this.#nobody;
+    return this.gateways?.outbounds ?? this.#none;
   }
 
   leafsOf(account: number): readonly LeafSession[] {
-    return this.leafs?.leafsOf(account) ?? this.#nobody;
+    return this.leafs?.leafsOf(account) ?? this.#none;
   }
 
   leaf(id: number): LeafSession | undefined {
     return this.leafs?.leaf(id);
-  }
-
-  clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void {
-    this.clients.delete(session);
-    this.connections.remove(session);
-    if (this.#log.debugs) {
-      const account = this.accounts.text(session.account);
-      const said = account === "" ? "" : ` - Account: "${account}"`;
-      const fields = { ...session.fields, account, reason };
-      this.#log.debug(`${session.name} - Client connection closed: ${reason}${said}`, fields);
-    }
-    this.ended("clients", session, reason, now);
   }
 
   /** Removes a closed connection and counts it. */
@@ -406,13 +324,6 @@ export class Core implements ClientHost, RoutingHost {
     this.closed.pushOver({ session: new EndedSession(session), reason, at: now });
     this.fastPath?.sessionEnded(session);
     this.system.ended(session, reason, now);
-  }
-
-  /** Options of a client session, including those that its INFO shows. */
-  clientOptions(webSocket: boolean): ClientOptions {
-    const { users, options, routes } = this;
-    const login = { authRequired: users.authRequired(webSocket), asksSignatures: users.asksSignatures };
-    return { ...options.client, ...login, webSocket, connectUrls: routes.clientUrls(webSocket) };
   }
 
   /** Whether leaf nodes may connect, over any transport. */

@@ -35,13 +35,13 @@ export class LameDuck {
     private readonly over: () => void,
   ) {
     const leafs = [...(core.leafs?.all ?? [])].filter((leaf) => leaf instanceof LeafAccepted);
-    this.#left = [...core.clients, ...leafs].reverse();
+    this.#left = [...core.clients.all, ...leafs].reverse();
     const spread = durationMillis - gracePeriodMillis;
     const each = (spread > 0 ? spread : SPREAD_MILLIS_MIN) / Math.max(1, this.#left.length);
     this.#gapMillis = Math.min(each, GAP_MILLIS_MAX);
     this.#next = now + gracePeriodMillis;
     core.routes.announceLameDuck(now);
-    for (const client of core.clients) client.asyncInfo.changed({ ldm: true });
+    for (const client of core.clients.all) client.asyncInfo.changed({ ldm: true });
     for (const leaf of leafs) leaf.announceLameDuck();
   }
 

@@ -275,7 +275,7 @@ export class Leafs implements LeafHost {
     if (core.gateways?.regions.hasSubscribers(heir, account) === true) return false;
     const links = this.leafsOf(account);
     const hasOwn =
-      links.some(({ solicited }) => !solicited) || [...core.clients].some((c) => c.account === account);
+      links.some(({ solicited }) => !solicited) || [...core.clients.all].some((c) => c.account === account);
     const hasRoutes = (core.options.route ?? null) !== null;
     return !hasOwn && !hasRoutes && !core.isSystem(account) && core.traffic.streamsOf(account) === undefined;
   }

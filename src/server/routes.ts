@@ -93,7 +93,7 @@ export class Routes implements RouteHost, RouteTable {
     this.#isLame = true;
     for (const { egress } of this.servers)
       egress.text(routeInfoLine(this.options.identity, { isLameDuck: true }));
-    this.core.renewClients(now);
+    this.core.clients.renew(now);
   }
 
   /** Uses a waiting connection when the other one is closed. */
@@ -146,7 +146,7 @@ export class Routes implements RouteHost, RouteTable {
   #membersChanged({ clients, webSocket, leafs, gateway }: ServerAddresses, now: Millis): void {
     if (gateway !== "") this.core.gateways?.announceUrls();
     if (leafs.length > 0) this.core.leafs?.announceUrls();
-    if (clients.length + webSocket.length > 0) this.core.renewClients(now);
+    if (clients.length + webSocket.length > 0) this.core.clients.renew(now);
   }
 
   // ---- called by sessions ----

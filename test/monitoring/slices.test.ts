@@ -237,7 +237,7 @@ test("a connection that closes between two slices is counted once", () => {
   const view = accstatz(instance.source, { unused: true });
   expect(view.next().done).toBe(false);
   for (const client of clients) client.lost("Client Closed", instance.now);
-  expect(instance.core.clients.size).toBe(0);
+  expect(instance.core.clients.all.size).toBe(0);
   expect(runAtOnce(view)).toHaveProperty("account_statz.0.received.msgs", 200);
   expect(varz(instance.source, LISTENER)).toMatchObject({ in_msgs: 200, in_client_msgs: 200 });
 });
@@ -249,7 +249,7 @@ test("subscriptions that end between two slices are not listed, and neither are 
   const options = SUBSZ_OPTIONS.read(inUrl("subs=1&limit=100000"));
   const view = subsz(instance.source, options);
   for (let i = 0; i < 10; i++) view.next();
-  const [old] = instance.core.clients;
+  const [old] = instance.core.clients.all;
   old!.close("Client Closed");
   for (let i = 0; i < 100; i++) instance.core.cleanup.step();
   instance.feed(instance.client(), Array.from({ length: 50 }, (_, i) => `SUB new.${i} ${i}\r\n`).join(""));

@@ -212,7 +212,7 @@ describe("/subsz", () => {
     const instance = subscribed();
     expect(ask(instance, "")).toMatchObject({ num_subscriptions: 3, total: 0, offset: 0, limit: 1_024 });
     expect(ask(instance, "")).not.toHaveProperty("subscriptions_list");
-    const [ann, sam] = [...instance.core.clients].map(({ id }) => id);
+    const [ann, sam] = [...instance.core.clients.all].map(({ id }) => id);
     expect(ask(instance, "subs=1")).toMatchObject({
       total: 3,
       subscriptions_list: [

@@ -186,5 +186,5 @@ test("a connection that was idle is read again", async () => {
 });
 
 function openClients(driver: Driver): number {
-  return (driver.core as unknown as { clients: Set<unknown> }).clients.size;
+  return (driver.core as unknown as { clients: { all: Set<unknown> } }).clients.all.size;
 }

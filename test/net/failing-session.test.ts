@@ -21,7 +21,7 @@ async function pair() {
   driver.start();
   drivers.push(driver);
   const [first, second] = [await connectRaw(port), await connectRaw(port)];
-  const [session] = server.core.clients;
+  const [session] = server.core.clients.all;
   return { server, session: session!, first: first.link, second: second.link };
 }
 
@@ -39,7 +39,7 @@ test.each(["receive", "arrived", "flushed", "tick"] as const)(
     else first.send("PING\r\n");
     await first.gone();
     await second.barrier();
-    expect(server.core.clients.size).toBe(1);
+    expect(server.core.clients.all.size).toBe(1);
     expect(server.core.world.log.errors.count).toBeGreaterThan(0);
     const told = server.log.filter((line) => line.includes("nobody expected this"));
     expect(told).toHaveLength(1);

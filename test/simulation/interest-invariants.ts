@@ -120,7 +120,9 @@ export class InterestInvariants {
         this.ledger.fail(`${name}: ${egress.pendingBytes} bytes wait for ${session.name}`);
     }
     let rows =
-      core.clients.size === 0 ? 0 : [...core.clients].reduce((sum, c) => sum + c.subscriptions.size, 0);
+      core.clients.all.size === 0
+        ? 0
+        : [...core.clients.all].reduce((sum, c) => sum + c.subscriptions.size, 0);
     for (const { accounts } of core.outbounds) {
       for (const { plainRows, queueRows } of accounts.values()) rows += plainRows + queueRows;
     }

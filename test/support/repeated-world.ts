@@ -127,7 +127,7 @@ export class RepeatedWorld {
     core.forwarder.flushCounters();
     return {
       sessions: Object.entries(this.peers).map(([name, { session }]) => [name, [...session.counters]]),
-      delivered: [...core.clients].map(({ subscriptions }) =>
+      delivered: [...core.clients.all].map(({ subscriptions }) =>
         [...subscriptions.values()].map(({ name, delivered }) => [name, delivered]),
       ),
       states: [...core.outbounds, ...core.inbounds].map(({ accounts }) =>

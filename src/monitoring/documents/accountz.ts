@@ -43,7 +43,7 @@ export function accountDetail(core: Core, account: string): AccountDetail {
   const id = core.accounts.idOf(account);
   if (!core.hasAccount(id)) throw new QueryError(`Account ${account} does not exist`);
   let clients = 0;
-  for (const client of core.clients) if (client.account === id) clients++;
+  for (const client of core.clients.all) if (client.account === id) clients++;
   const subscriptions = countSubscriptions(core, account);
   return {
     account_name: account,

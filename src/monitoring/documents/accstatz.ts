@@ -70,7 +70,7 @@ interface Connected {
 function* connectedByAccount(core: Core): Sliced<ReadonlyMap<number, Connected>> {
   const connected = new Map<number, Connected>();
   for (const id of core.users.own) connected.set(id, { clients: 0, leafs: 0, subscriptions: 0 });
-  yield* forEachInSlices(core.clients, ({ account, subscriptions }) => {
+  yield* forEachInSlices(core.clients.all, ({ account, subscriptions }) => {
     const own = connected.get(account);
     if (own === undefined) return;
     own.clients++;

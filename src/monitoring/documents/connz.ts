@@ -184,7 +184,7 @@ function identityOf(session: Listed["session"]): ShownIdentity | null {
 
 function* openEntries(core: Core, isListed: (entry: Listed) => boolean): Sliced<Listed[]> {
   const entries: Listed[] = [];
-  yield* forEachInSlices([...core.clients, ...linkedLeafs(core)], (session) => {
+  yield* forEachInSlices([...core.clients.all, ...linkedLeafs(core)], (session) => {
     const entry = { session, stop: null, reason: "" };
     if (isListed(entry)) entries.push(entry);
   });

@@ -64,7 +64,7 @@ export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Sub
   let total = 0;
   const isOfAccount = inAccount(core, options.account);
   const pace = new Pace();
-  for (const client of core.clients) {
+  for (const client of core.clients.all) {
     if (pace.isOver()) yield;
     if (!isOfAccount(client)) continue;
     for (const subscription of subscriptionsIn(client)) {
@@ -82,7 +82,7 @@ export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Sub
 export function countSubscriptions(core: Core, account: string): number {
   const isOfAccount = inAccount(core, account);
   let count = 0;
-  for (const client of core.clients) if (isOfAccount(client)) count += client.subscriptions.size;
+  for (const client of core.clients.all) if (isOfAccount(client)) count += client.subscriptions.size;
   for (const leaf of linkedLeafs(core)) if (isOfAccount(leaf)) count += leaf.rows.count;
   return count;
 }

@@ -215,7 +215,7 @@ function activity(source: MonitorSource, leafnodes: number) {
     cores,
     gomaxprocs: 1,
     cpu: cpuPercent,
-    connections: core.clients.size,
+    connections: core.clients.all.size,
     total_connections: core.totalConnections,
     routes: core.routes.ready.length,
     remotes: core.routes.servers.length,

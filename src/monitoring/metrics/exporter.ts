@@ -107,7 +107,7 @@ export class ExporterScrape {
   /** Sums over all connections in /connz. */
   #connz(): void {
     const { core } = this.source;
-    const clients = [...core.clients, ...linkedLeafs(core)];
+    const clients = [...core.clients.all, ...linkedLeafs(core)];
     const sum = makeCounters();
     let [subscriptions, pending] = [0, 0];
     for (const session of clients) {

@@ -67,7 +67,7 @@ function scrapeConnections(scrape: OwnMetricsWriter, core: Core, past: PastTraff
   let inbounds = 0;
   for (const { ready } of core.inbounds) if (ready) inbounds++;
   const open = {
-    client: core.clients.size,
+    client: core.clients.all.size,
     gateway: core.outbounds.length + inbounds,
     leaf: linkedLeafs(core).length,
     route: core.routes.ready.length,

@@ -36,7 +36,7 @@ export class Commands {
     if (!(session instanceof ClientSession) || session.account === 0) {
       throw new RequestError(500, "no such client id");
     }
-    session.egress.text(clientInfoLine(core.clientOptions(session.webSocket), session, { ldm: true }));
+    session.egress.text(clientInfoLine(core.clients.options(session.webSocket), session, { ldm: true }));
   }
 
   async reload(): Promise<void> {

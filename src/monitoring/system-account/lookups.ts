@@ -68,7 +68,7 @@ export function* countSubscribers(core: Core, payload: Uint8Array): Sliced<numbe
   const account = core.accounts.idOf(acc);
   const bytes = bytesOf(subject);
   if (!core.hasAccount(account) || !isValidSubject(bytes, 0, bytes.length)) return null;
-  const hasClients = core.clients.values().some((client) => client.account === account);
+  const hasClients = core.clients.all.values().some((client) => client.account === account);
   if (!hasClients && core.leafsOf(account).length === 0) return null;
   const group = typeof queue === "string" ? Buffer.from(queue, "base64").toString("utf8") : null;
   const fits = isLiteral(bytes, 0, bytes.length)

@@ -101,7 +101,7 @@ function unlessZero(byKind: CountsByKind): CountsByKind | null {
 /** Number of accounts with connections. */
 function activeAccounts(core: Core): number {
   const active = new Set<number>();
-  for (const { account } of core.clients) if (account !== 0) active.add(account);
+  for (const { account } of core.clients.all) if (account !== 0) active.add(account);
   for (const { account } of linkedLeafs(core)) active.add(account);
   return active.size;
 }

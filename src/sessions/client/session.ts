@@ -1,4 +1,4 @@
-// A client connection: CONNECT, subscriptions, permissions and limits. Source: client-and-auth.md §1.
+// A client connection: CONNECT, messages, permissions and limits. Source: client-and-auth.md §1.
 
 import type { EffectivePermissions } from "../../accounts/jwt/rights.ts";
 import {
@@ -11,18 +11,17 @@ import {
 import { SubjectFilter } from "../../accounts/permission.ts";
 import { ResponsePermissions } from "../../accounts/response-permissions.ts";
 import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
-import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { parseDecimal } from "../../lib/decimal.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
 import { type Connect, connect, isSameLogin, readConnect } from "../../protocol/connect.ts";
 import { FAULTS } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import { isPublishable, isValidSubject, tokenCount } from "../../protocol/subject/subject.ts";
+import { isPublishable } from "../../protocol/subject/subject.ts";
 import { CLIENT } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
+import type { SessionCore } from "../common/core.ts";
 import { Count } from "../common/counters.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
@@ -33,12 +32,12 @@ import { AsyncInfo, clientInfoLine, isTlsHandshake, UNEXPECTED_TLS, unsupported 
 import { type ClientOptions, limitsOf } from "./options.ts";
 import { violationOf } from "./permits.ts";
 import { SidTable } from "./sid-table.ts";
-import { inQueue, type Subscription } from "./subscriptions.ts";
+import { removeDenied, SUBSCRIPTIONS_FULL, subscribe, unsubscribe } from "./subscribe.ts";
+import type { Subscription } from "./subscriptions.ts";
 
 /** Delay of the first PING after a client's login; gateways get theirs sooner. */
 const FIRST_CLIENT_PING_MILLIS = 2_000;
 const NONCE_CHARACTERS = 15;
-const FULL = "maximum subscriptions exceeded";
 
 export class ClientSession extends ProtocolSession {
   readonly kind = Kind.Client;
@@ -77,11 +76,12 @@ export class ClientSession extends ProtocolSession {
 
   constructor(
     connection: Connection,
-    private options: ClientOptions,
-    private readonly host: ClientHost,
+    public options: ClientOptions,
+    core: SessionCore,
+    readonly host: ClientHost,
   ) {
-    super(connection, options, host, CLIENT);
-    this.subscriptions = new SidTable(host.subscriptions, host.seed);
+    super(connection, options, core, CLIENT);
+    this.subscriptions = new SidTable(host.subscriptions, core.seed);
     const { transport } = connection;
     this.certificate = transport.certificate;
     // TLS starts after INFO. With WebSocket, it is already established or not used.
@@ -90,7 +90,7 @@ export class ClientSession extends ProtocolSession {
     this.reader.lineMax = Math.max(options.maxControlLine, UNKNOWN_LINE_BYTES);
     this.limits = limitsOf(options, null);
     this.reader.payloadMax = options.maxPayload;
-    this.nonce = options.asksSignatures ? base62(host.random, NONCE_CHARACTERS) : "";
+    this.nonce = options.asksSignatures ? base62(core.random, NONCE_CHARACTERS) : "";
     this.asyncInfo.send(this.nonce === "" ? {} : { nonce: this.nonce });
   }
 
@@ -120,7 +120,7 @@ export class ClientSession extends ProtocolSession {
 
   protected override fastPath(now: Millis): number {
     if (this.#verbose || this.#pedantic) return 0;
-    return this.host.fastPath?.fromClient(this, this.reader, now) ?? 0;
+    return this.core.fastPath?.fromClient(this, this.reader, now) ?? 0;
   }
 
   tick(now: Millis): void {
@@ -153,7 +153,7 @@ export class ClientSession extends ProtocolSession {
 
   /** @hot */
   protected onMessage(now: Millis): void {
-    const { frame } = this.host;
+    const { frame } = this.core;
     const { counters } = this;
     if (frame.headerBytes >= 0 && !this.headers) return this.#headersUnannounced();
     counters[Count.InMessages]!++;
@@ -172,17 +172,18 @@ export class ClientSession extends ProtocolSession {
   /** Checks the permission to publish a message, whose frame has its final subject, and answers the client:
    *  an -ERR and true if it is denied, otherwise the +OK of verbose mode. */
   refuses(frame: Frame): boolean {
-    const wrong = violationOf(this, frame, this.host.isSystem(this.account));
+    const wrong = violationOf(this, frame, this.core.isSystem(this.account));
     if (wrong === null) {
-      this.#ok();
+      this.acknowledge();
       return false;
     }
     this.counters[Count.Refused]!++;
-    this.#violation(...wrong);
+    this.denied(...wrong);
     return true;
   }
 
-  #violation(what: string, subject: string, detail = ""): void {
+  /** Answers and logs a line that the permissions deny. */
+  denied(what: string, subject: string, detail = ""): void {
     const text = `Permissions Violation for ${what} "${subject}"${detail}`;
     this.egress.text(`-ERR '${text}'\r\n`);
     this.log.warn(`${this.name} - ${text}`);
@@ -202,8 +203,8 @@ export class ClientSession extends ProtocolSession {
         return;
     }
     if (!this.#connected) return this.close("Authentication Failure", "Authorization Violation");
-    if (op === Op.Subscribe) return this.#subscribe(now);
-    if (op === Op.Unsubscribe) return this.#unsubscribe();
+    if (op === Op.Subscribe) return subscribe(this, now);
+    if (op === Op.Unsubscribe) return unsubscribe(this);
     if (op === Op.Err) return this.close("Client Closed");
     this.closeForFault("verb-unknown");
   }
@@ -211,12 +212,12 @@ export class ClientSession extends ProtocolSession {
   #ping(): void {
     this.egress.text("PONG\r\n");
     if (!this.#connected) return;
-    const remote_account = this.host.accounts.text(this.account);
+    const remote_account = this.core.accounts.text(this.account);
     this.asyncInfo.pinged(() => ({ connect_info: true, remote_account }));
   }
 
   #connect(now: Millis): void {
-    const { frame } = this.host;
+    const { frame } = this.core;
     const fields = readConnect(frame.buf, frame.lineFrom, frame.lineTo);
     if (fields === null) return this.closeForFault("json-unreadable");
     const before = this.#lastConnect;
@@ -282,9 +283,12 @@ export class ClientSession extends ProtocolSession {
 
   changePermissions(granted: ConnectionLimits | null, permissions: EffectivePermissions | null): void {
     this.#limit(granted);
-    if (permissions !== null) this.#regranted(permissions);
+    if (permissions !== null) {
+      this.#grant(permissions);
+      removeDenied(this);
+    }
     if (this.subscriptions.size > this.limits.subscriptionsMax)
-      this.close("Maximum Subscriptions Exceeded", FULL);
+      this.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
   }
 
   #limit(granted: ConnectionLimits | null): void {
@@ -293,78 +297,23 @@ export class ClientSession extends ProtocolSession {
     this.reader.payloadMax = this.limits.payloadMax;
   }
 
-  /** Removes subscriptions that are no longer allowed, and sends an -ERR for each. */
-  #regranted(permissions: EffectivePermissions): void {
-    this.#grant(permissions);
-    for (const subscription of this.subscriptions.values()) {
-      const subject = this.host.subscriptions.subject(subscription);
-      const queue = subscription.queue === 0 ? null : this.host.queues.bytes(subscription.queue);
-      if (this.out.allowsSubscription(subject, 0, subject.length, queue)) continue;
-      this.#violation("Subscription to", textOf(subject), `${inQueue(queue)} (sid "${subscription.name}")`);
-      this.expire(subscription);
-    }
-  }
-
   #grant({ publish, subscribe, allowResponses }: EffectivePermissions): void {
     this.in = publish === null ? SubjectFilter.ALL : new SubjectFilter(publish);
     this.out = subscribe === null ? SubscribeFilter.ALL : new SubscribeFilter(subscribe);
     // Responses to earlier requests stay allowed.
     if (this.answers?.isFor(allowResponses) === true) return;
-    this.answers = allowResponses && new ResponsePermissions(allowResponses, () => this.host.now());
+    this.answers = allowResponses && new ResponsePermissions(allowResponses, () => this.core.now());
   }
 
   #accept(asked: Connect): void {
     const why = unsupported(asked);
     if (why !== null) return this.close("Protocol Violation", why);
     this.asyncInfo.connected(asked.protocol);
-    this.#ok();
+    this.acknowledge();
   }
 
-  #subscribe(now: Millis): void {
-    const { buf, tokens, tokenCount: count } = this.host.frame;
-    const from = tokens[0]!;
-    const to = tokens[1]!;
-    const hasQueue = count === 3;
-    const sidAt = hasQueue ? 4 : 2;
-    const group = hasQueue ? buf.slice(tokens[2]!, tokens[3]!) : null;
-    const queueValid = group === null || isValidSubject(group, 0, group.length);
-    if (!isValidSubject(buf, from, to) || !queueValid) return this.egress.text("-ERR 'Invalid Subject'\r\n");
-    const { maxSubjectTokens } = this.options;
-    const { subscriptions } = this;
-    const sidFrom = tokens[sidAt]!;
-    const sidTo = tokens[sidAt + 1]!;
-    if (subscriptions.find(buf, sidFrom, sidTo) !== undefined) return this.#ok();
-    if (!this.out.isOpen && !this.out.allowsSubscription(buf, from, to, group)) {
-      return this.#violation("Subscription to", textOf(buf, from, to), inQueue(group));
-    }
-    if (maxSubjectTokens > 0 && tokenCount(buf, from, to) > maxSubjectTokens) {
-      return this.#violation("Subscription to", textOf(buf, from, to), ", too many tokens");
-    }
-    const isRoom = subscriptions.size < this.limits.subscriptionsMax && this.host.store.hasRoom(this.account);
-    const queue = group === null ? 0 : this.groupId(this.account, group, 0, group.length);
-    if (!isRoom || (hasQueue && queue === 0)) {
-      return this.egress.text(`-ERR '${FULL}'\r\n`);
-    }
-    const subscription = subscriptions.make(this, buf, sidFrom, sidTo, queue);
-    this.host.subscribed(subscription, buf, from, to, now);
-    subscriptions.add(subscription);
-    this.#ok();
-  }
-
-  #unsubscribe(): void {
-    const { buf, tokens, tokenCount: count } = this.host.frame;
-    const subscription = this.subscriptions.find(buf, tokens[0]!, tokens[1]!);
-    // As in nats-server, a maximum that is unreadable or has more than nine digits ends the subscription now.
-    const max = count === 2 ? parseDecimal(buf, tokens[2]!, tokens[3]!) : 0;
-    if (subscription !== undefined) {
-      if (max > 0) this.host.fastPath?.onMaxMessages(subscription);
-      if (max > 0 && subscription.delivered < max) subscription.max = max;
-      else this.expire(subscription);
-    }
-    this.#ok();
-  }
-
-  #ok(): void {
+  /** Sends the +OK of verbose mode. */
+  acknowledge(): void {
     if (this.#verbose) this.egress.text("+OK\r\n");
   }
 

@@ -53,11 +53,13 @@ export interface SessionCore {
   stale(account: number): void;
 }
 
-/** Each call forwards messages from the front of the input, and returns how many. */
-export interface SessionFastPath {
+/** Each `from` call forwards messages from the front of the input, and returns how many. */
+interface SessionFastPath {
   fromClient(from: Session, input: LineReader, now: Millis): number;
   fromGateway(from: Session, account: number, input: LineReader, now: Millis): number;
   fromLeaf(from: Session, input: LineReader, now: Millis): number;
+  /** Call it before a client's subscription gets a maximum: it updates the count of its deliveries. */
+  onMaxMessages(subscription: { readonly delivered: number }): void;
 }
 
 /** A row of the interest store whose class is known. */

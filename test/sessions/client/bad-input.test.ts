@@ -136,7 +136,7 @@ test("random input closes only the client that sent it and never throws", () => 
   }
   witness.send("PUB ok 2\r\nhi");
   expect(witness.received()).toEqual(["MSG ok 1 2", "hi"]);
-  expect([server.core.clients.size, server.core.store.rows()]).toEqual([1, 1]);
+  expect([server.core.clients.all.size, server.core.store.rows()]).toEqual([1, 1]);
 });
 
 test("a subject over the fixed length limit is refused even if max_control_line allows it", () => {

@@ -177,7 +177,7 @@ for (const [what, options, line, answer, reason] of REFUSALS) {
       answer === null ? [] : [`-ERR '${answer}'`],
       reason as typeof client.ended,
     ]);
-    expect(server.core.clients.size).toBe(0);
+    expect(server.core.clients.all.size).toBe(0);
     expect(server.core.closed.toArray().at(-1)!.reason).toBe(reason as never);
   });
 }

@@ -1,0 +1,105 @@
+// The clients of the server, and the calls that their sessions make.
+
+import type { LoginAnswer } from "../accounts/login.ts";
+import type { Millis } from "../lib/clock.ts";
+import type { Connect } from "../protocol/connect.ts";
+import type { ClientHost } from "../sessions/client/host.ts";
+import type { ClientOptions } from "../sessions/client/options.ts";
+import { ClientSession } from "../sessions/client/session.ts";
+import type { Subscription, SubscriptionTable } from "../sessions/client/subscriptions.ts";
+import type { CloseReason } from "../sessions/common/close.ts";
+import { InterestKind } from "../sessions/common/kind.ts";
+import type { Core, OpenSocket } from "./core.ts";
+import { admitted } from "./review-users.ts";
+
+export class Clients implements ClientHost {
+  /** Until they have ended. */
+  readonly all = new Set<ClientSession>();
+  readonly subscriptions: SubscriptionTable;
+  #tcpOptions: ClientOptions;
+  #webSocketOptions: ClientOptions;
+
+  constructor(private readonly core: Core) {
+    this.subscriptions = core.subscriptions;
+    this.#tcpOptions = this.options(false);
+    this.#webSocketOptions = this.options(true);
+  }
+
+  accept(socket: Required<OpenSocket>): ClientSession {
+    const { core } = this;
+    const options = socket.transport.webSocket ? this.#webSocketOptions : this.#tcpOptions;
+    const session = new ClientSession(core.connection(socket, options.pendingMax), options, core, this);
+    // Client lines have debug level, as in nats-server: there may be thousands a second.
+    if (session.log.debugs) session.log.debug(`${session.name} - Client connection created`, session.fields);
+    this.all.add(session);
+    if (this.all.size > core.options.maxConnections) {
+      session.close("Maximum Connections Exceeded", "maximum connections exceeded");
+    }
+    return session;
+  }
+
+  /** Gives the current options to new and connected clients. */
+  renew(now: Millis): void {
+    this.#tcpOptions = this.options(false);
+    this.#webSocketOptions = this.options(true);
+    for (const client of this.all)
+      client.reconfigure(client.webSocket ? this.#webSocketOptions : this.#tcpOptions, now);
+  }
+
+  /** Options of a client session, including those that its INFO shows. */
+  options(webSocket: boolean): ClientOptions {
+    const { users, options, routes } = this.core;
+    const login = { authRequired: users.authRequired(webSocket), asksSignatures: users.asksSignatures };
+    return { ...options.client, ...login, webSocket, connectUrls: routes.clientUrls(webSocket) };
+  }
+
+  // ---- called by sessions ----
+
+  login(asked: Connect, from: ClientSession): LoginAnswer {
+    this.core.system.loggingIn(from, asked.user || asked.nkey);
+    if (this.core.operator !== null) return this.core.operator.login(asked, from);
+    return admitted(this.core, from, asked, (matches) => this.core.users.login(asked, from, matches));
+  }
+
+  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): void {
+    this.core.subscriptions.add(subscription);
+    const { session, queue, id } = subscription;
+    const { account, id: owner } = session;
+    const holder = InterestKind.Client;
+    subscription.row = this.core.interest.add({
+      account,
+      buf,
+      from,
+      to,
+      queue,
+      holder,
+      owner,
+      tag: id,
+      weight: 1,
+    });
+    this.core.recentInterest(account, buf, from, to, now);
+  }
+
+  unsubscribed(subscription: Subscription): void {
+    this.core.interest.remove(subscription.row);
+    this.core.subscriptions.remove(subscription);
+  }
+
+  unsubscribeAll({ account, subscriptions }: ClientSession): void {
+    if (subscriptions.size === 0) return;
+    this.core.cleanup.removeSubscriptions(subscriptions.takeAll(), (each) => this.unsubscribed(each));
+    if (!this.core.cleanup.isIdle) this.core.stale(account);
+  }
+
+  clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void {
+    this.all.delete(session);
+    this.core.connections.remove(session);
+    if (session.log.debugs) {
+      const account = this.core.accounts.text(session.account);
+      const said = account === "" ? "" : ` - Account: "${account}"`;
+      const fields = { ...session.fields, account, reason };
+      session.log.debug(`${session.name} - Client connection closed: ${reason}${said}`, fields);
+    }
+    this.core.ended("clients", session, reason, now);
+  }
+}
