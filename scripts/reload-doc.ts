@@ -61,7 +61,7 @@ const THERE: Record<There, string> = { taken: "yes", refused: "no", unknown: "â€
 /** The strongest effect of changing the key. Throws if one of the two configurations is invalid. */
 export function hereOf({ key, before, after }: KeyChange): Seen {
   const read = (of: unknown) =>
-    readConfiguration(JSON.stringify(of), { file: `${key}.yaml`, environment: {} }).configuration;
+    readConfiguration(JSON.stringify(of), { file: `${key}.yaml`, environment: {} });
   const effects: Seen[] = planOf(read(before), read(after)).map(({ effect }) => effect);
   return EFFECTS.find((effect) => effects.includes(effect)) ?? "none";
 }

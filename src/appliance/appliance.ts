@@ -2,9 +2,11 @@
 // dialed.
 
 import type { Configuration } from "../config/config.ts";
-import { type Change, changedFiles, planOf, requireReloadable } from "../config/plan.ts";
+import { type Change, planOf, requireReloadable } from "../config/plan.ts";
 import type { Loaded } from "../config/read.ts";
 import { type Ports, withPorts } from "../config/running.ts";
+import { effectiveOf } from "../config/schema/effective.ts";
+import { CHECKS_AGAIN } from "../config/schema/schema.ts";
 import { dateOf, type Millis, SystemClock } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
@@ -214,7 +216,7 @@ export class Appliance {
 
   /** The configuration in use, without secrets. */
   effective(): object {
-    return this.#loaded.effective();
+    return effectiveOf(this.#loaded.settings);
   }
 
   /** The last lines of the log, oldest first. */
@@ -284,9 +286,8 @@ export class Appliance {
   }
 
   /** What would change with this configuration. */
-  planOf({ configuration, files }: Loaded): Change[] {
-    const { configuration: before, files: filesBefore } = this.#loaded;
-    return [...planOf(before, configuration), ...changedFiles(filesBefore, files)];
+  planOf(next: Loaded): Change[] {
+    return planOf(this.#loaded, next);
   }
 
   /** Applies another configuration completely or not at all. Returns the changes; throws an Error with the
@@ -310,7 +311,7 @@ export class Appliance {
     this.#certificates.start();
     started.core.reconfigure(options);
     for (const key of started.core.operator?.restore(accountFiles) ?? []) {
-      changes.push({ key: `account ${key}`, what: "changed", effect: "now", touches: "its connections" });
+      changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
     this.#driver.turn();
     return changes;

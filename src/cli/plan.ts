@@ -10,7 +10,7 @@ import type { Out } from "./output.ts";
 export function plan({ flags, environment }: Invocation, out: Out): number {
   const { from = DEFAULT_FILE, config: to } = flags;
   if (to === undefined) throw new Error("the new configuration is missing; write -c <file>");
-  const [before, after] = [from, to].map((file) => loadConfiguration(file, { environment }).configuration);
+  const [before, after] = [from, to].map((file) => loadConfiguration(file, { environment }));
   const changes = planOf(before!, after!);
   const needsRestart = changes.some(({ effect }) => effect === "restart");
   out.lines(changes.length === 0 ? ["no changes"] : changes.map(planLine), false);

@@ -18,7 +18,7 @@ import { buildWebSocket, checkWebSocket, WEBSOCKET } from "./blocks/websocket.ts
 import type { Path, Places } from "./finding.ts";
 import { checkCollisions } from "./listeners.ts";
 import { name, text } from "./schema/kinds.ts";
-import { block, type Keys, key, type ValueOf } from "./schema/schema.ts";
+import { block, CHECKS_AGAIN, type Keys, key, type ValueOf } from "./schema/schema.ts";
 
 const IDENTITY = {
   server_name: key(
@@ -31,12 +31,20 @@ const IDENTITY = {
 };
 
 const IDENTITIES = {
-  authorization: key(AUTHORIZATION, "Users that belong to no configured account, and the login timeout."),
-  accounts: key(ACCOUNTS, "Accounts. Messages of one account are not visible in others."),
+  authorization: key(
+    AUTHORIZATION,
+    "Users that belong to no configured account, and the login timeout.",
+    CHECKS_AGAIN,
+  ),
+  accounts: key(ACCOUNTS, "Accounts. Messages of one account are not visible in others.", {
+    ...CHECKS_AGAIN,
+    entries: { added: "", removed: "closes the connections of the account" },
+  }),
   mappings: key(MAPPINGS, "Subject mappings of account $G.", { aliases: ["maps"] }),
   no_auth_user: key(
     text("the name or nkey of a user", "alice"),
     "User for clients without credentials (default: they are rejected if users are configured).",
+    CHECKS_AGAIN,
   ),
   system_account: key(
     name("an account name", "SYS"),

@@ -15,11 +15,12 @@ import { writtenYaml } from "./schema/yaml.ts";
 
 /** A valid configuration. */
 export interface Loaded {
+  /** As written, under the keys of the file, with defaults and flags. */
+  readonly settings: Settings;
+  /** As the server uses it. */
   readonly configuration: Configuration;
   /** Findings about valid but probably unintended settings. */
   readonly warnings: readonly Finding[];
-  /** Returns the configuration for display, with defaults and flags and without secrets. */
-  effective(): object;
   /**
    * `sha256:...` of the file's settings, independent of syntax, layout and comments. Secrets are left out:
    * /varz shows the digest, and a reader could test guessed passwords against it.
@@ -75,12 +76,12 @@ export function readWritten(parse: (places: Places) => WrittenValue | null, sour
   const findings = places.findings();
   if (places.hasErrors) throw new ConfigurationError(findings);
   return {
+    settings,
     configuration: build(settings, operator),
     warnings: findings,
     digest: digestOf(effectiveOf(ofFile)),
     files: new Map(),
     secretFiles: [...reader.secretFiles],
-    effective: () => effectiveOf(settings),
   };
 }
 

@@ -109,7 +109,7 @@ describe("reload and plan", () => {
   test("return the changes, which only reload applies", async () => {
     const admin = await start();
     const wanted = JSON.stringify({ ...(await Bun.file(admin.file).json()), max_payload: 2048 });
-    const change = { key: "limits and timeouts of clients", what: "changed", effect: "now", touches: "" };
+    const change = { key: "max_payload", what: "changed", effect: "now", touches: "" };
     expect(await admin.json("/-/plan", { method: "POST", body: wanted })).toEqual([
       200,
       { changes: [change], needs_restart: false },

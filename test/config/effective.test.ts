@@ -2,20 +2,20 @@
 
 import { expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
-import { withoutSecrets } from "../../src/config/schema/effective.ts";
+import { effectiveOf, withoutSecrets } from "../../src/config/schema/effective.ts";
 import { read } from "./support.ts";
 
 const SEED = new TextDecoder().decode(createUser().getSeed());
 const HASH = "$2a$11$W2zko751KUvVy59mUTWmpOcKIvGBuQtTdOJIkp7ZWWTLbxzLtYnu6";
 
 test("it contains defaults, flags, durations and addresses in the format of the file", () => {
-  const { effective } = read(
+  const { settings } = read(
     "max_payload: 2MB\ngateway: {name: A, listen: 1.2.3.4:7222, gateways: [{name: B, url: 'nats://b:1'}]}\n",
     {
       overrides: { port: 5222 },
     },
   );
-  expect(effective()).toMatchObject({
+  expect(effectiveOf(settings)).toMatchObject({
     port: 5222,
     max_payload: 2 * 1024 * 1024,
     ping_interval: "120000ms",
@@ -42,11 +42,11 @@ leafnodes:
     - {url: "nats-leaf://sesame9@h:2", account: A}
     - {url: "nats-leaf://h:3", nkey: ${SEED}, account: A}
 `;
-  const { effective } = read(text);
-  const shown = JSON.stringify(effective());
+  const { settings } = read(text);
+  const shown = JSON.stringify(effectiveOf(settings));
   for (const secret of ["sesame", SEED, HASH]) expect(shown).not.toContain(secret);
   for (const kept of ['"u1"', '"u3"', '"b:1"', '"h:3"', '"***"']) expect(shown).toContain(kept);
-  const token = read("authorization: {token: sesame}\n").effective();
+  const token = effectiveOf(read("authorization: {token: sesame}\n").settings);
   expect(token).toMatchObject({ authorization: { token: "***" } });
 });
 

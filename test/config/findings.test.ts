@@ -349,7 +349,7 @@ describe("the gateway", () => {
     [
       inGateway(`tls: {${FILES}, verify: false, insecure: true}`),
       [
-        "isthmus.yaml:1:70 gateway.tls.verify: warning: without effect: gateways always verify",
+        "isthmus.yaml:1:62 gateway.tls.verify: warning: without effect: gateways always verify",
         "isthmus.yaml:1:87 gateway.tls.insecure: warning: peers' certificates are not verified",
       ],
     ],

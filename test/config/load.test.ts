@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError, formatFinding } from "../../src/config/finding.ts";
 import { FILE_BYTES_MAX, loadConfiguration } from "../../src/config/load.ts";
-import { changedFiles } from "../../src/config/plan.ts";
+import { planOf } from "../../src/config/plan.ts";
 import { Operator } from "../support/operator.ts";
 
 let folder = "";
@@ -78,16 +78,16 @@ test("all files that a configuration names or includes are listed with a digest"
     `listen: 127.0.0.1:4222\ninclude users.conf\nleafnodes { remotes: ${remotes} }\n` +
       `tls { cert_file: "${cert}", key_file: "${key}", ca_file: "${ca}" }\n`,
   );
-  const list = () => loadConfiguration(path, { environment: {} }).files;
+  const list = () => loadConfiguration(path, { environment: {} });
   const before = list();
   const all = [cert!, key!, ca!, hubCa!, users!, creds];
-  expect([...before.keys()].sort()).toEqual(all.toSorted());
+  expect([...before.files.keys()].sort()).toEqual(all.toSorted());
   for (const each of all) {
     await Bun.write(each, `${await Bun.file(each).text()}# two\n`);
-    const changed = changedFiles(before, list()).map(({ key: name }) => name);
+    const changed = planOf(before, list()).map(({ key: name }) => name);
     expect(changed).toContain(each);
   }
-  expect(changedFiles(list(), list())).toEqual([]);
+  expect(planOf(list(), list())).toEqual([]);
 });
 
 test("without a file, defaults and flags are used", () => {

@@ -1,8 +1,9 @@
-// The effects that another configuration would have on a running appliance.
+// The effects that another configuration would have on a running server.
 
 import { expect, test } from "bun:test";
-import { planOf } from "../../src/config/plan.ts";
-import { readConfiguration } from "../../src/config/read.ts";
+import { planLine, planOf } from "../../src/config/plan.ts";
+import { Operator } from "../support/operator.ts";
+import { read } from "./support.ts";
 
 const BASE = {
   server_name: "isthmus",
@@ -24,12 +25,11 @@ const BASE = {
 
 type Json = Record<string, unknown>;
 
-function planned(after: Json): string[] {
-  const read = (of: Json) => readConfiguration(JSON.stringify(of), { file: "isthmus.json", environment: {} });
-  return planOf(read(BASE).configuration, read({ ...BASE, ...after }).configuration).map(
-    ({ key, what, effect }) => `${effect} ${what} ${key}`,
-  );
-}
+const changesOf = (after: Json, base: Json = BASE) =>
+  planOf(read(JSON.stringify(base)), read(JSON.stringify({ ...base, ...after })));
+
+const planned = (after: Json, base?: Json): string[] =>
+  changesOf(after, base).map(({ key, what, effect }) => `${effect} ${what} ${key}`);
 
 test("the same configuration has no changes", () => {
   expect(planned({})).toEqual([]);
@@ -41,10 +41,9 @@ test("changes of remotes, rules, hubs, accounts and the log level apply at once"
     { name: "d", url: "nats://d:7222", accounts: { EU: {} } },
   ];
   expect(planned({ gateway: { ...BASE.gateway, gateways } })).toEqual([
-    "now changed gateway.gateways[b]",
+    "now changed gateway.gateways[b].url",
     "now added gateway.gateways[d]",
     "now removed gateway.gateways[c]",
-    "now added gateway.gateways[d] rules",
   ]);
   expect(planned({ leafnodes: { ...BASE.leafnodes, remotes: [{ url: "nats://other:7422" }] } })).toEqual([
     "now added leafnodes.remotes[other:7422 $G]",
@@ -52,31 +51,36 @@ test("changes of remotes, rules, hubs, accounts and the log level apply at once"
   ]);
   const [hub] = BASE.leafnodes.remotes;
   expect(planned({ leafnodes: { ...BASE.leafnodes, remotes: [{ ...hub, disabled: true }] } })).toEqual([
-    "now changed leafnodes.remotes[hub:7422 EU]",
+    "now changed leafnodes.remotes[hub:7422 EU].disabled",
   ]);
   const accounts = { EU: { users: [{ user: "u", password: "new" }] }, US: {} };
-  expect(planned({ accounts })).toEqual(["now changed accounts.EU", "now added accounts.US"]);
+  expect(planned({ accounts })).toEqual([
+    "now changed accounts.EU.users[u].password",
+    "now added accounts.US",
+  ]);
   const limited = { EU: { ...BASE.accounts.EU, limits: { max_conn: 3 } } };
   expect(planned({ accounts: limited })).toEqual(["now added accounts.EU.limits"]);
-  expect(planned({ debug: true })).toEqual(["now changed log"]);
+  expect(planned({ debug: true })).toEqual(["now changed debug"]);
   const users = [{ user: "edge", password: "other" }];
   expect(planned({ leafnodes: { ...BASE.leafnodes, authorization: { users } } })).toEqual([
-    "now changed leafnodes.authorization",
+    "now changed leafnodes.authorization.users[edge].password",
   ]);
 });
 
 test("limits apply at once, except those that are checked at login", () => {
   expect(planned({ max_payload: 4_096, max_connections: 7 })).toEqual([
-    "now changed limits and timeouts of clients",
-    "later changed max_connections, login timeouts",
+    "later changed max_connections",
+    "now changed max_payload",
   ]);
-  expect(planned({ gateway: { ...BASE.gateway, connect_retries: 5 } })).toEqual(["later changed gateway"]);
+  expect(planned({ gateway: { ...BASE.gateway, connect_retries: 5 } })).toEqual([
+    "later changed gateway.connect_retries",
+  ]);
 });
 
 test("changes of listen addresses apply at once", () => {
-  expect(planned({ port: 4333 })).toEqual(["now changed listen"]);
-  expect(planned({ gateway: { ...BASE.gateway, port: 7333 } })).toEqual(["now changed gateway.listen"]);
-  expect(planned({ leafnodes: { ...BASE.leafnodes, port: 7433 } })).toEqual(["now changed leafnodes.listen"]);
+  expect(planned({ port: 4333 })).toEqual(["now changed port"]);
+  expect(planned({ gateway: { ...BASE.gateway, port: 7333 } })).toEqual(["now changed gateway.port"]);
+  expect(planned({ leafnodes: { ...BASE.leafnodes, port: 7433 } })).toEqual(["now changed leafnodes.port"]);
 });
 
 test("only the key that has changed is named", () => {
@@ -95,12 +99,53 @@ test("changes of server and gateway names need a restart", () => {
 });
 
 test("changes of monitoring, logging and TLS apply at once", () => {
-  expect(planned({ http_port: 8333 })).toEqual(["now added http"]);
+  expect(planned({ http_port: 8333 })).toEqual(["now added http_port"]);
   expect(planned({ log_format: "json", pid_file: "isthmus.pid" })).toEqual([
-    "now changed log",
+    "now changed log_format",
     "now added pid_file",
   ]);
   const tls = { cert_file: "c.pem", key_file: "k.pem" };
   expect(planned({ tls })).toContain("now added tls");
   expect(planned({ websocket: { port: 8080, no_tls: true } })).toEqual(["now added websocket"]);
+});
+
+test("a cluster can be added under the name that the gateway has given it already", () => {
+  expect(planned({ cluster: { name: "a", port: 6222 } }, { gateway: BASE.gateway })).toEqual([
+    "now added cluster",
+  ]);
+  expect(planned({ cluster: { name: "a", port: 6222 } }, {})).toContain("restart added cluster.name");
+});
+
+test("another order of regions and a written default are no changes", () => {
+  const gateway = { ...BASE.gateway, gateways: BASE.gateway.gateways.toReversed() };
+  expect(planned({ gateway, max_payload: "1MB" })).toEqual([]);
+});
+
+test("hubs with the same address and account are compared one by one, and no secret is named", () => {
+  const hubs = (token: string) => ({
+    leafnodes: { remotes: [{ url: `nats://${token}@hub` }, { url: "nats://b@hub" }] },
+  });
+  expect(planned(hubs("new"), hubs("old"))).toEqual(["now changed leafnodes.remotes[hub:7422 $G].url"]);
+});
+
+test("each line says what happens to connections", () => {
+  const gateways = [{ ...BASE.gateway.gateways[0], accounts: {} }];
+  const after = { server_name: "other", max_connections: 7, gateway: { ...BASE.gateway, gateways } };
+  expect(changesOf(after).map(planLine)).toEqual([
+    "changed server_name: this needs a restart",
+    "changed max_connections: this applies to new connections",
+    "added   gateway.gateways[b].accounts: this applies at once and reconnects the regions with this rule",
+    "removed gateway.gateways[c]: this applies at once and closes the connections to the region",
+  ]);
+});
+
+test("another operator in the same file, and another URL of the resolver, need a restart", async () => {
+  const [one, other] = await Promise.all([Operator.create("."), Operator.create(".")]);
+  const loaded = (operator: Operator, port: number) =>
+    read(`operator: operator.jwt\nresolver: URL(http://127.0.0.1:${port}/)`, {
+      readFile: () => ({ text: String(operator.config()["operator"]) }),
+    });
+  const before = loaded(one, 1);
+  expect(planOf(before, loaded(other, 1)).map(planLine)).toContain("changed operator: this needs a restart");
+  expect(planOf(before, loaded(one, 2)).map(planLine)).toEqual(["changed resolver: this needs a restart"]);
 });

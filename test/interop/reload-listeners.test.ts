@@ -254,7 +254,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
       return { ...config, gateway, leafnodes, websocket };
     });
     for (const key of ["tls", "gateway.tls", "leafnodes.tls"])
-      expect(off).toContain(`removed ${key} (at once`);
+      expect(off).toContain(`removed ${key}: this applies at once`);
     expect(await met(at.https)).toBe("refused");
     await client(at.client);
     await known.flush();

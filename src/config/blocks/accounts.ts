@@ -86,6 +86,8 @@ const LIMITS = block({
   ),
 });
 
+const CLOSES_NOTHING = { touches: "" };
+
 const ACCOUNT = block(
   {
     users: key(USERS, "Users of this account."),
@@ -96,12 +98,16 @@ const ACCOUNT = block(
     jetstream: key(
       jetStream(),
       "Allows the account to use JetStream of other servers (default: only $G, if there are no other accounts).",
+      CLOSES_NOTHING,
     ),
-    limits: key(LIMITS, "Limits of the account and of its connections."),
-    exports: key(EXPORTS, "Streams and services that other accounts may import."),
-    imports: key(IMPORTS, "Streams and services imported from other accounts."),
+    limits: key(LIMITS, "Limits of the account and of its connections.", {
+      touches: "closes the newest connections over a limit",
+    }),
+    exports: key(EXPORTS, "Streams and services that other accounts may import.", CLOSES_NOTHING),
+    imports: key(IMPORTS, "Streams and services imported from other accounts.", CLOSES_NOTHING),
     mappings: key(MAPPINGS, "Subject mappings, applied to messages that clients and leaf nodes publish.", {
       aliases: ["maps"],
+      ...CLOSES_NOTHING,
     }),
   },
   {
@@ -152,6 +158,7 @@ export const AUTHORIZATION = block(
     timeout: key(
       duration(HANDSHAKE_TIME),
       "Time limit for a client to log in (default: 2s, with TLS tls.timeout plus 1s).",
+      { later: true },
     ),
   },
   UNSUPPORTED_AUTHORIZATION,

@@ -3,7 +3,7 @@
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { advertise, count, duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
-import { key } from "../schema/schema.ts";
+import { CHECKS_AGAIN, key } from "../schema/schema.ts";
 import { authTimeout, LOOPBACK, listenAddress, listenerKeys, writtenHost } from "./listener.ts";
 import { buildTcpTls, CLIENT_TLS, checkListenerTls } from "./tls.ts";
 import { checkMapping } from "./users.ts";
@@ -13,12 +13,19 @@ const INT32_MAX = 2 ** 31 - 1;
 export const CLIENTS = {
   ...listenerKeys("clients", { default: 4222 }),
   client_advertise: key(advertise(), "host or host:port announced to clients (default: the listen address)."),
-  tls: key(CLIENT_TLS, "TLS settings for client connections and https monitoring (default: no TLS)."),
-  allow_non_tls: key(flag(), "Also accepts clients without TLS when tls is set.", { default: false }),
+  tls: key(
+    CLIENT_TLS,
+    "TLS settings for client connections and https monitoring (default: no TLS).",
+    CHECKS_AGAIN,
+  ),
+  allow_non_tls: key(flag(), "Also accepts clients without TLS when tls is set.", {
+    default: false,
+    ...CHECKS_AGAIN,
+  }),
   max_connections: key(
     count("connections", { min: -1, max: INT32_MAX }),
     "Maximum number of client connections; 0 and -1 allow none.",
-    { default: "64Ki", aliases: ["max_conn"] },
+    { default: "64Ki", aliases: ["max_conn"], later: true },
   ),
   max_payload: key(
     size({ min: 1, max: INT32_MAX }),

@@ -14,7 +14,7 @@ import {
   subject,
   text,
 } from "../schema/kinds.ts";
-import { block, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
+import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
@@ -48,7 +48,9 @@ const AUTHORIZATION = block(
     ),
     password: key(secret("a password in quotes"), "Password of user.", { aliases: ["pass"] }),
     ...OTHER_PASSWORD,
-    timeout: key(duration(HANDSHAKE_TIME), "Time limit for another server to log in (default: 2s)."),
+    timeout: key(duration(HANDSHAKE_TIME), "Time limit for another server to log in (default: 2s).", {
+      later: true,
+    }),
   },
   UNSUPPORTED_ROUTE_AUTHORIZATION,
 );
@@ -75,6 +77,9 @@ const PERMISSIONS = block(
 /** nats-server's. It is also what 0 stands for. */
 const POOL_SIZE = 3;
 
+/** Servers agree on these keys, and send all their interest, only when a route begins. */
+const RECONNECTS = { touches: "reconnects all routes" };
+
 export const CLUSTER = block(
   {
     name: key(
@@ -96,12 +101,17 @@ export const CLUSTER = block(
     no_advertise: key(flag(), "Does not tell clients the addresses of the other servers.", {
       default: false,
     }),
-    authorization: key(AUTHORIZATION, "Login of the cluster's servers at each other."),
-    permissions: key(PERMISSIONS, "Subjects that may cross the routes of this server, in all accounts."),
-    tls: key(ROUTE_TLS, "TLS for routes. Both sides verify each other's certificate."),
+    authorization: key(AUTHORIZATION, "Login of the cluster's servers at each other.", CHECKS_AGAIN),
+    permissions: key(
+      PERMISSIONS,
+      "Subjects that may cross the routes of this server, in all accounts.",
+      RECONNECTS,
+    ),
+    tls: key(ROUTE_TLS, "TLS for routes. Both sides verify each other's certificate.", CHECKS_AGAIN),
     routes: key(
       list(routeUrl(), "a list of URLs", '["nats-route://host:6222"]'),
       "URLs of other servers of this cluster. One is enough to find the others. Its own URL is ignored.",
+      { touches: "dials new servers, and closes routes to removed ones" },
     ),
     connect_retries: key(
       count("attempts", { min: 0, max: COUNT_MAX }),
@@ -128,16 +138,17 @@ export const CLUSTER = block(
     compression: key(
       ROUTE_COMPRESSION,
       "S2 compression on routes (default: accept). With accept, the other server decides.",
+      RECONNECTS,
     ),
     pool_size: key(
       count("connections", { min: -1, max: 100 }),
       "Connections to each nats-server of the cluster; -1: one. The same on all servers.",
-      { default: POOL_SIZE },
+      { default: POOL_SIZE, ...RECONNECTS },
     ),
     accounts: key(
       list(name("an account name", "ORDERS"), "a list of accounts", "[ORDERS]"),
       "Accounts with a further connection of their own to each of them. The same on all servers.",
-      { default: [] },
+      { default: [], ...RECONNECTS },
     ),
   },
   {

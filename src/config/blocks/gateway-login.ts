@@ -46,6 +46,7 @@ export const AUTHORIZATION = block(
     timeout: key(
       duration(HANDSHAKE_TIME),
       "Time limit for a remote gateway to log in (default: 2s, with TLS tls.timeout plus 1s).",
+      { later: true },
     ),
   },
   UNSUPPORTED_GATEWAY_AUTHORIZATION,

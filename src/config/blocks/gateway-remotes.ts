@@ -6,7 +6,7 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { type GatewayUrl, type Parsed, parseGatewayUrl } from "../schema/address.ts";
 import { name } from "../schema/kinds.ts";
-import { block, key, listOrOne, scalar } from "../schema/schema.ts";
+import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
 import type { GatewaySettings } from "./gateway.ts";
 import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
 import { RULES, rulesOf } from "./gateway-subjects.ts";
@@ -20,21 +20,29 @@ function gatewayUrl() {
   return scalar(["string"], note, (value): Parsed<GatewayUrl> => parseGatewayUrl(value));
 }
 
+const NEXT_DIAL = { touches: "is used for the next connection" };
+
 export const REMOTE = block({
   name: key(
     name("the name of a remote gateway", "region-b"),
     "Name of the remote cluster: the gateway.name in its own configuration.",
     { required: "a remote gateway needs a name; write name: region-b" },
   ),
-  url: key(gatewayUrl(), "URL of a server in the remote cluster. Can be combined with urls."),
+  url: key(gatewayUrl(), "URL of a server in the remote cluster. Can be combined with urls.", NEXT_DIAL),
   urls: key(
     listOrOne(gatewayUrl(), "a list of URLs", '["nats://host:7222"]'),
     "URLs of servers in the remote cluster. One reachable server is enough.",
+    NEXT_DIAL,
   ),
-  tls: key(REMOTE_TLS, "TLS settings for connections to this remote cluster (default: gateway.tls)."),
+  tls: key(
+    REMOTE_TLS,
+    "TLS settings for connections to this remote cluster (default: gateway.tls).",
+    NEXT_DIAL,
+  ),
   authorization: key(
     REMOTE_AUTHORIZATION,
     "Login for connections from this cluster, so that no other cluster can use its name.",
+    CHECKS_AGAIN,
   ),
   link: key(GATEWAY_LINK, "Keys that differ from gateway.link for this remote cluster."),
   ...RULES,
@@ -144,5 +152,3 @@ export function buildRemote(gateway: GatewaySettings, remote: RemoteSettings) {
     tls: tls === undefined ? null : buildTls(tls),
   };
 }
-
-export type RemoteConfiguration = ReturnType<typeof buildRemote>;

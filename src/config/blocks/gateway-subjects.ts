@@ -13,11 +13,14 @@ const LISTS = {
 
 const DIRECTION = block(LISTS);
 
+/** Gateways send all their interest only when they connect. */
+const RECONNECTS = { touches: "reconnects the regions with this rule" };
+
 const DIRECTIONS = {
-  allow: key(subjects(), "Subjects that may cross in both directions (default: all)."),
-  deny: key(subjects(), "Subjects that may not cross in either direction. deny wins over allow."),
-  export: key(DIRECTION, "Rules for messages sent to the remote cluster."),
-  import: key(DIRECTION, "Rules for messages received from the remote cluster."),
+  allow: key(subjects(), "Subjects that may cross in both directions (default: all).", RECONNECTS),
+  deny: key(subjects(), "Subjects that may not cross in either direction. deny wins over allow.", RECONNECTS),
+  export: key(DIRECTION, "Rules for messages sent to the remote cluster.", RECONNECTS),
+  import: key(DIRECTION, "Rules for messages received from the remote cluster.", RECONNECTS),
 };
 
 const OF_ACCOUNT = block(DIRECTIONS);
@@ -30,6 +33,7 @@ export const RULES = {
       example: 'EU: {allow: ["orders.>"]}',
     }),
     "Accounts that may cross, each with its own rules (default: all accounts).",
+    RECONNECTS,
   ),
 };
 

@@ -4,7 +4,7 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
 import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
-import { block, key, list } from "../schema/schema.ts";
+import { block, CHECKS_AGAIN, key, list } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";
 import { AUTHORIZATION, checkLogin, loginOf } from "./gateway-login.ts";
 import {
@@ -43,21 +43,27 @@ export const GATEWAY = block(
     authorization: key(
       AUTHORIZATION,
       "Login of other clusters at this one, except those with a login of their own in gateways.",
+      CHECKS_AGAIN,
     ),
-    tls: key(GATEWAY_TLS, "TLS for gateway connections. Both sides verify each other's certificate."),
+    tls: key(
+      GATEWAY_TLS,
+      "TLS for gateway connections. Both sides verify each other's certificate.",
+      CHECKS_AGAIN,
+    ),
     reject_unknown: key(flag(), "Rejects connections from clusters that are not listed in gateways.", {
       default: false,
       aliases: ["reject_unknown_cluster"],
+      ...CHECKS_AGAIN,
     }),
     connect_retries: key(
       count("attempts", { min: 0, max: COUNT_MAX }),
       "Number of retries for a cluster that was learned by gossip, before it is removed.",
-      { default: 0 },
+      { default: 0, later: true },
     ),
     connect_backoff: key(
       flag(),
       "Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.",
-      { default: false },
+      { default: false, later: true },
     ),
     write_deadline: key(
       duration(WRITE_TIME),
@@ -70,15 +76,21 @@ export const GATEWAY = block(
     interest_only_threshold: key(
       count("subjects", { min: 0, max: 1_000_000 }),
       "For nats-server before 2.9: subjects without interest before interest-only mode; 0: immediately.",
-      { default: 0 },
+      { default: 0, later: true },
     ),
     link: key(
       GATEWAY_LINK,
       "What happens to messages when a link to another cluster is slower than they come.",
     ),
     gateways: key(
-      list(REMOTE, "a list of remote gateways", '[{name: region-b, urls: ["nats://host:7222"]}]'),
+      list(
+        REMOTE,
+        "a list of remote gateways",
+        '[{name: region-b, urls: ["nats://host:7222"]}]',
+        ({ name = "" }) => name,
+      ),
       "Remote clusters to connect to. An entry for this cluster itself is ignored.",
+      { entries: { added: "connects to the region", removed: "closes the connections to the region" } },
     ),
   },
   {
@@ -133,7 +145,6 @@ function checkTls(gateway: GatewaySettings, places: Places): void {
   const path = [...HERE, "tls"];
   if (tls === undefined) return;
   checkCertificate(tls, path, "gateways", places);
-  if (!tls.verify) places.onValue([...path, "verify"], "without effect: gateways always verify", "warning");
   if (tls.insecure) places.onValue([...path, "insecure"], "peers' certificates are not verified", "warning");
   if (tls.verify_and_map && places.isMissing([...HERE, "authorization", "user"])) {
     places.onValue(

@@ -6,7 +6,7 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
 import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
-import { block, key, listOrOne, scalar } from "../schema/schema.ts";
+import { block, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
 import { buildProxy, checkProxy, PROXY } from "./leaf-proxy.ts";
@@ -120,7 +120,10 @@ const INTEREST = {
 };
 
 const DIALING = {
-  disabled: key(flag(), "Keeps the entry but does not connect.", { default: false }),
+  disabled: key(flag(), "Keeps the entry but does not connect.", {
+    default: false,
+    touches: "opens or closes the connection to the hub",
+  }),
   no_randomize: key(flag(), "Tries the URLs in the order of the list instead of a random order.", {
     default: false,
     aliases: ["dont_randomize"],
@@ -167,7 +170,13 @@ export const REMOTE = block(
   },
 );
 
-export type LeafRemoteSettings = NonNullable<LeafSettings["remotes"]>[number];
+export type LeafRemoteSettings = ValueOf<typeof REMOTE>;
+
+/** A remote has no name, so its addresses and its account stand for it. */
+export function hubName(remote: LeafRemoteSettings): string {
+  const addresses = leafUrlsOf(remote).map(({ host, port }) => `${host}:${port}`);
+  return `${addresses.join(", ")} ${remote.account ?? GLOBAL_ACCOUNT}`;
+}
 
 export function checkRemotes(
   remotes: readonly LeafRemoteSettings[],

@@ -16,12 +16,12 @@ import {
   size,
   text,
 } from "../schema/kinds.ts";
-import { block, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
+import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { checkCompression, compressionOf, LEAF_COMPRESSION } from "./compression.ts";
 import { checkImporters, checkRepeatedRemotes } from "./leaf-duplicates.ts";
 import { WAIT } from "./leaf-proxy.ts";
-import { buildRemote, checkIsolation, checkRemotes, REMOTE } from "./leaf-remotes.ts";
+import { buildRemote, checkIsolation, checkRemotes, hubName, REMOTE } from "./leaf-remotes.ts";
 import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
 import { streamOf } from "./link-stream.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
@@ -104,12 +104,13 @@ const AUTHORIZATION = block(
       "Account for user or nkey, or for all leaf nodes if no login is configured (default: $G).",
     ),
     users: key(
-      list(USER, "a list of users", '[{user: edge, password: "..."}]'),
+      list(USER, "a list of users", '[{user: edge, password: "..."}]', ({ user = "" }) => user),
       "Users for leaf nodes, each with its account.",
     ),
     timeout: key(
       duration(HANDSHAKE_TIME),
       "Time limit for a leaf node to log in (default: 2s, with TLS tls.timeout plus 1s).",
+      { later: true },
     ),
   },
   UNSUPPORTED_LEAF_AUTHORIZATION,
@@ -122,25 +123,30 @@ const LISTENER = {
     "host or host:port that leaf nodes use to connect (default: the listen address).",
     { aliases: ["leafnode_advertise"] },
   ),
-  no_advertise: key(flag(), "Does not announce this server's address to leaf nodes.", { default: false }),
+  no_advertise: key(flag(), "Does not announce this server's address to leaf nodes.", {
+    default: false,
+    later: true,
+  }),
   authorization: key(
     AUTHORIZATION,
     "Logins for leaf nodes (default: the users in accounts and authorization).",
+    CHECKS_AGAIN,
   ),
-  tls: key(LEAF_TLS, "TLS settings for accepted leaf node connections."),
+  tls: key(LEAF_TLS, "TLS settings for accepted leaf node connections.", CHECKS_AGAIN),
   compression: key(
     LEAF_COMPRESSION,
     "S2 compression for accepted leaf nodes (default: s2_auto). Not used over WebSocket.",
+    { later: true },
   ),
   min_version: key(
     serverVersion(),
     "Minimum nats-server version of a leaf node, 2.8.0 or later (default: any version).",
-    { aliases: ["minimum_version"] },
+    { aliases: ["minimum_version"], later: true },
   ),
   isolate_leafnode_interest: key(
     flag(),
     "Does not report the interest of accepted leaf nodes to each other.",
-    { default: false, aliases: ["isolate"] },
+    { default: false, aliases: ["isolate"], later: true },
   ),
 };
 
@@ -150,11 +156,12 @@ export const LEAFNODES = block(
     reconnect: key(duration(WAIT), "Time between two connection attempts to a hub.", {
       default: "1s",
       aliases: ["reconnect_delay", "reconnect_interval"],
+      touches: "reconnects to all hubs",
     }),
     dial_timeout: key(
       duration(HANDSHAKE_TIME),
       "Time limit for the connection to a hub. A remote can have its own dial_timeout.",
-      { default: "1s" },
+      { default: "1s", touches: "reconnects to all hubs" },
     ),
     write_deadline: key(
       duration(WAIT),
@@ -169,8 +176,12 @@ export const LEAFNODES = block(
       "What happens to messages when the link to a leaf node or hub is slower than they come.",
     ),
     remotes: key(
-      list(REMOTE, "a list of hubs", '[{urls: ["nats://host:7422"]}]'),
+      list(REMOTE, "a list of hubs", '[{urls: ["nats://host:7422"]}]', hubName),
       "Hubs that this server connects to as a leaf node. Each entry connects one account.",
+      {
+        touches: "reconnects to the hub",
+        entries: { added: "connects to the hub", removed: "closes the connection to the hub" },
+      },
     ),
   },
   {

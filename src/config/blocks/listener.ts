@@ -5,6 +5,8 @@ import type { AdvertisedAddress, BoundAddress, ListenAddress } from "../schema/a
 import { count, host, listen, port } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 
+const MOVES = { touches: "keeps existing connections open" };
+
 /**
  * The keys of a listener that accepts `what`, a plural noun. Without a default port, the listener is disabled
  * unless the file has a port; the help then names the usual one.
@@ -17,9 +19,15 @@ export function listenerKeys<const P extends { default?: number }>(
   const usually = usualPort === undefined ? "" : `, usually ${usualPort}`;
   const absent = ofPort.default === undefined ? " (default: no listener)" : "";
   return {
-    host: key(host(), `Address to listen on for ${what} (default: ${LOOPBACK}).`, { aliases: ["net"] }),
-    port: key(port(), `Port to listen on for ${what}${usually}; -1 selects a free port${absent}.`, ofPort),
-    listen: key(listen(), `host:port to listen on for ${what}, instead of host and port.`),
+    host: key(host(), `Address to listen on for ${what} (default: ${LOOPBACK}).`, {
+      aliases: ["net"],
+      ...MOVES,
+    }),
+    port: key(port(), `Port to listen on for ${what}${usually}; -1 selects a free port${absent}.`, {
+      ...ofPort,
+      ...MOVES,
+    }),
+    listen: key(listen(), `host:port to listen on for ${what}, instead of host and port.`, MOVES),
     connection_rate: key(
       count("connections a second", { min: 1, max: 1_000_000 }),
       `Maximum number of new ${what} per second; others are closed (default: no limit).`,

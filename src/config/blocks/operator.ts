@@ -10,7 +10,7 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
 import { text } from "../schema/kinds.ts";
-import { choice, key, list, scalar, table } from "../schema/schema.ts";
+import { CHECKS_AGAIN, choice, key, list, scalar, table } from "../schema/schema.ts";
 import type { FileText } from "../schema/written.ts";
 import {
   type CallerTlsConfiguration,
@@ -86,6 +86,7 @@ export const OPERATOR_KEYS = {
   resolver_preload: key(
     PRELOAD,
     "Account JWTs by public key. A directory resolver keeps the newer of two versions.",
+    CHECKS_AGAIN,
   ),
   resolver_pinned_accounts: key(
     list(publicAccountKey(), "a list of public keys of accounts", "[AAAA...]"),

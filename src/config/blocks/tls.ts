@@ -130,7 +130,7 @@ export const GATEWAY_TLS = block(
     verify: key(
       flag(),
       "Gateways always verify each other's certificate. false is accepted with a warning.",
-      { default: true },
+      { default: true, withoutEffect: "gateways always verify" },
     ),
     verify_and_map: key(
       flag(),

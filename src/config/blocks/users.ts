@@ -60,7 +60,12 @@ const USER = block(
   },
 );
 
-export const USERS = list(USER, "a list of users", '[{user: alice, password: "..."}]');
+export const USERS = list(
+  USER,
+  "a list of users",
+  '[{user: alice, password: "..."}]',
+  ({ nkey, user = "" }) => nkey ?? user,
+);
 
 /** The default account of users, and the account of all clients if no users exist. nats-server's name. */
 export const GLOBAL_ACCOUNT = "$G";

@@ -4,7 +4,7 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { type Parsed, parseOrigin } from "../schema/address.ts";
 import { advertise, duration, flag, text } from "../schema/kinds.ts";
-import { block, choice, ignored, key, list, scalar } from "../schema/schema.ts";
+import { block, CHECKS_AGAIN, choice, ignored, key, list, scalar } from "../schema/schema.ts";
 import { checkListener, listenAddress, listenerKeys } from "./listener.ts";
 import { listOf } from "./permissions.ts";
 import {
@@ -63,7 +63,7 @@ export const WEBSOCKET = block(
     no_tls: key(flag(), "Accepts ws:// connections without TLS. Either no_tls or tls is required.", {
       default: false,
     }),
-    tls: key(WEBSOCKET_TLS, "TLS settings for wss:// connections."),
+    tls: key(WEBSOCKET_TLS, "TLS settings for wss:// connections.", CHECKS_AGAIN),
     compression: key(
       flag(),
       "Allows WebSocket compression (permessage-deflate) for clients that request it.",
@@ -83,6 +83,7 @@ export const WEBSOCKET = block(
     no_auth_user: key(
       text("a user name", "alice"),
       "User for WebSocket clients and leaf nodes without credentials (default: no_auth_user).",
+      CHECKS_AGAIN,
     ),
   },
   {

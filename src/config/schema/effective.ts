@@ -1,7 +1,7 @@
 // The effective configuration, with defaults and flags, under the keys of the file and without secrets.
 
 import { SETTINGS, type Settings } from "../config.ts";
-import { alternative, type Block, formOf, type Kind } from "./schema.ts";
+import { alternativeOf, type Kind } from "./schema.ts";
 
 const HIDDEN = "***";
 
@@ -22,9 +22,9 @@ export function withoutSecrets(text: string): string {
 function shown(value: unknown, kind: Kind): unknown {
   if (value === undefined || value === null) return value;
   const { secret, unit } = kind;
-  const chosen = alternative(kind, formOf(value));
+  const chosen = alternativeOf(kind, value);
   if (chosen.is === "list" && Array.isArray(value)) return value.map((entry) => shown(entry, chosen.entry));
-  if (chosen.is === "table" || (chosen.is === "block" && isBlock(value, chosen))) {
+  if (chosen.is === "table" || chosen.is === "block") {
     const kindOf = (name: string): Kind => (chosen.is === "table" ? chosen.entry : chosen.keys[name]!.kind);
     return Object.fromEntries(
       Object.entries(value).map(([name, inner]) => [name, shown(inner, kindOf(name))]),
@@ -34,11 +34,6 @@ function shown(value: unknown, kind: Kind): unknown {
   const address = addressOf(value);
   if (address !== null) return address;
   return secret ? HIDDEN : plain(value);
-}
-
-/** A single value, such as `resolver: MEMORY`, may be parsed into an object that looks like a block. */
-function isBlock(value: unknown, { keys }: Block): boolean {
-  return Object.keys(value as object).every((name) => Object.hasOwn(keys, name));
 }
 
 /** Returns `host:port` of a value that has both, without its credentials; null for other values. */

@@ -2,11 +2,18 @@
 // gets a finding and is replaced by its default or omitted, so that the other values can still be checked.
 
 import { isDeepStrictEqual } from "node:util";
-import { assert } from "../../lib/assert.ts";
 import type { Path, Place, Places } from "../finding.ts";
 import { type KnownKey, knownKey, reportOtherKey } from "./key-names.ts";
 import { nameProblem } from "./kinds.ts";
-import { alternative, type Block, type Kind, OTHER_KIND, readScalar, type Scalar } from "./schema.ts";
+import {
+  alternative,
+  type Block,
+  defaultOf,
+  type Kind,
+  OTHER_KIND,
+  readScalar,
+  type Scalar,
+} from "./schema.ts";
 import type {
   Environment,
   FileText,
@@ -178,13 +185,4 @@ export class SettingsReader {
     if (value === "" || /[\r\n]/.test(value)) return fail(`${file} must hold the secret in a single line`);
     return { is: "scalar", value, source: file, origin: file };
   }
-}
-
-/** Converts the default of a key, which is a single value or a list of them. */
-function defaultOf(kind: Kind, written: unknown): unknown {
-  if (written === undefined) return undefined;
-  if (kind.is === "list") return (written as readonly unknown[]).map((one) => defaultOf(kind.entry, one));
-  const outcome = readScalar(kind, written);
-  assert("value" in outcome, "the default of a key is valid");
-  return outcome.value;
 }

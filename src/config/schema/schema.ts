@@ -1,5 +1,6 @@
 // Building blocks of the schema: kinds of values, and blocks of keys.
 
+import { assert } from "../../lib/assert.ts";
 import type { Parsed } from "./address.ts";
 
 /** Bounds of a number, both inclusive. */
@@ -50,6 +51,8 @@ export interface Scalar<T = unknown> extends Typed<T> {
 interface List<T = unknown> extends Typed<T> {
   readonly is: "list";
   readonly entry: Kind;
+  /** Tells entries apart in the plan of a reload, without secrets. Absent: the list changes as a whole. */
+  readonly nameOf?: ((entry: never) => string) | undefined;
 }
 
 /** A map whose keys are chosen by the user, such as names of accounts. */
@@ -75,8 +78,23 @@ interface Choice<T = unknown> extends Typed<T> {
 
 export type Kind<T = unknown> = Scalar<T> | List<T> | Table<T> | Block<T> | Choice<T>;
 
+/** What a reload does with a changed key. A key without any of these has those of the key around it. */
+export interface ReloadRule {
+  /** A reload cannot apply the change. */
+  readonly restart?: true;
+  /** Existing connections keep the old value. */
+  readonly later?: true;
+  /** What the change does to connections; it continues "this applies at once and". */
+  readonly touches?: string;
+}
+
+/** For logins and TLS: a reload checks every connection again. */
+export const CHECKS_AGAIN = { touches: "closes connections that are no longer permitted" };
+
 /** What a key has beyond its kind and help. */
-interface KeyOptions {
+interface KeyOptions extends ReloadRule {
+  /** For a list or table: `touches` of an entry that is added or removed. */
+  readonly entries?: { readonly added: string; readonly removed: string };
   /** The value as written in YAML that an absent key has. */
   readonly default?: unknown;
   /** Other names of the key in nats-server. */
@@ -85,8 +103,6 @@ interface KeyOptions {
   readonly required?: string;
   /** Another key of the block, without which this one is an error. */
   readonly needs?: string;
-  /** A reload cannot apply a change of the key. */
-  readonly restart?: true;
   /** Why the key is accepted but has no effect; `check` warns about any value but the default. */
   readonly withoutEffect?: string;
 }
@@ -159,8 +175,13 @@ export function scalar<W extends WrittenType, T>(
   return { is: "scalar", types, read, ...note };
 }
 
-export function list<T>(entry: Kind<T>, wants: string, example: string): List<T[]> {
-  return { is: "list", entry, wants, example };
+export function list<T>(
+  entry: Kind<T>,
+  wants: string,
+  example: string,
+  nameOf?: (entry: T) => string,
+): List<T[]> {
+  return { is: "list", entry, wants, example, nameOf };
 }
 
 /** A list, or a single value that stands for a list of one. */
@@ -183,15 +204,20 @@ export function choice<K extends Kind>(of: readonly K[], note: KindNote): Choice
 
 type Form = "scalar" | "list" | "map";
 
-export function formOf(value: unknown): Form {
-  if (Array.isArray(value)) return "list";
-  return typeof value === "object" && value !== null ? "map" : "scalar";
-}
-
 /** Returns the option of a choice that has this form, or the kind itself if there is none. */
 export function alternative(kind: Kind, form: Form): Kind {
   if (kind.is !== "choice") return kind;
   return kind.of.find(({ is }) => (is === "block" || is === "table" ? "map" : is) === form) ?? kind;
+}
+
+/** The same for a value that has been read. */
+export function alternativeOf(kind: Kind, value: unknown): Kind {
+  if (Array.isArray(value)) return alternative(kind, "list");
+  if (typeof value !== "object" || value === null) return alternative(kind, "scalar");
+  const map = alternative(kind, "map");
+  // A single value may be read into an object, like `resolver: MEMORY`.
+  const isScalar = map.is === "block" && Object.keys(value).some((name) => !Object.hasOwn(map.keys, name));
+  return isScalar ? alternative(kind, "scalar") : map;
 }
 
 /**
@@ -211,4 +237,13 @@ export function readScalar(kind: Kind, value: unknown): Parsed<unknown> {
 /** Reports whether this single value is valid. */
 export function accepts(kind: Kind, value: unknown): boolean {
   return "value" in readScalar(kind, value);
+}
+
+/** Converts the default of a key, which is a single value or a list of them. */
+export function defaultOf(kind: Kind, written: unknown): unknown {
+  if (written === undefined) return undefined;
+  if (kind.is === "list") return (written as readonly unknown[]).map((one) => defaultOf(kind.entry, one));
+  const outcome = readScalar(kind, written);
+  assert("value" in outcome, "the default of a key is valid");
+  return outcome.value;
 }
