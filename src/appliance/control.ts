@@ -87,8 +87,8 @@ export class Control {
     return errorLines(this.reload()).join("\n") || null;
   }
 
-  /** What would change with this text instead of the file. */
-  plan(text: string): ReloadResult {
+  /** What a reload would change, with the current file or with this text instead. */
+  plan(text?: string): ReloadResult {
     return attempt(() => this.server.planOf(this.load(text)));
   }
 

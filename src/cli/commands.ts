@@ -55,11 +55,12 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: importFile,
   },
   plan: {
-    says: "Show what a reload with another configuration would change",
+    says: "Show what a reload of the running server would change",
     words: [],
     flags: [
-      { ...CONFIG, says: "New configuration" },
-      { names: ["--from"], takes: "file", says: `Running configuration (default: ${DEFAULT_FILE})` },
+      { ...CONFIG, says: "New configuration (default: the file of the server)" },
+      { names: ["--from"], takes: "file", says: "Compare with this file, without a server" },
+      ...BY_SOCKET,
     ],
     run: plan,
   },

@@ -1,19 +1,48 @@
-// `isthmus plan`: shows what a reload with another configuration would change.
+// `isthmus plan`: shows what a reload would change. It asks the running server, because only that knows the
+// configuration in use, its flags and its environment.
 
-import { loadConfiguration } from "../config/load.ts";
-import { planLine, planOf } from "../config/plan.ts";
-import { DEFAULT_FILE } from "./check.ts";
-import type { Invocation } from "./command.ts";
+import { ConfigurationError, type Finding } from "../config/finding.ts";
+import { isNatsConf, loadConfiguration, readText } from "../config/load.ts";
+import { type Change, planLine, planOf } from "../config/plan.ts";
+import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
+import { ServerClient } from "./server-client.ts";
 
-/** Exits with 0 if a reload can apply the change, 1 if a file is invalid or a restart is needed. */
-export function plan({ flags, environment }: Invocation, out: Out): number {
-  const { from = DEFAULT_FILE, config: to } = flags;
-  if (to === undefined) throw new Error("the new configuration is missing; write -c <file>");
-  const [before, after] = [from, to].map((file) => loadConfiguration(file, { environment }));
-  const changes = planOf(before!, after!);
+/** The answer to `POST /-/plan`, see docs/operate/admin.md. */
+type PlanAnswer = { changes: Change[] } | { findings: Finding[] } | { error: string };
+
+/** Exits with 0 if a reload can apply the changes, 1 if a file is invalid or a restart is needed. */
+export async function plan(invocation: Invocation, out: Out): Promise<number> {
+  const { from, json } = invocation.flags;
+  const changes = from === undefined ? await askServer(invocation) : compareFiles(from, invocation);
   const needsRestart = changes.some(({ effect }) => effect === "restart");
-  out.lines(changes.length === 0 ? ["no changes"] : changes.map(planLine), false);
-  if (needsRestart) out.line("A reload would reject this configuration; restart the server to apply it.");
-  return needsRestart ? 1 : 0;
+  if (json === "true") out.line(JSON.stringify({ changes, needs_restart: needsRestart }));
+  else {
+    out.lines(changes.length === 0 ? ["no changes"] : changes.map(planLine), false);
+    if (needsRestart) out.line("A reload would reject this configuration; restart the server to apply it.");
+  }
+  return needsRestart ? EXIT_REFUSED : 0;
+}
+
+/** Without `-c`, the server reads its own file again, as it would for a reload. */
+async function askServer({ flags }: Invocation): Promise<Change[]> {
+  const { config: file } = flags;
+  if (file !== undefined && isNatsConf(file)) {
+    throw new Error("only YAML can be sent to the server; omit -c for its own file, or write --from <file>");
+  }
+  const server = await ServerClient.find(flags);
+  server.requireAdmin();
+  // The line end tells an empty file from none.
+  const body = file === undefined ? null : `${readText(file)}\n`;
+  const answer = (await server.request("/-/plan", { method: "POST", body })).body as PlanAnswer;
+  if ("changes" in answer) return answer.changes;
+  if ("error" in answer) throw new Error(answer.error);
+  throw new ConfigurationError(answer.findings.map((one) => ({ ...one, file: file ?? one.file })));
+}
+
+function compareFiles(from: string, { flags, environment }: Invocation): Change[] {
+  const { config: to, admin } = flags;
+  if (to === undefined) throw new Error("--from needs the new configuration; write -c <file>");
+  if (admin !== undefined) throw new Error("--from and --admin cannot be combined");
+  return planOf(loadConfiguration(from, { environment }), loadConfiguration(to, { environment }));
 }

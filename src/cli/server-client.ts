@@ -62,9 +62,9 @@ export class ServerClient {
   /** Throws CommandError if the server cannot be reached. Returns a body that is not JSON as text. */
   async request(
     path: string,
-    { timeoutMillis = RESPONSE_MILLIS, method = "GET" } = {},
+    { timeoutMillis = RESPONSE_MILLIS, ...init }: RequestInit & { timeoutMillis?: number } = {},
   ): Promise<ServerResponse> {
-    const answer = await this.open(path, AbortSignal.timeout(timeoutMillis), method);
+    const answer = await this.open(path, AbortSignal.timeout(timeoutMillis), init);
     try {
       const text = await answer.text();
       const isJson = answer.headers.get("content-type")?.includes("json") === true;
@@ -82,9 +82,9 @@ export class ServerClient {
     throw new Error(`${this.address}: ${text || `status ${status}`}`);
   }
 
-  async open(path: string, signal: AbortSignal, method = "GET"): Promise<Response> {
+  async open(path: string, signal: AbortSignal, init: RequestInit = {}): Promise<Response> {
     try {
-      return await fetch(`${this.#base}${path}`, { ...this.#unix, method, signal, keepalive: false });
+      return await fetch(`${this.#base}${path}`, { ...this.#unix, ...init, signal, keepalive: false });
     } catch (error) {
       const why = causeOf(error as Error);
       const hint = this.address === DEFAULT_URL ? `; write --url URL, or ${SOCKET_FLAG}` : "";

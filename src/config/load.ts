@@ -100,7 +100,7 @@ export function writeNewFile(file: string, text: string): string | null {
  * nats-server ignores file extensions. Here .yaml, .yml and .json files, and files without an extension, are
  * YAML; all others use nats-server's syntax.
  */
-function isNatsConf(file: string): boolean {
+export function isNatsConf(file: string): boolean {
   const end = /[^./\\](\.[^./\\]+)$/.exec(file)?.[1] ?? "";
   return !["", ".yaml", ".yml", ".json"].includes(end.toLowerCase());
 }
@@ -114,7 +114,8 @@ function readFile(file: string): FileText {
   }
 }
 
-function readText(file: string): string {
+/** Throws ConfigurationError if the file cannot be read, is too large, or is not UTF-8. */
+export function readText(file: string): string {
   const outcome = readBounded(file, FILE_BYTES_MAX);
   if (typeof outcome === "string") throw unusable(file, outcome);
   try {

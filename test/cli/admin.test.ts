@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { IsthmusProcess, isthmus } from "../support/admin.ts";
+import { commandLine } from "../support/command-line.ts";
 import { guardProcesses, ServerProcess } from "../support/process.ts";
 import { until } from "../support/wait.ts";
 
@@ -140,6 +141,42 @@ describe("reload and plan", () => {
     const plan = await admin.json("/-/plan", { method: "POST", body: await Bun.file(admin.file).text() });
     expect(plan).toMatchObject([200, { needs_restart: true }]);
     expect((await admin.json("/varz"))[1]).toMatchObject({ max_payload: 1024 * 1024 });
+  });
+});
+
+describe("isthmus plan", () => {
+  const PAYLOAD = { exitCode: 0, stdout: "changed max_payload: this applies at once\n", stderr: "" };
+
+  test("shows what was edited in the file of the running server, and applies nothing", async () => {
+    const admin = await start();
+    const running = await Bun.file(admin.file).json();
+    const planned = (edit: object) => {
+      writeFileSync(admin.file, JSON.stringify({ ...running, ...edit }));
+      return commandLine(["plan", "--admin", admin.socket]);
+    };
+    expect(await planned({})).toMatchObject({ exitCode: 0, stdout: "no changes\n" });
+    expect(await planned({ max_payload: 2048 })).toEqual(PAYLOAD);
+    expect(await planned({ server_name: "other" })).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringContaining("server_name: this needs a restart"),
+    });
+    expect(await planned({ prot: 1 })).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining("prot: unknown key"),
+    });
+    expect((await admin.json("/varz"))[1]).toMatchObject({ max_payload: 1024 * 1024 });
+  });
+
+  test("compares another file with the running server, or with --from with a second file", async () => {
+    const admin = await start();
+    const file = join(dir, "new.yaml");
+    const ask = ["plan", "--admin", admin.socket, "-c"];
+    writeFileSync(file, JSON.stringify({ ...(await Bun.file(admin.file).json()), max_payload: 2048 }));
+    expect(await commandLine([...ask, file])).toEqual(PAYLOAD);
+    expect(await commandLine(["plan", "-c", file, "--from", admin.file])).toEqual(PAYLOAD);
+    writeFileSync(file, "prot: 1");
+    expect((await commandLine([...ask, file])).stderr).toStartWith(`${file}:1:1 prot: unknown key`);
+    expect((await commandLine([...ask, "nats.conf"])).stderr).toContain("write --from");
   });
 });
 
