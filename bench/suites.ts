@@ -7,6 +7,7 @@ import type { Report, SuiteOptions } from "./lib/report.ts";
 import { run as limits, text as limitsText } from "./limits/limits.ts";
 import { run as link, text as linkText } from "./link/link.ts";
 import { run as micro, text as microText } from "./micro/micro.ts";
+import { run as peers, text as peersText } from "./peers/peers.ts";
 import { run as request, text as requestText } from "./request/request.ts";
 import { run as soak, text as soakText } from "./soak/soak.ts";
 import { run as transition, text as transitionText } from "./transition/transition.ts";
@@ -68,6 +69,12 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     "a slow, metered or interrupted link between two regions (only if named)",
     link,
     linkText,
+    false,
+  ),
+  peers: suite(
+    "work that a peer can choose: cost, bound, and the wait of others (only if named)",
+    peers,
+    peersText,
     false,
   ),
   soak: suite("memory and latency of two instances over minutes (only if named)", soak, soakText, false),

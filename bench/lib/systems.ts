@@ -41,6 +41,8 @@ export interface SystemConfig {
   readonly gatewayKeys?: Readonly<Record<string, unknown>>;
   /** TLS blocks for clients and gateways, which then use TLS from the first byte. */
   readonly tls?: { readonly client?: Tls; readonly gateway?: Tls };
+  /** Top-level keys that replace those made from the other fields. */
+  readonly keys?: Readonly<Record<string, unknown>>;
   readonly ports: Ports;
   /** Number of processes of the appliance; default 1. */
   readonly processes?: number;
@@ -178,6 +180,7 @@ function configText(config: SystemConfig): string {
       ...(config.hub === undefined
         ? { gateway: gatewayBlock(config) }
         : { leafnodes: { remotes: [{ url: `nats://127.0.0.1:${config.hub}`, compression: "off" }] } }),
+      ...config.keys,
     },
     null,
     2,

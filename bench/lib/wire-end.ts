@@ -99,14 +99,19 @@ export class WireEnd {
   }
 }
 
-/** Dials a port of the loopback interface. */
-export async function dialWire(port: number): Promise<WireEnd> {
+/** Dials a port of the loopback interface. `onEnd` gets the connection before its first byte. */
+export async function dialWire(
+  port: number,
+  { isTls = false, onEnd = (_: WireEnd): void => {} } = {},
+): Promise<WireEnd> {
   let made: WireEnd | undefined;
   await Bun.connect<WireEnd>({
     hostname: "127.0.0.1",
     port,
+    tls: isTls && { rejectUnauthorized: false },
     socket: handlers((socket) => {
       made = new WireEnd(socket);
+      onEnd(made);
       return made;
     }),
   });

@@ -88,6 +88,8 @@ function suiteLines(report: Report): string[] {
     timesText(ratio),
   ]);
   const details = isEmpty === true ? undefined : SUITES[suite]?.text(report).trim();
+  // Without a comparison, the details are the report.
+  if (rows.length === 0 && details !== undefined) return [`## ${suite}`, "", "```text", details, "```", ""];
   return [
     `## ${suite}`,
     "",

@@ -1,0 +1,355 @@
+// The list of what a peer can make the message thread do: by a connection, a login, interest or a message.
+// A new kind of work gets a row here.
+
+import { randomBytes } from "node:crypto";
+import { parseCredentials } from "../../src/accounts/credentials.ts";
+import { signNonce } from "../../src/accounts/nkey.ts";
+import { Predictors } from "../../src/net/stream/compiled/predictor.ts";
+import { acknowledgeFrame, Frame } from "../../src/net/stream/frame.ts";
+import { Operator } from "../../test/support/operator.ts";
+import { scratchDir } from "../lib/process.ts";
+import { benchTls } from "../lib/tls.ts";
+import { connectLine, LOGIN, loggedIn, type Peer, type Peers, pieceFrame } from "./peer.ts";
+
+/** What differs from the usual server. */
+export interface ServerSetup {
+  /** Top-level keys of the configuration, and keys of its `leafnodes` block. */
+  readonly keys?: Record<string, unknown>;
+  readonly leafnodes?: object;
+  /** CONNECT fields of the client that watches. */
+  readonly watcher?: object;
+}
+
+export interface PeerWork {
+  readonly name: string;
+  /** How many of which unit the load asks for. The cost is given for one. */
+  readonly amount: readonly [count: number, unit: string];
+  /** What keeps this work from holding up others. */
+  readonly bound: string;
+  /** Goal for the time until all of it is done. */
+  readonly secondsMax?: number;
+  /** Starts the server and prepares the load. Returns the part that is measured. */
+  prepare(start: (setup?: ServerSetup) => Promise<Peers>, count: number): Promise<() => Promise<unknown>>;
+}
+
+const MB = 1_000_000;
+const INPUT = "input time of a turn";
+const OUTPUT = "output time of a turn";
+
+const times = <T>(count: number, make: (i: number) => Promise<T>): Promise<T[]> =>
+  Promise.all(Array.from({ length: count }, (_, i) => make(i)));
+const linesOf = (count: number, line: (i: number) => string): string =>
+  Array.from({ length: count }, (_, i) => `${line(i)}\r\n`).join("");
+const subscriptions = (count: number): string => linesOf(count, (i) => `SUB s.${Bun.hash(`${i}`)} ${i}`);
+/** Hexadecimal digits shrink to a half at best, and compressing them is slow. */
+const megabyte = (): string => `PUB big ${MB}\r\n${randomBytes(MB / 2).toHex()}`;
+
+/** Opens connections a hundred at a time, which no queue of the system drops. */
+async function many(count: number, open: () => Promise<Peer>): Promise<Peer[]> {
+  const peers: Peer[] = [];
+  while (peers.length < count) peers.push(...(await times(Math.min(100, count - peers.length), open)));
+  return peers;
+}
+
+/** Returns a load in which each of the peers sends the same lines at once. */
+function burst(peers: readonly Peer[], lines: string): () => Promise<unknown> {
+  const encoded = peers[0]!.encode(Buffer.from(lines));
+  return () => Promise.all(peers.map((peer) => peer.sync(encoded)));
+}
+
+/** A client publishes megabytes to receivers that `open` connects. */
+function megabytesTo(
+  receivers: number,
+  open: (peers: Peers) => Promise<Peer>,
+  setup?: ServerSetup,
+): PeerWork["prepare"] {
+  return async (start, count) => {
+    const peers = await start(setup);
+    const all = await many(receivers, () => open(peers));
+    const publish = burst([await peers.client()], linesOf(count / receivers, megabyte));
+    return () => Promise.all([publish(), ...all.map((peer) => peer.receives((count / receivers / 2) * MB))]);
+  };
+}
+
+/** Connections that `open` connects send these lines at once. */
+function burstOf(
+  senders: number,
+  open: (peers: Peers) => Promise<Peer>,
+  lines: (each: number) => string,
+  setup?: ServerSetup,
+): PeerWork["prepare"] {
+  return async (start, count) => {
+    const peers = await start(setup);
+    return burst(await many(senders, () => open(peers)), lines(count / senders));
+  };
+}
+
+const S2: ServerSetup = { leafnodes: { compression: "s2_best" } };
+
+export const WORK: readonly PeerWork[] = [
+  {
+    name: "connections open at once",
+    amount: [500, "connection"],
+    bound: "the system's queue of connections; connection_rate",
+    async prepare(start, count) {
+      const peers = await start();
+      return () => times(count, () => peers.greeted());
+    },
+  },
+  {
+    name: "TLS handshakes at once",
+    amount: [300, "handshake"],
+    bound: "tls.connection_rate_limit",
+    async prepare(start, count) {
+      const peers = await start({ leafnodes: { tls: { ...benchTls(), handshake_first: true } } });
+      return () => times(count, () => peers.greeted(peers.ports.leaf, true));
+    },
+  },
+  {
+    name: "WebSocket handshakes at once",
+    amount: [300, "handshake"],
+    bound: "16 KiB a request; connection_rate",
+    async prepare(start, count) {
+      const peers = await start();
+      return () => times(count, () => peers.webSocket());
+    },
+  },
+  {
+    name: "connections close at once, 100 subscriptions each",
+    amount: [500, "connection"],
+    bound: "300 subscriptions are removed in a turn",
+    async prepare(start, count) {
+      const [peers, lines] = [await start(), subscriptions(100)];
+      await many(count, () => peers.client(lines));
+      return async () => peers.close();
+    },
+  },
+  {
+    name: "logins with a wrong bcrypt password",
+    amount: [200, "login"],
+    bound: "other threads; 4,096 wait, addresses take turns",
+    async prepare(start, count) {
+      const password = await Bun.password.hash("right", { algorithm: "bcrypt", cost: 4 });
+      const keys = { accounts: { A: { users: [{ user: LOGIN.user, password }] } } };
+      const peers = await start({ keys, watcher: { ...LOGIN, pass: "right" } });
+      const all = await many(count, () => peers.greeted());
+      return () => {
+        for (const peer of all) peer.send(connectLine(LOGIN));
+        return Promise.all(all.map((peer) => peer.hears("Authorization Violation")));
+      };
+    },
+  },
+  {
+    name: "logins with a JWT and a signature",
+    amount: [500, "login"],
+    bound: `${INPUT}; 16 KiB a line`,
+    async prepare(start, count) {
+      const operator = await Operator.create(scratchDir());
+      const userOf = async (name: string, nats = {}) =>
+        parseCredentials(await operator.credentials(await operator.account(name), name, { nats }))!;
+      const { jwt, seed } = await userOf("load");
+      const watcher = { jwt: (await userOf("other", { bearer_token: true })).jwt };
+      const keys = { ...operator.config(), accounts: undefined, authorization: { timeout: 20 } };
+      const peers = await start({ keys, watcher });
+      const all = await many(count, () => peers.greeted());
+      const signatures = all.map(({ tail }) => signNonce(seed, /"nonce":"(.*?)"/.exec(tail)![1]!));
+      return () => Promise.all(all.map((peer, i) => loggedIn(peer, { jwt, sig: signatures[i] })));
+    },
+  },
+  {
+    name: "leaf nodes return together, plain",
+    amount: [300, "leaf node"],
+    bound: INPUT,
+    secondsMax: 2,
+    async prepare(start, count) {
+      const peers = await start();
+      return () => times(count, (i) => peers.leaf(`LS+ own.${i}\r\n`));
+    },
+  },
+  {
+    name: "leaf nodes return together, as streams",
+    amount: [300, "leaf node"],
+    bound: `${OUTPUT}; 1,000 streams`,
+    secondsMax: 2,
+    async prepare(start, count) {
+      const peers = await start();
+      return () => times(count, () => peers.stream());
+    },
+  },
+  {
+    name: "the same, and each gets 500 subjects",
+    amount: [300, "leaf node"],
+    bound: `${OUTPUT}; lists go in slices`,
+    async prepare(start, count) {
+      const peers = await start();
+      await peers.client(subscriptions(500));
+      return () => times(count, async () => (await peers.stream()).receives(4_000));
+    },
+  },
+  {
+    name: "leaf nodes get 10,000 subjects each",
+    amount: [100, "leaf node"],
+    bound: `${OUTPUT}; lists go in slices`,
+    async prepare(start, count) {
+      const peers = await start();
+      await peers.client(subscriptions(10_000));
+      return () => times(count, async () => (await peers.leaf()).receives(250_000));
+    },
+  },
+  {
+    name: "200 clients subscribe at once",
+    amount: [200_000, "SUB"],
+    bound: `256 lines a read; ${INPUT}`,
+    prepare: burstOf(200, (peers) => peers.client(), subscriptions),
+  },
+  {
+    name: "subscriptions go to 300 leaf nodes, and end",
+    amount: [2_000, "SUB"],
+    bound: INPUT,
+    async prepare(start, count) {
+      const peers = await start();
+      await many(300, () => peers.leaf());
+      const client = await peers.client();
+      const subscribe = burst([client], subscriptions(count));
+      return () => subscribe().then(() => client.end.end());
+    },
+  },
+  {
+    name: "new subjects match 4,096 wildcard patterns",
+    amount: [300, "message"],
+    bound: `${INPUT}; max_subscriptions`,
+    async prepare(start, count) {
+      const peers = await start();
+      const patternOf = (i: number): string =>
+        Array.from({ length: 12 }, (_, bit) => ((i >> bit) & 1 ? "*." : "a.")).join("");
+      await peers.client(linesOf(4_096, (i) => `SUB ${patternOf(i)}* workers ${i}`));
+      return burst(
+        [await peers.client()],
+        linesOf(count, (i) => `PUB ${patternOf(0)}${i} 0\r\n`),
+      );
+    },
+  },
+  {
+    name: "messages go to 10,000 subscriptions",
+    amount: [300, "message"],
+    bound: `${INPUT}; max_subscriptions`,
+    async prepare(start, count) {
+      const peers = await start();
+      await many(10, () => peers.client(linesOf(1_000, (i) => `SUB all ${i}`)));
+      return burst([await peers.client()], "PUB all 1\r\nx\r\n".repeat(count));
+    },
+  },
+  {
+    name: "traced messages",
+    amount: [10_000, "message"],
+    bound: INPUT,
+    prepare: burstOf(
+      10,
+      (peers) => peers.client(),
+      (each) => "HPUB a 32 32\r\nNATS/1.0\r\nNats-Trace-Dest: t\r\n\r\n\r\n".repeat(each),
+    ),
+  },
+  {
+    name: "refused messages, each with an error and a log line",
+    amount: [50_000, "message"],
+    bound: `${INPUT}; repeated log lines are only counted`,
+    prepare: burstOf(
+      10,
+      (peers) => peers.client(),
+      (each) => linesOf(each, (i) => `PUB _GR_.${i} 0\r\n`),
+    ),
+  },
+  {
+    name: "one message of 1 MB goes to 100 clients",
+    amount: [100, "MB"],
+    bound: "not divided: max_payload for each receiver",
+    prepare: megabytesTo(100, (peers) => peers.client("SUB big 1\r\n")),
+  },
+  {
+    name: "compressing for a WebSocket",
+    amount: [24, "MB"],
+    bound: `${OUTPUT}, in pieces of 64 KiB`,
+    prepare: megabytesTo(4, (peers) => peers.webSocket("SUB big 1\r\n")),
+  },
+  {
+    name: "compressing with s2_best",
+    amount: [8, "MB"],
+    bound: `${OUTPUT}, in blocks of 512 KiB or one message`,
+    prepare: megabytesTo(4, (peers) => peers.s2Leaf("LS+ big\r\n"), S2),
+  },
+  {
+    name: "compressing for streams",
+    amount: [24, "MB"],
+    bound: `${OUTPUT}, in pieces of 60 KiB`,
+    prepare: megabytesTo(4, (peers) => peers.stream("LS+ big\r\n"), {
+      leafnodes: { link: { compression: 9 } },
+    }),
+  },
+  {
+    name: "one WebSocket message inflates to 60 MB",
+    amount: [60, "MB"],
+    bound: "not divided: 64 MiB; 32 KiB before the login",
+    prepare: burstOf(
+      1,
+      (peers) => peers.webSocket(),
+      (each) => `PUB a ${MB}\r\n${"x".repeat(MB)}\r\n`.repeat(each),
+    ),
+  },
+  {
+    name: "S2 blocks expand a thousandfold",
+    amount: [500, "MB"],
+    bound: `${INPUT}; 4 MiB a block`,
+    prepare: burstOf(
+      5,
+      (peers) => peers.s2Leaf(),
+      (each) => `LMSG a ${MB}\r\n${"x".repeat(MB)}\r\n`.repeat(each),
+      S2,
+    ),
+  },
+  {
+    name: "predicted pieces expand 32-fold",
+    amount: [2_000, "piece"],
+    bound: `${INPUT}; 4 KiB a piece`,
+    async prepare(start, count) {
+      const peer = await (await start()).stream();
+      const predictor = new Predictors().open()!;
+      const plain = Buffer.from(`LMSG a 4000\r\n${"x".repeat(4_000)}\r\n`);
+      const frames = Array.from({ length: count }, () =>
+        pieceFrame(Frame.Predicted, predictor.encode(plain)),
+      );
+      return () => peer.sync(Buffer.concat(frames));
+    },
+  },
+  {
+    name: "frames of a stream that carry nothing",
+    amount: [1_000_000, "frame"],
+    bound: INPUT,
+    async prepare(start, count) {
+      const peer = await (await start()).stream();
+      const frame = acknowledgeFrame(0);
+      return () => peer.sync(Buffer.alloc(count * frame.length, frame));
+    },
+  },
+  {
+    name: "messages wait for 30 leaf nodes that are away",
+    amount: [600, "100 kB"],
+    bound: "256 MiB for all, beside the largest",
+    async prepare(start, count) {
+      const peers = await start();
+      await many(30, () => peers.stream("LS+ big\r\n"));
+      peers.close();
+      return burst([await peers.client()], `PUB big 100000\r\n${"x".repeat(100_000)}\r\n`.repeat(count));
+    },
+  },
+  {
+    name: "monitoring lists 50,000 subscriptions",
+    amount: [4, "request"],
+    bound: "documents are written in slices",
+    async prepare(start, count) {
+      const peers = await start();
+      await peers.client(subscriptions(50_000));
+      const url = `http://127.0.0.1:${peers.ports.monitor}/connz?subs=1`;
+      return () => times(count, async () => (await fetch(url)).bytes());
+    },
+  },
+];
