@@ -100,7 +100,8 @@ export class Peers {
   async webSocket(lines = ""): Promise<Peer> {
     const peer = await this.dial(this.ports.webSocket);
     peer.send(UPGRADE);
-    await peer.hears("permessage-deflate");
+    // The frame with INFO. Sent together with it, the PONG would be compressed.
+    await peer.hears("\r\n\r\n\xc2");
     peer.encode = deflatedFrame;
     return loggedIn(peer, LOGIN, lines);
   }

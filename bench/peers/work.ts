@@ -7,7 +7,7 @@ import { signNonce } from "../../src/accounts/nkey.ts";
 import { Predictors } from "../../src/net/stream/compiled/predictor.ts";
 import { acknowledgeFrame, Frame } from "../../src/net/stream/frame.ts";
 import { Operator } from "../../test/support/operator.ts";
-import { scratchDir } from "../lib/process.ts";
+import { scratchDir, until } from "../lib/process.ts";
 import { benchTls } from "../lib/tls.ts";
 import { connectLine, LOGIN, loggedIn, type Peer, type Peers, pieceFrame } from "./peer.ts";
 
@@ -108,7 +108,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "WebSocket handshakes at once",
     amount: [300, "handshake"],
-    bound: "16 KiB a request; connection_rate",
+    bound: `${OUTPUT}; 16 KiB a request; connection_rate`,
     async prepare(start, count) {
       const peers = await start();
       return () => times(count, () => peers.webSocket());
@@ -117,7 +117,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "connections close at once, 100 subscriptions each",
     amount: [500, "connection"],
-    bound: "300 subscriptions are removed in a turn",
+    bound: "subscriptions are removed for 2 ms in a turn",
     async prepare(start, count) {
       const [peers, lines] = [await start(), subscriptions(100)];
       await many(count, () => peers.client(lines));
@@ -274,7 +274,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "compressing with s2_best",
     amount: [8, "MB"],
-    bound: `${OUTPUT}, in blocks of 512 KiB or one message`,
+    bound: `${OUTPUT}, in pieces of 64 KiB`,
     prepare: megabytesTo(4, (peers) => peers.s2Leaf("LS+ big\r\n"), S2),
   },
   {
@@ -323,11 +323,14 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "frames of a stream that carry nothing",
     amount: [1_000_000, "frame"],
-    bound: INPUT,
+    bound: "1,024 in one read end the stream",
     async prepare(start, count) {
       const peer = await (await start()).stream();
       const frame = acknowledgeFrame(0);
-      return () => peer.sync(Buffer.alloc(count * frame.length, frame));
+      return () => {
+        peer.end.send(Buffer.alloc(count * frame.length, frame));
+        return until("the end of the stream", () => peer.end.closed !== null);
+      };
     },
   },
   {

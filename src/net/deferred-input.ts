@@ -37,6 +37,18 @@ export class DeferredInput {
     this.#end += chunk.length;
   }
 
+  /** Adds bytes before all others. */
+  unshift(chunk: Uint8Array): void {
+    if (chunk.length <= this.#at) {
+      this.#at -= chunk.length;
+      return this.#bytes.set(chunk, this.#at);
+    }
+    const later = this.take(this.length);
+    this.clear();
+    this.push(chunk);
+    this.push(later);
+  }
+
   /** Removes up to `bytes` bytes from the front. They are valid until the next push. */
   take(bytes: number): Uint8Array {
     const from = this.#at;

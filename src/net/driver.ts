@@ -8,12 +8,15 @@ import type { Egress } from "../sessions/common/egress.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
+import { DeferredLinks } from "./deferred-links.ts";
 import { Descriptors } from "./descriptors.ts";
 import { dialGateway } from "./gateway-dialer.ts";
+import { InputBudget } from "./input-budget.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
 import type { Link } from "./link.ts";
 import { DirectSocketReader, type TurnHost } from "./linux/direct-socket-reader.ts";
 import { Listener } from "./listener.ts";
+import { OutputBudget } from "./output-budget.ts";
 import { ConnectionRates, type ListenerKind } from "./rate-limit.ts";
 import { dialRoute } from "./route-dialer.ts";
 import type { LeafDialRequest, ServerCore } from "./server-core.ts";
@@ -37,12 +40,6 @@ const LATE_MILLIS = 250;
  *  write. */
 const LARGE_OUTPUT_BYTES = 256 * 1024;
 
-/** Maximum time a turn spends on deferred input, for all links together, in milliseconds. */
-const DEFERRED_READ_MILLIS = 2;
-
-/** Maximum number of links with deferred input. */
-const DEFERRED_LINKS_MAX = 100;
-
 /** An open listener that accepts connections once `use` is called. */
 export type StagedListener = Staged & { readonly port: number };
 
@@ -51,8 +48,9 @@ export class Driver implements TurnHost {
   readonly #listeners = new Map<ListenerKind, Listener>();
   #webSocket: WebSocketListener | null = null;
   readonly #systemTls = new TlsContext(SYSTEM_TLS);
-  /** Links with received bytes that are still to be processed, a slice each turn. */
-  readonly #deferred = new Set<Link>();
+  readonly #deferred = new DeferredLinks(this);
+  readonly #inputBudget: InputBudget;
+  readonly outputBudget: OutputBudget;
   /** Limits on connections per second, by listener. */
   readonly connectionRates = new ConnectionRates();
   readonly streams = new Streams(this);
@@ -70,7 +68,10 @@ export class Driver implements TurnHost {
     readonly clock: Clock,
     private tls: TlsSettings,
     readonly sockets: Sockets = SYSTEM_SOCKETS,
-  ) {}
+  ) {
+    this.#inputBudget = new InputBudget(clock);
+    this.outputBudget = new OutputBudget(clock);
+  }
 
   get core(): ServerCore {
     return this.#core;
@@ -252,6 +253,7 @@ export class Driver implements TurnHost {
     // Output that the flush itself produces (the next slice of a list) waits for the next turn, so that
     // messages can come in between.
     const count = list.length;
+    const begun = this.#deferred.isIdle ? null : this.clock.now();
     for (let i = 0; i < count; i++) {
       const egress = list[i]!;
       egress.dirty = false;
@@ -259,32 +261,15 @@ export class Driver implements TurnHost {
     }
     if (list.length === count) list.length = 0;
     else list.splice(0, count);
+    this.outputBudget.turn();
+    this.#inputBudget.renew();
     // Runs after the flush, so that no message waits for it.
-    if (this.#deferred.size > 0) this.#readDeferred();
+    if (begun !== null) this.#deferred.read(this.clock.now() - begun);
+    this.#inputBudget.renew();
     const isTidying = this.core.cleanup.step();
-    const hasMore = isTidying || list.length > 0 || this.#deferred.size > 0;
+    const hasMore = isTidying || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
     if (hasMore) this.planTurn();
     return hasMore;
-  }
-
-  /** Processes deferred input, beginning with the link that waited longest. */
-  #readDeferred(): void {
-    const until = this.clock.now() + DEFERRED_READ_MILLIS;
-    for (const link of [...this.#deferred]) {
-      if (this.clock.now() >= until) return;
-      link.drain(() => this.directReader.hasOtherInput(link));
-      this.#deferred.delete(link);
-      if (link.hasDeferredInput) {
-        this.#deferred.add(link);
-        continue;
-      }
-      if (link.isClosed) {
-        this.linkClosed(link, "Client Closed");
-        continue;
-      }
-      // A link that sent this much probably has more.
-      this.directReader.add(link);
-    }
   }
 
   /** Called after bytes came in over the link. */
@@ -295,9 +280,7 @@ export class Driver implements TurnHost {
   }
 
   deferRead(link: Link): void {
-    // Each of them may hold 512 KiB.
-    if (this.#deferred.size >= DEFERRED_LINKS_MAX) link.readAll();
-    else this.#deferred.add(link);
+    this.#deferred.add(link);
   }
 
   /** Flushes connections that have enough output for a full write, while it is in the processor's cache. */
@@ -313,9 +296,16 @@ export class Driver implements TurnHost {
       else {
         egress.dirty = false;
         link?.flush();
+        if (link?.isOutputQueued && egress.pendingBytes >= LARGE_OUTPUT_BYTES) this.#stallSenderTo(link);
       }
     }
     list.length = kept;
+  }
+
+  #stallSenderTo(receiver: Link): void {
+    const { reader } = this.#inputBudget;
+    const sender = reader === null ? undefined : this.#links.get(reader.egress);
+    if (sender !== undefined) this.#deferred.stall(sender, receiver);
   }
 
   /** Plans a flush after all ready sockets were read. */
@@ -334,6 +324,9 @@ export class Driver implements TurnHost {
   /** Connects a link with its session, whose output is flushed from now on. */
   bind(link: Link, session: Session): void {
     link.session = session;
+    link.inputBudget = this.#inputBudget;
+    link.outputBudget = this.outputBudget;
+    session.isOutOfTime = this.#inputBudget.isOver;
     if (session.egress.lanes !== null) this.#limitUnsent(link);
     this.#links.set(session.egress, link);
     this.planTurn();

@@ -113,6 +113,7 @@ export class Listener implements PortOwner {
 
   #accept(socket: Socket<Link>): void {
     const link = this.linkOf(socket);
+    link.isAccepted = true;
     socket.data = link;
     if (!this.#mayConnect(link, socket)) return;
     const address = addressOf(socket);

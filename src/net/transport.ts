@@ -22,6 +22,8 @@ export interface Transport {
   /** Stops reading until resume(); absent if that is not possible. */
   pause?(): void;
   resume?(): void;
+  /** For transports that compress: the bytes that they compress in one step. A write should offer no more. */
+  readonly pieceBytes?: number | undefined;
   /** Bytes on the wire so far, if they are not those that were written. */
   readonly wireBytes?: number;
   /** The socket below has room again; for transports that hold written bytes themselves. */

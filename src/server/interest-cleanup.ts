@@ -9,6 +9,8 @@ import { InterestKind } from "../sessions/common/kind.ts";
 
 /** Work units a turn, one unit for each place looked at: one or two milliseconds. */
 const TURN_WORK = 6_000;
+/** A row takes much longer if hundreds of leaf nodes must hear of it, so time limits a turn too. */
+const TURN_MILLIS = 2;
 /** Removing a row costs as much as looking at this many places. */
 const ROW_WORK = 20;
 const VISIT_WORK = 1;
@@ -24,6 +26,7 @@ export class InterestCleanup {
   readonly #ofRegions: PendingRemoval[] = [];
   /** Work units left in this turn. */
   #left = TURN_WORK;
+  #leftMillis = TURN_MILLIS;
 
   constructor(
     private readonly store: InterestStore,
@@ -83,6 +86,7 @@ export class InterestCleanup {
   /** Begins a new turn and does its share of the work. Returns whether there is more. */
   step(): boolean {
     this.#left = TURN_WORK;
+    this.#leftMillis = TURN_MILLIS;
     this.continueTurn();
     return !this.isIdle;
   }
@@ -90,11 +94,15 @@ export class InterestCleanup {
   /** Does the work that this turn still has time for. All connections that close in one turn share that
    *  time. */
   continueTurn(): void {
-    while (this.#left > 0 && !this.isIdle) {
+    if (this.isIdle) return;
+    const { clock } = this.log;
+    const until = clock.now() + this.#leftMillis;
+    while (this.#left > 0 && this.#leftMillis > 0 && !this.isIdle) {
       const queue = this.#pending.length > 0 ? this.#pending : this.#ofRegions;
       const work = this.#attempt(queue[0]!);
       if (work === 0) queue.shift();
       this.#left -= work;
+      if (work >= ROW_WORK) this.#leftMillis = until - clock.now();
     }
   }
 

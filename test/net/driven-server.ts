@@ -13,7 +13,7 @@ import { ALL_CLEAR } from "./fake-core.ts";
 const ADDRESS = { ip: "10.0.0.1", port: 1 };
 
 /** A connection whose peer reads everything at once. */
-class MemorySocket implements Transport {
+export class MemorySocket implements Transport {
   readonly link: Link;
   readonly written: Buffer[] = [];
   isPaused = false;
@@ -25,6 +25,7 @@ class MemorySocket implements Transport {
   ) {
     this.link = new Link(driver.clock, this);
     this.link.startStream = () => driver.streams.begin(this.link);
+    this.link.isAccepted = true;
     driver.bind(this.link, session);
   }
 

@@ -1,7 +1,7 @@
 // Whatever the transport and the kind of a connection, thousands of messages in one piece are not read in one
 // piece, nothing is lost or moved, and the end of the connection comes after them. Real core, real sockets.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -11,6 +11,7 @@ import { connect as connectTls } from "node:tls";
 import { constants, deflateRawSync } from "node:zlib";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Driver } from "../../src/net/driver.ts";
+import { InputBudget } from "../../src/net/input-budget.ts";
 import { TlsContext } from "../../src/net/tls/context.ts";
 import type { TlsSettings } from "../../src/net/tls/settings.ts";
 import type { WebSocketOptions } from "../../src/net/websocket/listener.ts";
@@ -24,6 +25,10 @@ import { ALL_CLEAR } from "./fake-core.ts";
 import { dialOf, tlsOf } from "./scripts.ts";
 
 setDefaultTimeout(30_000);
+
+// Only lines count here, whatever the machine's speed. turn-budgets.test.ts covers the time.
+const timeLimit = spyOn(InputBudget.prototype, "begin").mockImplementation(() => {});
+afterAll(() => timeLimit.mockRestore());
 
 const COUNT = 5_000;
 /** The share of a turn, and a little for what belongs to the login. */
@@ -109,13 +114,15 @@ function start(tls: TlsSettings = ALL_CLEAR): void {
   driver.core = isthmus.core;
   most = 0;
   let before = 0;
+  /** Time limits the deferred input of a turn, not a number of lines. */
+  let isInTurn = false;
   const { turn, flushLarge, received } = driver;
   const count = (): void => {
     most = Math.max(most, read() - before);
     before = read();
   };
   driver.flushLarge = (...bytes) => {
-    count();
+    if (!isInTurn) count();
     flushLarge.apply(driver, bytes);
   };
   driver.received = (...came) => {
@@ -123,7 +130,9 @@ function start(tls: TlsSettings = ALL_CLEAR): void {
     received.apply(driver, came);
   };
   driver.turn = () => {
+    isInTurn = true;
     const hasMore = turn.call(driver);
+    isInTurn = false;
     before = read();
     return hasMore;
   };

@@ -19,6 +19,9 @@ import { KeptBytes } from "./kept-bytes.ts";
 /** The peer learns at once that this many bytes arrived, and of fewer at the next tick. */
 const ACKNOWLEDGED_BYTES = 131_072;
 
+/** Maximum acknowledgements in one read that confirm nothing new. A peer sends one a second at most. */
+const IDLE_ACKNOWLEDGEMENTS_MAX = 1_024;
+
 /** Room for the largest frame and a few small ones. */
 const OUT_BYTES = PIECE_BYTES_MAX + 64;
 
@@ -31,6 +34,7 @@ export const ENDINGS = {
   refused: "the peer found a violation of the stream's protocol",
   frame: "the peer sent an unexpected frame",
   count: "the peer acknowledged bytes that were not sent, or fewer than before",
+  flood: "the peer repeats an acknowledgement without end",
   piece: "the peer sent a damaged piece",
 } as const;
 
@@ -76,6 +80,7 @@ export class ResumableStream {
   #asked: number | null = null;
   /** Bytes that arrived over the connection before, and come again over this one. */
   #repeated = 0;
+  #idleAcknowledgements = 0;
 
   /** `id`: 32 hexadecimal digits. */
   constructor(
@@ -262,6 +267,7 @@ export class ResumableStream {
   /** `isOwn`: the chunk stays valid after the call. */
   #read(chunk: Uint8Array, deliver: Deliver, isOwn = false): Ending | null {
     const connection = this.#connection;
+    this.#idleAcknowledgements = 0;
     for (let at = 0; at < chunk.length && connection === this.#connection; ) {
       // A few bytes can become many: pieces are decompressed only when the receiver takes them.
       if (this.isPaused) {
@@ -304,6 +310,7 @@ export class ResumableStream {
 
   #acknowledged(count: number): Ending | null {
     if (!this.#isEndOfFrame(count)) return "count";
+    if (count === this.#kept.from && ++this.#idleAcknowledgements > IDLE_ACKNOWLEDGEMENTS_MAX) return "flood";
     if (this.#state === "asking") this.#goOnFrom(count);
     else this.#kept.release(count);
     this.#state = "open";

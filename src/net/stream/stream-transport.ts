@@ -69,6 +69,7 @@ export class StreamTransport implements Transport, Carried {
   #isUnanswered: boolean;
   /** With frames, and with pieces that were sent again. */
   wireBytes = 0;
+  readonly pieceBytes = PLAIN_BYTES_MAX;
 
   constructor(
     id: string,

@@ -53,6 +53,7 @@ export function dialWebSocket(driver: Driver, request: LeafDialRequest, tls: Lea
   socket.onmessage = ({ data }: MessageEvent<ArrayBuffer | string>) => {
     const chunk = typeof data === "string" ? Buffer.from(data) : new Uint8Array(data);
     link.dataPart(chunk);
+    driver.flushLarge();
     driver.received(link, chunk.length);
   };
   socket.onerror = (event) => {

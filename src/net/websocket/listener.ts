@@ -142,9 +142,19 @@ class WebSocketLink extends Link {
     const isSecure = this.#tls?.secure ?? false;
     const request = readRequest(this.#request.slice(0, end), isSecure);
     if (request === null) return this.#refuse({ status: 400, why: "invalid HTTP request" });
-    const isEarly = this.#request.length > end + HEAD_END.length;
+    let isEarly = this.#request.length > end + HEAD_END.length;
     this.#request = "";
-    this.#check(request, isEarly);
+    this.input = () => {
+      isEarly = true;
+    };
+    this.driver.outputBudget.run(() => {
+      try {
+        if (!this.isClosed) this.#check(request, isEarly);
+      } catch (error) {
+        this.driver.core.world.log.unexpected("websocket handshake", error);
+        this.close("Internal Error");
+      }
+    });
   }
 
   #check(request: Request, isEarly: boolean): void {

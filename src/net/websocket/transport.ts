@@ -37,6 +37,10 @@ export class AcceptedWebSocket implements Transport {
     private readonly deflate: boolean,
   ) {}
 
+  get pieceBytes(): number | undefined {
+    return this.deflate ? MESSAGE_BYTES : undefined;
+  }
+
   write(buf: Uint8Array, from: number, length: number): number {
     let taken = 0;
     while (taken < length && this.#sendRest()) {
@@ -104,6 +108,8 @@ export class AcceptedWebSocket implements Transport {
 
 /** A dialed WebSocket. It has no drain event, so a timer checks for room while bytes are pending. */
 export class DialedWebSocket implements Transport {
+  /** Bun masks each message, and may compress it. */
+  readonly pieceBytes = MESSAGE_BYTES;
   #timer: Timer | null = null;
 
   constructor(

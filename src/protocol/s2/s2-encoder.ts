@@ -13,6 +13,9 @@ import {
   writeHead,
 } from "./s2-frame.ts";
 
+/** s2_best takes up to 0.1 µs a byte, more than ten times as long as the other levels. */
+const BEST_PIECE_BYTES = 64 * 1024;
+
 export class S2Encoder {
   /** Plain bytes received. */
   inBytes = 0;
@@ -25,6 +28,11 @@ export class S2Encoder {
     public level: S2Level,
     private readonly codec: S2Codec,
   ) {}
+
+  /** Bytes that take a few milliseconds at most. */
+  get pieceBytes(): number {
+    return this.level === "s2_best" ? BEST_PIECE_BYTES : S2_BLOCK_BYTES;
+  }
 
   /** Returns the maximum encoded size of `length` bytes. */
   maxBytes(length: number): number {

@@ -86,6 +86,8 @@ export function fastPathPlan(
   const isNamed = (name: Uint8Array): boolean =>
     from.kind === Kind.Client || isListed(frame, name, 0, name.length, long);
   const isBack = ({ session }: LeafTarget): boolean => from.kind === Kind.Leaf && isOfOrigin(session, from);
+  // Before any target is built: each message to a set without a plan comes here again.
+  if (plain.length + leafs.filter((leaf) => leaf.plain && !isBack(leaf)).length > TARGETS_MAX) return null;
   const subject = frame.buf.subarray(frame.subjectFrom, frame.subjectTo);
   const served = new Map<ServerTarget, Uint8Array[]>();
   const choices: { name: Uint8Array; clients: readonly Subscription[]; able: readonly ServerMember[] }[] = [];
@@ -93,6 +95,8 @@ export function fastPathPlan(
   let members = 0;
   for (const { name, members: clients, routes: elsewhere, leafs: behind } of queues) {
     if (!isNamed(name)) continue;
+    members += clients.length;
+    if (members > TARGETS_MAX) return null;
     if (elsewhere.length === 0 && clients.length > 0)
       groups.push(clients.map((member) => toClient(member, subject)));
     else {
@@ -133,12 +137,17 @@ export function fastPathPlan(
       .map((route) => toServer(route, subject, served.get(route) ?? [], origin)),
     ...gateways.flatMap((gateway) => toGateway(gateway, subject, isNamed)),
   ];
-  const all = [...targets, ...groups.flat()];
+  return usable({ targets, groups, mayEcho: source !== Source.Local && hasOwnResponses(set) }, source);
+}
+
+/** Returns the plan, and marks its subscriptions; null if the fast path cannot serve its targets. */
+function usable(plan: FastPathPlan, source: Source): FastPathPlan | null {
+  const all = [...plan.targets, ...plan.groups.flat()];
   // The remote cluster must be informed that there is no interest.
   if (source === Source.Gateway && all.length === 0) return null;
   if (all.length > TARGETS_MAX || all.some(isUnusual)) return null;
   for (const { subscription } of all) if (subscription !== null) subscription.onFastPath = true;
-  return { targets, groups, mayEcho: source !== Source.Local && hasOwnResponses(set) };
+  return plan;
 }
 
 /** Our hub, or the cluster beside a bridge, delivers a response itself before it comes back from a region. */

@@ -23,6 +23,8 @@ export const OFFERED_BYTES_MAX = 64 * 1024;
 
 /** An encoder between an output buffer and its transport, such as compression. */
 export interface Encoder {
+  /** Maximum bytes to encode in one step, during which all other connections wait. */
+  readonly pieceBytes: number;
   /** Returns the maximum encoded size of `length` bytes. */
   maxBytes(length: number): number;
   /** Encodes buf[from, to) into target at `at`, where there is room for maxBytes, and returns the new end.
@@ -165,6 +167,10 @@ export class Egress implements Block {
   /** Whether the transport has taken all protocol lines. */
   get areLinesSent(): boolean {
     return this.sentBytes >= this.#lineEnd;
+  }
+
+  get isEncoded(): boolean {
+    return this.#encoder !== null;
   }
 
   /** Encodes everything that is written from now on. Pending bytes are sent unchanged. */
@@ -319,13 +325,15 @@ export class Egress implements Block {
       if (this.to === this.from) return null;
       this.#seal();
     }
-    const block = this.#unseal();
-    const bytes = block.to - block.from;
+    const block = this.#sealed[0]!;
+    const bytes = Math.min(block.to - block.from, encoder.pieceBytes);
     const out: Block = { buf: NOTHING, base: -1, from: 0, to: 0, limit: 0 };
     const most = encoder.maxBytes(bytes);
     this.arena.acquire(out, most, most);
-    out.to = encoder.encode(block.buf, block.from, block.to, out.buf, out.from);
-    this.arena.release(block);
+    out.to = encoder.encode(block.buf, block.from, block.from + bytes, out.buf, out.from);
+    block.from += bytes;
+    if (block.from < block.to) this.#isFirstFixed = true;
+    else this.arena.release(this.#unseal());
     this.#encoded.push(out);
     this.#encodedOf = bytes;
     this.#sealedBytes -= bytes;

@@ -67,6 +67,7 @@ export abstract class ProtocolSession extends Session {
         this.onMessage(now);
         this.#tryFastPath(now);
       }
+      if (this.linesLeft !== Infinity && this.isOutOfTime()) this.linesLeft = 0;
     }
   }
 

@@ -93,6 +93,8 @@ export abstract class Session {
   readonly isLowPriority: boolean = false;
   /** How many more lines are read now. Only a caller that looks at `unread` and `undecoded` may set it. */
   linesLeft = Number.POSITIVE_INFINITY;
+  /** Asked after each line while `linesLeft` is set; true ends the reading in the same way. */
+  isOutOfTime = (): boolean => false;
   /** Whether more input may be decoded now. */
   protected readonly mayDecode = (): boolean => this.linesLeft > 0;
   /** Decoded input that the caller must pass to read(), before anything newer; null for none. */

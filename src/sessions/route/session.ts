@@ -179,6 +179,10 @@ export class RouteSession extends CompressibleSession {
     }
   }
 
+  override get isListed(): boolean {
+    return this.interestSender.isIdle;
+  }
+
   override flushed(now: Millis): void {
     super.flushed(now);
     if (this.closing === null && !this.interestSender.isIdle) this.interestSender.pump();

@@ -26,6 +26,7 @@ const LATE = 1_000;
 
 /** Puts the length before each piece, so that a piece that was cut or changed later cannot be decoded. */
 const FRAMES: Encoder = {
+  pieceBytes: 2 ** 20,
   maxBytes: (length) => length + HEAD_BYTES,
   encode(buf, from, to, target, at) {
     new DataView(target.buffer, target.byteOffset).setUint32(at, to - from);

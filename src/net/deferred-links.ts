@@ -1,0 +1,81 @@
+// The links whose input waits for a later turn, and the order in which they read it.
+
+import type { Millis } from "../lib/clock.ts";
+import { HELD_BYTES_MAX } from "../lib/limits.ts";
+import { FIRST_PIECE_BYTES } from "./deferred-input.ts";
+import type { Driver } from "./driver.ts";
+import { INPUT_MILLIS } from "./input-budget.ts";
+import type { Link } from "./link.ts";
+
+/** Usual time of a turn for deferred input, for all links together. */
+const READ_MILLIS: Millis = 2;
+
+/** With this many links, further strangers may not leave much input here. A link can hold 512 KiB. */
+const CROWD = 100;
+
+/** Maximum time for which a sender waits for a receiver after one read. Deflate takes half as long for what
+ *  one read brings. Longer waits would let one client stop the messages of a whole region. */
+const STALL_MILLIS: Millis = 40;
+
+export class DeferredLinks {
+  /** The first one has waited longest. */
+  readonly #links = new Set<Link>();
+  /** By sender. */
+  readonly #stalls = new Map<Link, { readonly receiver: Link; readonly until: Millis }>();
+
+  constructor(private readonly driver: Driver) {}
+
+  get isIdle(): boolean {
+    return this.#links.size === 0;
+  }
+
+  add(link: Link): void {
+    if (this.#links.size >= CROWD && link.isStranger && link.unreadBytes > HELD_BYTES_MAX)
+      link.session!.refuse("Protocol Violation", "too much input before the login");
+    this.#links.add(link);
+  }
+
+  /** Pauses a sender while the output that it caused waits for this thread. It would otherwise outrun the
+   *  compression, and make a slow consumer of a receiver that reads everything at once. */
+  stall(sender: Link, receiver: Link): void {
+    const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
+    this.#stalls.set(sender, { receiver, until });
+    sender.pauseInput();
+    this.driver.directReader.remove(sender);
+    this.#links.add(sender);
+  }
+
+  /** Reads for a short time. `flushMillis` is the time that the output of this turn took. Input gets as much
+   *  if it can: with a thousand receivers, less would mean a system call for every few messages. */
+  read(flushMillis: Millis): void {
+    const { clock } = this.driver;
+    const millis = Math.min(flushMillis, INPUT_MILLIS);
+    const until = clock.now() + Math.max(READ_MILLIS, millis);
+    for (const link of [...this.#links]) {
+      const now = clock.now();
+      // A few lines of a peer that has logged in do not queue behind the floods of others.
+      const isShort = link.unreadBytes <= FIRST_PIECE_BYTES && !link.isStranger;
+      if ((now < until || isShort) && !this.#isStalled(link, now)) this.#drain(link, millis);
+    }
+  }
+
+  #isStalled(link: Link, now: Millis): boolean {
+    const stall = this.#stalls.get(link);
+    if (stall?.receiver.isOutputQueued && now < stall.until) return true;
+    this.#stalls.delete(link);
+    return false;
+  }
+
+  #drain(link: Link, millis: Millis): void {
+    const { driver } = this;
+    link.drain(() => driver.directReader.hasOtherInput(link), millis);
+    // Now, or the next connection that reads would wait for this output.
+    driver.flushLarge();
+    this.#links.delete(link);
+    if (link.hasDeferredInput) return void this.#links.add(link);
+    this.#stalls.delete(link);
+    if (link.isClosed) driver.linkClosed(link, "Client Closed");
+    // A link that sent this much probably has more.
+    else driver.directReader.add(link);
+  }
+}

@@ -1,0 +1,181 @@
+// Work that peers choose is divided into turns. Here the clock advances by the work itself: a millisecond for
+// each write of a socket, or for each line that a session reads.
+
+import { expect, spyOn, test } from "bun:test";
+import { constants, inflateRawSync } from "node:zlib";
+import { acknowledgeFrame, Frame } from "../../src/net/stream/frame.ts";
+import { AcceptedWebSocket } from "../../src/net/websocket/transport.ts";
+import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
+import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
+import { connectOf } from "../support/test-server.ts";
+import { DrivenServer, type MemorySocket } from "./driven-server.ts";
+
+const PAYLOAD = "0123456789".repeat(100_000);
+const PUBLISH = `PUB big ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`;
+const STREAM = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression: 1, isMetered: false };
+
+class SlowServer extends DrivenServer {
+  readonly #work = (): void => void this.server.now++;
+
+  constructor() {
+    super({ leaf: { stream: STREAM } });
+  }
+
+  slowWrites(socket: MemorySocket): MemorySocket {
+    socket.take();
+    socket.onWrite = this.#work;
+    return socket;
+  }
+
+  slowLines(socket: MemorySocket): MemorySocket {
+    socket.session.observe({ read: this.#work, written() {} });
+    return socket;
+  }
+
+  webSocket(): MemorySocket {
+    const socket = this.slowWrites(this.client("SUB big 1\r\n"));
+    socket.link.transport = new AcceptedWebSocket(socket, true);
+    return socket;
+  }
+
+  /** Runs `act` and all turns that follow. Returns the longest time in which no socket was read. */
+  longestTurn(act: () => void): number {
+    let [longest, since] = [0, this.server.now];
+    act();
+    for (let hasMore = true; hasMore; since = this.server.now) {
+      hasMore = this.driver.turn();
+      longest = Math.max(longest, this.server.now - since);
+    }
+    return longest;
+  }
+}
+
+function inflated(frames: readonly Buffer[]): string {
+  const payloads = frames.map((frame) => frame.subarray(frame[1] === 126 ? 4 : 2));
+  return payloads.map((one) => inflateRawSync(one, { finishFlush: constants.Z_SYNC_FLUSH })).join("");
+}
+
+test("compressed WebSockets share the output time of a turn, and get every byte", () => {
+  const hub = new SlowServer();
+  const [publisher, sockets] = [hub.client(), Array.from({ length: 12 }, () => hub.webSocket())];
+  expect(hub.longestTurn(() => publisher.send(PUBLISH))).toBe(10);
+  for (const { written } of sockets)
+    expect(inflated(written) === `MSG big 1 1000000\r\n${PAYLOAD}\r\n`).toBe(true);
+});
+
+test("so do streams", () => {
+  const hub = new SlowServer();
+  const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.stream("LS+ big\r\n"))];
+  expect(hub.longestTurn(() => publisher.send(PUBLISH, PUBLISH))).toBe(10);
+  expect(leaf.session.egress.pendingBytes).toBe(0);
+});
+
+test("s2_best compresses a large message in parts, and nothing gets between them", () => {
+  const hub = new SlowServer();
+  const [publisher, leaf] = [hub.client(), hub.leaf()];
+  leaf.send(`${connectOf("S")}\r\nLS+ big\r\n`);
+  hub.settle();
+  const { codec, buffers } = hub.server.core.s2;
+  hub.slowWrites(leaf).session.egress.encodeWith(new S2Encoder("s2_best", codec));
+  publisher.send(PUBLISH, PUBLISH);
+  expect(leaf.written.length).toBe(5);
+  hub.server.now += 100;
+  leaf.send("PING\r\n");
+  hub.settle();
+  let text = "";
+  new S2Decoder(2 ** 20, codec, buffers).feed(Buffer.concat(leaf.written), (plain) => {
+    text += Buffer.from(plain);
+  });
+  expect(text.replaceAll(PAYLOAD, "…")).toBe("LMSG big 1000000\r\n…\r\nPONG\r\nLMSG big 1000000\r\n…\r\n");
+});
+
+test("a publisher waits for the compression that it causes, and other clients do not", () => {
+  const hub = new SlowServer();
+  const [publisher, other] = [hub.client(), hub.client(), hub.webSocket()];
+  publisher.send(PUBLISH);
+  other.send("PING\r\n");
+  hub.driver.turn();
+  expect([publisher.isPaused, other.isPaused, other.take()]).toEqual([true, false, "PONG\r\n"]);
+  hub.settle();
+  expect(publisher.isPaused).toBe(false);
+});
+
+test("receivers cannot stop a publisher for long", () => {
+  const hub = new SlowServer();
+  const [publisher, sockets] = [hub.client(), Array.from({ length: 12 }, () => hub.webSocket())];
+  const from = hub.server.now;
+  publisher.send(PUBLISH);
+  while (publisher.isPaused) hub.driver.turn();
+  expect(hub.server.now - from).toBe(45);
+  expect(sockets.every(({ session }) => session.egress.pendingBytes > 0)).toBe(true);
+});
+
+test("slow lines end a turn early, and arrive whole and in order", () => {
+  const hub = new SlowServer();
+  const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.slowLines(hub.client())];
+  const payloads = Array.from({ length: 300 }, (_, i) => `${i}`.repeat(i % 7 === 0 ? 1_500 : 1));
+  const lines = (verb: string): string =>
+    payloads.map((one) => `${verb} ${one.length}\r\n${one}\r\n`).join("");
+  expect(hub.longestTurn(() => publisher.send(lines("PUB a")))).toBeLessThanOrEqual(10);
+  expect(subscriber.take()).toBe(lines("MSG a 1"));
+});
+
+test("however many connections have deferred input, each reads one slow line beyond the time of a turn", () => {
+  const hub = new SlowServer();
+  const other = hub.slowLines(hub.client());
+  const clients = Array.from({ length: 110 }, () => hub.slowLines(hub.client()));
+  const from = hub.server.now;
+  for (const client of clients) client.send("PING\r\n".repeat(300));
+  expect(hub.server.now - from).toBe(5 + 109);
+  other.send("PING\r\nPING\r\n");
+  for (let i = 0; i < 2; i++) hub.driver.turn();
+  expect(other.take()).toBe("PONG\r\nPONG\r\n");
+});
+
+test("logins wait for a turn that has time, and their streams miss nothing", () => {
+  const hub = new SlowServer();
+  const leafs = Array.from({ length: 60 }, () => hub.slowLines(hub.leaf()));
+  const subject = "a".repeat(3_000);
+  const logIn = (): void => {
+    for (const leaf of leafs) leaf.send(hub.streamLogin(`LS+ ${subject}\r\n`));
+  };
+  const rows = hub.server.core.store.rows();
+  expect(hub.longestTurn(logIn)).toBeLessThanOrEqual(20);
+  expect(hub.server.core.store.rows() - rows).toBe(60);
+  expect(leafs.filter(({ isPaused }) => isPaused).length).toBe(0);
+});
+
+test("at most 100 connections keep much input for later before they log in", () => {
+  const hub = new SlowServer();
+  const strangers = Array.from({ length: 103 }, () => hub.stranger());
+  for (const stranger of strangers) stranger.send("PONG\r\n".repeat(20_000));
+  expect(strangers.filter(({ session }) => session.closing === null).length).toBe(100);
+});
+
+test("a stream ends if its peer floods it with acknowledgements of nothing", () => {
+  const leaf = new SlowServer().stream();
+  const repeated = (count: number): Buffer => Buffer.alloc(count * 9, acknowledgeFrame(0));
+  for (let i = 0; i < 3; i++) leaf.send(repeated(1_000));
+  expect(leaf.session.closing).toBeNull();
+  leaf.send(repeated(2_000));
+  expect([leaf.session.closing, leaf.written.at(-1)![0]]).toEqual(["Protocol Violation", Frame.End]);
+});
+
+test("removing the interest of a closed connection stops when it has taken 2 ms", () => {
+  const hub = new SlowServer();
+  const leaf = hub.stream();
+  const client = hub.client(Array.from({ length: 50 }, (_, i) => `SUB s.${i} ${i}\r\n`).join(""));
+  leaf.session.observe({ read() {}, written: () => void hub.server.now++ });
+  const rows = hub.server.core.store.rows();
+  expect(hub.longestTurn(() => client.cut())).toBe(4);
+  expect(rows - hub.server.core.store.rows()).toBe(50);
+});
+
+test.each(["", "workers "])("no fast path is prepared for too many subscriptions: SUB a %s", (group) => {
+  const hub = new DrivenServer({ fastPath: true });
+  hub.client(Array.from({ length: 300 }, (_, i) => `SUB a ${group}${i}\r\n`).join(""));
+  const publisher = hub.client();
+  using prefixes = spyOn(Buffer, "concat");
+  publisher.send("PUB a 0\r\n\r\n".repeat(10));
+  expect(prefixes.mock.calls.length).toBeLessThan(10);
+});
