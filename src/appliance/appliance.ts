@@ -236,10 +236,10 @@ export class Appliance {
   /** Lets standbys take over. Resolves with the accounts in which one did. */
   async yieldToStandby(why: string): Promise<readonly string[]> {
     const leafs = this.core?.leafs;
-    const accounts = leafs?.yieldToStandby(why) ?? [];
+    const accounts = leafs?.standby.yieldToStandby(why) ?? [];
     const until = this.#clock.now() + YIELD_MILLIS_MAX;
     this.#driver.planTurn();
-    while (leafs?.isLeaving === true && this.#clock.now() < until) await Bun.sleep(YIELD_LOOK_MILLIS);
+    while (leafs?.standby.isLeaving === true && this.#clock.now() < until) await Bun.sleep(YIELD_LOOK_MILLIS);
     return accounts;
   }
 

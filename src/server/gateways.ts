@@ -102,7 +102,7 @@ export class Gateways implements GatewayHost {
       if (gone.includes(gateway) || !same) session.close("Configuration Changed");
     }
     for (const session of this.outbounds) this.#renew(session, before, now);
-    this.core.leafs?.regionsChanged();
+    this.core.leafs?.standby.regionsChanged();
   }
 
   /** Logs in again if our login has changed. Else the connection would be closed as soon as the region no
@@ -283,7 +283,7 @@ export class Gateways implements GatewayHost {
   reachabilityChanged(): void {
     this.distanceMeasured();
     this.core.generations.moved();
-    this.core.leafs?.regionsChanged();
+    this.core.leafs?.standby.regionsChanged();
   }
 
   distanceMeasured(): void {
@@ -294,7 +294,7 @@ export class Gateways implements GatewayHost {
 
   inboundPinged(session: GatewayInbound, now: Millis): void {
     const { leafs, world } = this.core;
-    const delay = leafs?.hasStandby === true ? this.takeovers.pongDelayOf(session, now) : 0;
+    const delay = leafs?.standby.hasStandby === true ? this.takeovers.pongDelayOf(session, now) : 0;
     if (delay === 0) return session.egress.text("PONG\r\n");
     session.heartbeat.answerAt(now + delay);
     world.wakeIn?.(delay);
@@ -329,7 +329,7 @@ export class Gateways implements GatewayHost {
     this.core.world.log.info(`${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`, fields);
     this.usage.count(session);
     this.core.ended("gateways", session, reason, now);
-    if (session.ready) this.core.leafs?.regionsChanged();
+    if (session.ready) this.core.leafs?.standby.regionsChanged();
     // Cache entries still refer to the session for a while.
     session.accounts.clear();
   }

@@ -1,4 +1,4 @@
-// The leaf node connections of the appliance, by account, and the calls that their sessions make.
+// The leaf node connections of the server, by account, and the calls that their sessions make.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Credentials, LoginAnswer } from "../accounts/login.ts";
@@ -6,12 +6,10 @@ import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
 import type { LeafConnect } from "../protocol/leaf-documents.ts";
-import type { RegionLink } from "../sessions/common/choice.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { isPlain, type StreamOptions } from "../sessions/common/stream.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../sessions/leaf/host.ts";
-import { type Mark, type RegionServers, regionsIn } from "../sessions/leaf/marks.ts";
 import {
   gatewayOf,
   type LeafListenOptions,
@@ -28,6 +26,7 @@ import { DuplicateLinks } from "./duplicate-links.ts";
 import type { AskPassword } from "./password-checks.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
 import { admitted } from "./review-users.ts";
+import { Standby } from "./standby.ts";
 
 /** Characters after `$LDS.`. */
 const LOOP_CHARACTERS = 22;
@@ -38,6 +37,7 @@ const STREAM_LEAFS_MAX = 500;
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
   readonly remotes: LeafRemotes;
+  readonly standby: Standby;
   readonly duplicates: DuplicateLinks;
   /** Connections by id, until their last interest row is removed. */
   readonly #byId = new Map<number, LeafSession>();
@@ -48,14 +48,12 @@ export class Leafs implements LeafHost {
   /** This server's loop detection subject in each account. Source: leafnode.md §6. */
   readonly #loopSubjects = new Map<number, Uint8Array>();
 
-  /** The regions of another server about which the log has a warning. */
-  #otherRegions = "";
-
   constructor(
     private readonly core: Core,
     private options: LeafOptions,
   ) {
     this.remotes = new LeafRemotes(core.world, options.remotes);
+    this.standby = new Standby(core, this.remotes);
     this.duplicates = new DuplicateLinks(core, this.remotes);
   }
 
@@ -172,27 +170,6 @@ export class Leafs implements LeafHost {
     return subject;
   }
 
-  regionServers(account: number): RegionServers {
-    return this.core.gateways?.regions.serversOf(account) ?? new Map();
-  }
-
-  missingRegions(): number {
-    return this.core.gateways?.regions.missing ?? 0;
-  }
-
-  get configuredRegions(): string {
-    return this.core.gateways?.regions.digest ?? "";
-  }
-
-  compareRegions({ appliance, gateway, signal }: Mark): void {
-    const regions = regionsIn(signal);
-    const isSame = this.core.gateways?.regions.areSame(regions, gateway) !== false;
-    if (isSame || regions === this.#otherRegions) return;
-    this.#otherRegions = regions;
-    const text = `"${appliance}" is beside the same cluster, but has other regions in gateway.gateways`;
-    this.core.world.log.warn(`${text}: list the same ones on both servers, or a takeover cuts some off`);
-  }
-
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer {
     const { operator } = this.core;
     if (operator !== null) return operator.login(asked, from);
@@ -226,17 +203,10 @@ export class Leafs implements LeafHost {
     this.core.system.loggingIn(session);
   }
 
-  /** Called when servers of other regions connect or disconnect. */
-  regionsChanged(): void {
-    for (const { session } of this.remotes.all) {
-      if (session?.ready === true || session?.isStandby === true) session.regionsChanged();
-    }
-  }
-
   /** A leaf node whose cluster is also reached by a gateway closes a loop: `$LDS` interest does not cross
    *  gateways. */
   gatewayJoined(cluster: string): void {
-    this.regionsChanged();
+    this.standby.regionsChanged();
     for (const link of this.all) {
       const isRing =
         link.ready &&
@@ -264,58 +234,6 @@ export class Leafs implements LeafHost {
   leafResumed(session: LeafSession, now: Millis): void {
     this.duplicates.joined(session);
     this.remotes.resumed(session, now);
-  }
-
-  get hubConnections(): number {
-    return this.remotes.all.length;
-  }
-
-  mayHandOver(account: number, heir = ""): boolean {
-    const { core } = this;
-    if (core.gateways?.regions.hasSubscribers(heir, account) === true) return false;
-    const links = this.leafsOf(account);
-    const hasOwn =
-      links.some(({ solicited }) => !solicited) || [...core.clients.all].some((c) => c.account === account);
-    const hasRoutes = (core.options.route ?? null) !== null;
-    return !hasOwn && !hasRoutes && !core.isSystem(account) && core.traffic.streamsOf(account) === undefined;
-  }
-
-  get inbounds(): Iterable<RegionLink> {
-    return this.core.inbounds;
-  }
-
-  joins(session: LeafSession, mark: Mark): void {
-    const remote = this.remotes.remoteOf(session);
-    if (remote === undefined) return;
-    remote.pair.awaited = { mark, hubsLeft: remote.urls.order.length };
-  }
-
-  /** Lets the standbys of hub connections take over, and returns their accounts. The connections stay open
-   *  until then. */
-  yieldToStandby(why: string): readonly string[] {
-    const yielding = this.remotes.all.filter(({ session }) => session?.hasStandby === true);
-    for (const { session } of yielding) session?.handOver(why, this.core.now());
-    return yielding.map(({ options }) => options.account);
-  }
-
-  /** Whether this server is active in an account and has a standby there. */
-  get hasStandby(): boolean {
-    return this.remotes.all.some(({ session }) => session?.hasStandby === true);
-  }
-
-  /** Whether a standby is taking over. */
-  get isLeaving(): boolean {
-    return this.remotes.all.some(({ session }) => session?.isLeaving === true);
-  }
-
-  takesOver({ gateway }: Mark): void {
-    this.core.gateways?.takeovers.replace(gateway, this.core.now());
-  }
-
-  replaceSilent(session: LeafSession, active: Mark): void {
-    const remote = this.remotes.remoteOf(session);
-    if (remote !== undefined) this.remotes.replace(remote, active);
-    this.core.gateways?.takeovers.closeSilent(active.gateway, this.core.now());
   }
 
   payloadRefused(session: LeafSession): void {

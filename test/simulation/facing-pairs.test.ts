@@ -30,7 +30,7 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))(
       const { sent } = world;
       const before = HOMES.map((home) => activeOf(world, home));
       for (const active of before) {
-        expect(active.server.core.leafs!.yieldToStandby("test")).toEqual(["$G"]);
+        expect(active.server.core.leafs!.standby.yieldToStandby("test")).toEqual(["$G"]);
         world.run(delay);
       }
       world.run(4_000);

@@ -42,7 +42,7 @@ const FAULTS: Record<string, (world: PairWorld) => void> = {
     world.cut(hub, false);
   },
   "the active one hands over": (world) => {
-    world.active.server.core.leafs!.yieldToStandby("test");
+    world.active.server.core.leafs!.standby.yieldToStandby("test");
   },
 };
 

@@ -150,7 +150,7 @@ export class HandOver {
   /** Follows the last change on its way to all servers of the cluster and the regions. */
   #isChangeKnown(now: Millis): boolean {
     const { hub, host } = this.context;
-    const regions = [...host.inbounds];
+    const regions = [...host.standby.inbounds];
     const isLate = now >= this.#patienceUntil;
     // The hub needs every list to its end: the next change begins another one in its place.
     if (this.#change === "written") {
@@ -191,6 +191,6 @@ export class HandOver {
 
   #tellRegions(what: GroupChange): void {
     const { host, hub } = this.context;
-    for (const region of host.inbounds) region.tellAs(hub.account, this.#choice.id, what);
+    for (const region of host.standby.inbounds) region.tellAs(hub.account, this.#choice.id, what);
   }
 }

@@ -13,7 +13,7 @@ import type { LeafIdentity, LeafLimits } from "./options.ts";
 import type { LeafRemotes } from "./remotes.ts";
 import type { LeafSession } from "./session.ts";
 
-/** The appliance that is active while a connection is its standby. */
+/** The server that is active while a connection is its standby. */
 export interface StandbyOf {
   readonly active: string;
   /** For people. */
@@ -32,6 +32,7 @@ export interface LeafContext {
 
 export interface LeafHost {
   readonly remotes: LeafRemotes;
+  readonly standby: StandbyHost;
   /** How streams are used now. */
   readonly streamOptions: StreamOptions;
   /** Whether a leaf node that connects now may use a stream. */
@@ -42,6 +43,20 @@ export interface LeafHost {
   leafResumed(session: LeafSession, now: Millis): void;
   /** The `$LDS.` subject that detects our own interest when it comes back. */
   loopSubject(account: number): Uint8Array;
+  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer;
+  /** Closes an older connection of the same leaf node with an error. */
+  replaceDuplicate(session: LeafAccepted): void;
+  /** The handshake is done: the connection now sends and receives messages. */
+  leafReady(session: LeafSession, now: Millis): void;
+  /** The peer closes the connection because a message was larger than it accepts. */
+  payloadRefused(session: LeafSession): void;
+  /** Schedules the removal of a closed connection's interest. */
+  scheduleRemoval(session: LeafSession): void;
+  leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
+}
+
+/** For the choice between an active server and its standby. */
+export interface StandbyHost {
   /** Cluster names by server id: this server first, then the servers of regions that
    *  exchange messages of the account. Empty if there are none. */
   regionServers(account: number): RegionServers;
@@ -51,27 +66,17 @@ export interface LeafHost {
   readonly configuredRegions: string;
   /** Warns if a standby beside the same cluster has other regions. */
   compareRegions(standby: Mark): void;
-  /** Whether messages of the account only pass between hubs and regions, so that another appliance can take
+  /** Whether messages of the account only pass between hubs and regions, so that another server can take
    *  over without a gap. `heir`: the server name of that one, which must not have subscribers of its own. */
   mayHandOver(account: number, heir?: string): boolean;
   /** The connections by which regions get interest. */
   readonly inbounds: Iterable<RegionLink>;
   /** The next connection of this standby takes over from the active server, which waits for it. */
   joins(session: LeafSession, active: Mark): void;
-  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer;
-  /** Closes an older connection of the same leaf node with an error. */
-  replaceDuplicate(session: LeafAccepted): void;
-  /** The handshake is done: the connection now sends and receives messages. */
-  leafReady(session: LeafSession, now: Millis): void;
   /** The number of configured connections to hubs, in all accounts. */
   readonly hubConnections: number;
-  /** This server is about to join the hub's cluster in place of this other appliance. */
+  /** This server is about to join the hub's cluster in place of this other server. */
   takesOver(active: Mark): void;
-  /** Makes the hub close the connection of another appliance that is silent. */
+  /** Makes the hub close the connection of another server that is silent. */
   replaceSilent(session: LeafSession, active: Mark): void;
-  /** The peer closes the connection because a message was larger than it accepts. */
-  payloadRefused(session: LeafSession): void;
-  /** Schedules the removal of a closed connection's interest. */
-  scheduleRemoval(session: LeafSession): void;
-  leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
 }

@@ -67,7 +67,7 @@ export abstract class HubSession extends LeafSession {
     this.identity = identity;
     this.options = options;
     this.#awaitedBy = pair.awaited?.mark ?? null;
-    this.#pulse = new Pulse(pulseMillis(host.hubConnections));
+    this.#pulse = new Pulse(pulseMillis(host.standby.hubConnections));
     this.marks = new RegionMarks(identity.serverName, core.random, secret, pair.silent);
     this.#signal = new StandbySignal(this.marks, host);
   }
@@ -114,7 +114,7 @@ export abstract class HubSession extends LeafSession {
     this.#handOverTick(now);
     if (this.closing !== null || !this.ready || now < this.#pulse.deadline) return;
     if (this.#pulse.isLost(this.lastActivity, now)) return this.close("Stale Connection");
-    if (this.#handOver === null && this.#pulse.isOutdone(this.host.missingRegions(), now)) {
+    if (this.#handOver === null && this.#pulse.isOutdone(this.host.standby.missingRegions(), now)) {
       // At once: an orderly hand-over would only lose more messages of the missing region.
       return this.#on("handedOver", "its standby is connected to more regions");
     }
@@ -137,7 +137,7 @@ export abstract class HubSession extends LeafSession {
     this.#whyLeaving = why;
     // One after the other: the server that was active before may still be connected.
     if (this.#role === "joining") return;
-    if (!this.host.mayHandOver(this.account, this.standbys[0])) return this.#on("handedOver", why);
+    if (!this.host.standby.mayHandOver(this.account, this.standbys[0])) return this.#on("handedOver", why);
     this.#on("yields");
     this.#beginHandOver("leaving", this.identity.serverName, now);
   }
@@ -200,7 +200,7 @@ export abstract class HubSession extends LeafSession {
 
   /** The handshake is over: finds out whether another server is active. */
   protected joined(now: Millis): void {
-    const servers = this.host.regionServers(this.account);
+    const servers = this.host.standby.regionServers(this.account);
     if (this.isHub || servers.size === 0) return this.#start("alone", now);
     this.#on("regions");
     this.marks.learn(servers);
@@ -208,7 +208,7 @@ export abstract class HubSession extends LeafSession {
     this.#survey = new MarkSurvey(this.limits.maxControlLine, this.marks);
     this.#survey.read(this.hold(2 * SURVEY_BYTES_MAX));
     // Active servers answer with a pulse.
-    this.#signal.missing = this.host.missingRegions();
+    this.#signal.missing = this.host.standby.missingRegions();
     this.#showSignal(true);
     this.ping();
   }
@@ -260,7 +260,10 @@ export abstract class HubSession extends LeafSession {
     for (const [subject, mark] of survey.marks) this.marks.add(subject, mark);
     const rival = this.marks.rival();
     if (rival === null) this.#start("alone", now);
-    else if (rival.mark.appliance === this.#awaitedBy?.appliance && this.host.mayHandOver(this.account)) {
+    else if (
+      rival.mark.appliance === this.#awaitedBy?.appliance &&
+      this.host.standby.mayHandOver(this.account)
+    ) {
       this.#beginHandOver("joining", rival.mark.appliance, now);
       this.#start("awaited", now);
     } else this.#standBy(rival, now);
@@ -288,8 +291,8 @@ export abstract class HubSession extends LeafSession {
    *  connects the hub's cluster to one of our regions; else updates our marks at the hub. */
   regionsChanged(): void {
     if (this.isHub || this.closing !== null) return;
-    this.marks.learn(this.host.regionServers(this.account));
-    this.#signal.missing = this.host.missingRegions();
+    this.marks.learn(this.host.standby.regionServers(this.account));
+    this.#signal.missing = this.host.standby.missingRegions();
     if (!this.isStandby && this.#yieldsTo(this.#rival())) return;
     this.#showSignal(this.#needsPulse, true);
     if (this.#standby !== null) return this.#standby.review(this.core.now());
@@ -307,7 +310,7 @@ export abstract class HubSession extends LeafSession {
       const isPresent = this.isStandby || this.marks.isAnswer(mark);
       const standby = server === null ? null : { ...said, server: server.id, isPresent };
       this.#pulse.onMark(subject, standby, isThere, this.lastActivity);
-      if (isThere && isPresent && standby !== null) this.host.compareRegions(mark);
+      if (isThere && isPresent && standby !== null) this.host.standby.compareRegions(mark);
       return true;
     }
     this.#warnOfForeign(mark, isThere);

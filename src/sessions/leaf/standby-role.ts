@@ -65,7 +65,7 @@ export class StandbyRole {
     }
     this.context.signalAgain();
     this.#warn(`"${appliance}" does not respond: replacing its connection`);
-    host.replaceSilent(session, watch.active);
+    host.standby.replaceSilent(session, watch.active);
   }
 
   /** The marks may have changed: follows another active server, or takes over if none is left. */
@@ -79,7 +79,7 @@ export class StandbyRole {
     this.#turns = rival === null ? Math.max(this.#turns, this.#betterStandbys) : 0;
     if (rival === null) {
       if (now - this.#vacantSince < this.#turns * TURN_MILLIS) return;
-      host.takesOver(active);
+      host.standby.takesOver(active);
       const how = marks.silent.has(appliance) ? "does not respond" : "disconnected";
       this.context.takeOver("alone", `"${appliance}" ${how}`);
     } else if (rival.mark.appliance !== appliance) {
@@ -97,8 +97,8 @@ export class StandbyRole {
     const isNew = mark.nonce !== signal.answers;
     signal.answers = mark.nonce;
     if (isNew) this.context.signalAgain();
-    if (!isAwaited(mark.signal, marks.appliance) || !host.mayHandOver(session.account)) return;
-    host.joins(session, mark);
+    if (!isAwaited(mark.signal, marks.appliance) || !host.standby.mayHandOver(session.account)) return;
+    host.standby.joins(session, mark);
     this.context.takeOver("awaited", `"${mark.appliance}" handed over`);
   }
 
@@ -111,7 +111,7 @@ export class StandbyRole {
     if (this.#hasOurGateway(rival.mark)) warnOf(`gateway.name "${gateway}"`);
     const why = whyStandby(rival, accountName);
     host.remotes.standsBy(session, { active: appliance, why, isBeside: hub === marks.place.hub }, now);
-    return new PulseWatch(rival.mark, pulseMillis(host.hubConnections), now);
+    return new PulseWatch(rival.mark, pulseMillis(host.standby.hubConnections), now);
   }
 
   #hasOurGateway({ gateway }: Mark): boolean {

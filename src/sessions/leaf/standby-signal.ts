@@ -13,7 +13,7 @@ export class StandbySignal {
 
   constructor(
     private readonly marks: RegionMarks,
-    private readonly host: Pick<LeafHost, "configuredRegions">,
+    private readonly host: Pick<LeafHost, "standby">,
   ) {}
 
   get isShown(): boolean {
@@ -24,7 +24,7 @@ export class StandbySignal {
   renew(isShown: boolean): MarkChange[] {
     const { marks, answers } = this;
     const before = this.#subjects;
-    const signal = standbySignal(this.missing, this.host.configuredRegions);
+    const signal = standbySignal(this.missing, this.host.standby.configuredRegions);
     if (isShown) marks.renewNonce();
     this.#subjects = isShown ? marks.signals({ signal, nonce: marks.nonce, answers }) : [];
     return [

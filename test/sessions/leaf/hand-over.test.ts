@@ -51,7 +51,7 @@ test("an active appliance shares its interest with the standby, and leaves when 
   for (const peer of [hub, region]) peer.received();
   const group = groupOf(SERVER_NAME);
 
-  expect(isthmus.core.leafs!.yieldToStandby("test")).toEqual(["$G"]);
+  expect(isthmus.core.leafs!.standby.yieldToStandby("test")).toEqual(["$G"]);
   isthmus.settle();
   expect(interest(hub.received())).toEqual([`LS+ jobs ${group} 1`, `LS+ there ${group} 1`]);
   expect(interest(region.received())).toEqual([`RS+ $G here ${group} 1`]);
@@ -90,7 +90,7 @@ test("an active appliance that hands over leaves at once if a third one is activ
     const { isthmus } = world();
     const hub = isthmus.hub("east");
     hub.send(`LS+ ${signal("standby", hub, standby)}`);
-    isthmus.core.leafs!.yieldToStandby("test");
+    isthmus.core.leafs!.standby.yieldToStandby("test");
     isthmus.wait(1_000);
     hub.send(`LS+ ${signal("1", hub, name)}`);
     expect([name, hub.ended]).toEqual([name, ended]);
@@ -103,7 +103,7 @@ test("an active appliance leaves at once if it has clients of its own in the acc
   const hub = isthmus.hub("east");
   isthmus.client();
   hub.send(`LS+ ${signal("standby", hub)}`);
-  isthmus.core.leafs!.yieldToStandby("test");
+  isthmus.core.leafs!.standby.yieldToStandby("test");
   isthmus.settle();
   expect(hub.ended).toBe("Yields To Standby");
 });
@@ -112,7 +112,7 @@ test("an active appliance leaves after a while if the standby does not come", ()
   const { isthmus } = world();
   const hub = isthmus.hub("east");
   hub.send(`LS+ ${signal("standby", hub)}`);
-  isthmus.core.leafs!.yieldToStandby("test");
+  isthmus.core.leafs!.standby.yieldToStandby("test");
   isthmus.wait(2_000);
   expect(hub.ended).toBeNull();
   isthmus.wait(3_000);
