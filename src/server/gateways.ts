@@ -1,12 +1,9 @@
-// The gateway connections of the appliance, inbound and outbound, and the calls that their sessions make.
+// The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
 
-import { isDeepStrictEqual } from "node:util";
-import { loginFor } from "../accounts/passwords.ts";
 import { dateOf, type Millis } from "../lib/clock.ts";
 import type { GatewayInfo } from "../protocol/documents.ts";
 import { CommandWriter, gossipLine } from "../protocol/gateway-writer.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import { Kind } from "../sessions/common/kind.ts";
 import type { StreamOptions } from "../sessions/common/stream.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../sessions/gateway/admission.ts";
 import type { GatewayHost } from "../sessions/gateway/host.ts";
@@ -14,13 +11,13 @@ import { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { type GatewayOptions, optionsOf, urlKey } from "../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import { type DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
-import { rulesFor } from "../sessions/gateway/rules.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { BRIDGE_WAITS } from "./bridge.ts";
 import type { Core, OpenSocket } from "./core.ts";
 import type { Waiter } from "./password-checks.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { closeOlderInbounds } from "./returning-peers.ts";
+import { reviewGateways } from "./review-gateways.ts";
 import { Takeovers } from "./takeovers.ts";
 import { WireUsage } from "./wire-usage.ts";
 
@@ -80,57 +77,11 @@ export class Gateways implements GatewayHost {
     if (remote !== undefined) this.remotes.dialFailed(remote, why, now);
   }
 
-  /** Closes connections to removed remotes, connections that the new options would refuse, and those with
-   *  other subject rules for their direction. The latter reconnect, because interest is sent in full only
-   *  then. */
   reconfigure(options: GatewayOptions, now: Millis): void {
     const before = this.options;
     this.options = options;
-    for (const session of this.inbounds) this.#askAgain(session, before);
-    const gone = this.remotes.reconfigure(options);
-    for (const session of this.core.sessions.values()) {
-      if (session.kind !== Kind.GatewayInbound && session.kind !== Kind.GatewayOutbound) continue;
-      session.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
-      const { gateway } = session as GatewayInbound | GatewayOutbound;
-      session.egress.lanes?.configure(optionsOf(options.links, gateway));
-      const way = session.kind === Kind.GatewayInbound ? "in" : "out";
-      // A connection that has not said its name would get the earlier rules of any region.
-      const same =
-        gateway === ""
-          ? isDeepStrictEqual(before.rules, options.rules)
-          : isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(options.rules, gateway, way));
-      if (gone.includes(gateway) || !same) session.close("Configuration Changed");
-    }
-    for (const session of this.outbounds) this.#renew(session, before, now);
+    reviewGateways(this.core, this.remotes, { before, after: options }, now);
     this.core.leafs?.standby.regionsChanged();
-  }
-
-  /** Logs in again if our login has changed. Else the connection would be closed as soon as the region no
-   *  longer accepts the earlier one. */
-  #renew({ gateway, url, stream, closing }: GatewayOutbound, before: GatewayOptions, now: Millis): void {
-    const remote = this.remotes.all.get(gateway);
-    if (remote === undefined || stream === null || closing !== null) return;
-    const known = remote.urls.all.find((each) => urlKey(each) === urlKey(url)) ?? url;
-    if (!isDeepStrictEqual(loginFor(url, before), loginFor(known, this.options)))
-      this.remotes.renew(remote, now);
-  }
-
-  /** Closes the connection if the new options would refuse its login. `before`: the options that accepted
-   *  it. */
-  #askAgain(session: GatewayInbound, before: GatewayOptions): void {
-    const { login, gateway } = session;
-    if (login === null) return;
-    const { password } = before.logins.get(gateway) ?? before;
-    const known = before.verifyAndMap ? null : password;
-    this.core.passwords.repeat(session, (check) => {
-      const refusal = refusalOf(
-        this.options,
-        login,
-        (given, wanted) => wanted === known || check(given, wanted),
-      );
-      if (refusal === null || refusal === "waits") return;
-      session.refuse(refusal.reason, `Closed after the reload: ${refusal.why}`, refusal.answer);
-    });
   }
 
   /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
