@@ -50,7 +50,7 @@ export class Clients implements ClientHost {
   options(webSocket: boolean): ClientOptions {
     const { users, options, routes } = this.core;
     const login = { authRequired: users.authRequired(webSocket), asksSignatures: users.asksSignatures };
-    return { ...options.client, ...login, webSocket, connectUrls: routes.clientUrls(webSocket) };
+    return { ...options.client, ...login, webSocket, connectUrls: routes.gossip.clientUrls(webSocket) };
   }
 
   // ---- called by sessions ----

@@ -40,7 +40,7 @@ export class LameDuck {
     const each = (spread > 0 ? spread : SPREAD_MILLIS_MIN) / Math.max(1, this.#left.length);
     this.#gapMillis = Math.min(each, GAP_MILLIS_MAX);
     this.#next = now + gracePeriodMillis;
-    core.routes.announceLameDuck(now);
+    core.routes.gossip.announceLameDuck(now);
     for (const client of core.clients.all) client.asyncInfo.changed({ ldm: true });
     for (const leaf of leafs) leaf.announceLameDuck();
   }

@@ -1,11 +1,10 @@
-// The routes of the appliance, to the other servers of its cluster, and the calls that their sessions make.
+// The routes to the other servers of the cluster, and the calls that their sessions make.
 
 import { isDeepStrictEqual } from "node:util";
-import { currentOf } from "../accounts/passwords.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { LineReader } from "../protocol/line-reader.ts";
-import { NO_ADDRESSES, type RouteInfo, type ServerAddresses } from "../protocol/route-documents.ts";
-import { routeGossipLine, routeInfoLine, routeMovedLine, routeUrl } from "../protocol/route-writer.ts";
+import type { RouteInfo } from "../protocol/route-documents.ts";
+import { routeMovedLine } from "../protocol/route-writer.ts";
 import { countFlow, type RouteFlows, type RouteTable } from "../routing/targets.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { Count } from "../sessions/common/counters.ts";
@@ -13,11 +12,12 @@ import { ONE_LANE } from "../sessions/common/lanes/options.ts";
 import { RoutedReplies } from "../sessions/common/routed-replies.ts";
 import type { Address } from "../sessions/common/session.ts";
 import type { RouteHost, RouteLogin } from "../sessions/route/host.ts";
-import { parseRouteUrl, type RouteOptions } from "../sessions/route/options.ts";
+import type { RouteOptions } from "../sessions/route/options.ts";
 import type { InterestSource } from "../sessions/route/remote-interest.ts";
 import { type RouteRemote, RouteRemotes } from "../sessions/route/remotes.ts";
 import { RouteSession } from "../sessions/route/session.ts";
 import { Bridge } from "./bridge.ts";
+import { ClusterGossip } from "./cluster-gossip.ts";
 import type { Core } from "./core.ts";
 import type { AskPassword } from "./password-checks.ts";
 
@@ -32,7 +32,7 @@ export class Routes implements RouteHost, RouteTable {
   readonly prefixed = new RoutedReplies();
   /** null: this server is not a bridge. */
   readonly bridge: Bridge | null;
-  #isLame = false;
+  readonly gossip: ClusterGossip;
   /** Second connections to servers that have a route, while the other end decides which one stays. */
   readonly #waiting = new Set<RouteSession>();
   /** Owners of interest rows, until their last row is removed. */
@@ -41,9 +41,10 @@ export class Routes implements RouteHost, RouteTable {
   constructor(
     private readonly core: Core,
     /** null: this server is alone in its cluster. */
-    private options: RouteOptions | null,
+    public options: RouteOptions | null,
   ) {
     this.remotes = new RouteRemotes(core.world, options);
+    this.gossip = new ClusterGossip(core, this);
     this.bridge = options === null || options.bridge === null ? null : new Bridge(core);
   }
 
@@ -87,15 +88,6 @@ export class Routes implements RouteHost, RouteTable {
     }
   }
 
-  /** Tells the other servers that this one is about to stop, so that they no longer send clients here. */
-  announceLameDuck(now: Millis): void {
-    if (this.options === null) return;
-    this.#isLame = true;
-    for (const { egress } of this.servers)
-      egress.text(routeInfoLine(this.options.identity, { isLameDuck: true }));
-    this.core.clients.renew(now);
-  }
-
   /** Uses a waiting connection when the other one is closed. */
   tick(now: Millis): void {
     for (const session of this.#waiting) {
@@ -130,23 +122,6 @@ export class Routes implements RouteHost, RouteTable {
       this.flows.set(account, flows);
     }
     return flows;
-  }
-
-  /** Where clients find the servers of this cluster; empty if they are not announced. */
-  clientUrls(webSocket: boolean): readonly string[] {
-    if (this.options === null || this.options.noAdvertise) return [];
-    const own = this.#isLame ? [] : [this.options.identity];
-    const all = [...own, ...this.ready].flatMap(({ addresses: { clients, webSocket: others } }) =>
-      webSocket ? others : clients,
-    );
-    return [...new Set(all)];
-  }
-
-  /** Another server came or went, or is about to: tells those to whom its addresses matter. */
-  #membersChanged({ clients, webSocket, leafs, gateway }: ServerAddresses, now: Millis): void {
-    if (gateway !== "") this.core.gateways?.announceUrls();
-    if (leafs.length > 0) this.core.leafs?.announceUrls();
-    if (clients.length + webSocket.length > 0) this.core.clients.renew(now);
   }
 
   // ---- called by sessions ----
@@ -205,7 +180,7 @@ export class Routes implements RouteHost, RouteTable {
     }
     other?.close("Duplicate Route");
     this.#waiting.delete(session);
-    const isFirst = !this.#isConnected(serverId);
+    const isFirst = !this.isConnected(serverId);
     this.ready = [...this.ready, session];
     this.remotes.ready(session, now);
     const { slot } = session.share;
@@ -213,30 +188,13 @@ export class Routes implements RouteHost, RouteTable {
     const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;
     this.core.world.log.info(line, { ...fields, peer: serverName });
     if (!isFirst) return "ready";
-    this.#tellOthers(session, info);
+    this.gossip.introduce(session, info);
     if (this.bridge === null) this.core.gateways?.routeJoined(session);
-    this.#membersChanged(session.addresses, now);
+    this.gossip.addressesChanged(session.addresses, now);
     return "ready";
   }
 
-  /** Tells the other servers of a new one, so that they dial it. Source: nats-server 2.15,
-   *  forwardNewRouteInfoToKnownServers. */
-  #tellOthers({ solicited, remote, serverId }: RouteSession, info: RouteInfo): void {
-    const isLearned = solicited !== null && !solicited.isExplicit;
-    if (info.gossipMode === 1 || (isLearned && solicited.gossipMode !== 2)) return;
-    const url = info.url === "" ? routeUrl(remote.ip, info.port) : info.url;
-    for (const other of this.servers) {
-      const { isExplicit } = solicited ?? other.solicited ?? { isExplicit: false };
-      const mode = isExplicit ? 2 : solicited === null ? 1 : 0;
-      if (other.serverId === serverId) continue;
-      other.egress.text(routeGossipLine(info, url, mode));
-      if (other.share.size === 0) continue;
-      for (const account of this.options!.dedicated)
-        other.egress.text(routeGossipLine(info, url, mode, account));
-    }
-  }
-
-  #isConnected(serverId: string): boolean {
+  isConnected(serverId: string): boolean {
     return this.ready.some((other) => other.serverId === serverId);
   }
 
@@ -259,34 +217,16 @@ export class Routes implements RouteHost, RouteTable {
   infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void {
     if (info.moveId !== "") this.#accountMoves(session, info);
     else if (info.gateway !== "") this.core.gateways?.toldByRoute(info.gateway, info.gatewayUrls, now);
-    else if (info.serverId !== session.serverId) this.#learn(info, now);
-    else if (info.regionServers !== null) {
-      session.regionServers = info.regionServers;
-    } else if (info.lameDuck) {
-      // Its leaf nodes and gateways may still connect. A second such INFO changes nothing.
-      const { clients, webSocket } = session.addresses;
-      for (const each of this.ready) {
-        if (each.serverId === session.serverId)
-          each.addresses = { ...each.addresses, clients: [], webSocket: [] };
-      }
-      this.#membersChanged({ ...NO_ADDRESSES, clients, webSocket }, now);
-    }
+    else if (info.serverId !== session.serverId) this.gossip.learn(info, now);
+    else if (info.regionServers !== null) session.regionServers = info.regionServers;
+    else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);
   }
 
-  /** Another server has moved an account to a connection of its own. It does not take back the account's
-   *  interest on this one, so everything is told again on new connections. */
+  /** Another server has moved an account to a connection of its own. It does not withdraw the account's
+   *  interest on this one, so we reconnect and get all interest again. */
   #accountMoves({ serverId, egress }: RouteSession, { moveId }: RouteInfo): void {
     egress.text(routeMovedLine(moveId));
     for (const each of this.ready) if (each.serverId === serverId) each.close("Configuration Changed");
-  }
-
-  /** Another server announced this one. */
-  #learn({ serverId, url: text, authRequired, gossipMode }: RouteInfo, now: Millis): void {
-    const { identity, user, password } = this.options!;
-    const url = parseRouteUrl(text);
-    if (url === null || serverId === identity.serverId || this.#isConnected(serverId)) return;
-    const login = authRequired ? { user, password: password && currentOf(password) } : {};
-    this.remotes.learn({ ...url, ...login }, gossipMode, now);
   }
 
   routeMessage(session: RouteSession, now: Millis): void {
@@ -320,8 +260,8 @@ export class Routes implements RouteHost, RouteTable {
     const { log } = this.core.world;
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
-    if (ready && !this.#isConnected(serverId)) this.#membersChanged(session.addresses, now);
-    const hasLeft = ready && !isServed && !this.#isConnected(serverId);
+    if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.addresses, now);
+    const hasLeft = ready && !isServed && !this.isConnected(serverId);
     if (hasLeft && reason !== "Server Shutdown") this.bridge?.serverLeft(serverId, now);
     this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);
