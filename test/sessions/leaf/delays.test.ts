@@ -2,6 +2,7 @@
 // leafnode.md §5.2, §6, §10.
 
 import { describe, expect, test } from "bun:test";
+import type { Mark } from "../../../src/sessions/leaf/marks.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { interest } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
@@ -192,4 +193,12 @@ test("interest that a hub sends before its second INFO is assigned to its cluste
   second.send(leafInfoOf("e2", { cluster: "east", connect_info: true }));
   second.send("LS- $LDS.0123456789012345678901");
   expect([first.received(), first.ended, second.ended]).toEqual([[], null, null]);
+});
+
+test("a failed dial that was to replace a silent server causes no second dial of the hub", () => {
+  const server = new TestServer({ leaf: { remotes: [{}] } });
+  server.core.start(server.now);
+  server.core.leafDialFailed({ ...server.leafDials[0]!, replaces: {} as Mark }, "i/o timeout", server.now);
+  server.wait(3_000);
+  expect(server.leafDials).toHaveLength(1);
 });
