@@ -10,15 +10,18 @@ import { DIGITS_MAX, writeDecimal } from "../lib/decimal.ts";
 
 /** The parts of a line around its subject. Those that are null or empty are left out. */
 export interface InterestLine {
-  readonly verb: "RS" | "LS";
+  verb: "RS" | "LS";
   /** On a route: the cluster of the leaf nodes that have the interest. */
-  readonly origin: Uint8Array | null;
-  readonly account: Uint8Array | null;
-  readonly queue: Uint8Array | null;
+  origin: Uint8Array | null;
+  account: Uint8Array | null;
+  queue: Uint8Array | null;
   /** Number of members in the queue group; 1 without a group. 0 removes the interest. */
-  readonly weight: number;
+  weight: number;
 }
 
+const L = 0x4c;
+const R = 0x52;
+const S = 0x53;
 const PLUS = 0x2b;
 const MINUS = 0x2d;
 /** The verb, its sign, a space and CRLF. */
@@ -43,14 +46,14 @@ export function writeInterest(
   at: number,
 ): number {
   let i = at;
-  target[i++] = verb.charCodeAt(0);
-  target[i++] = verb.charCodeAt(1);
+  target[i++] = verb === "RS" ? R : L;
+  target[i++] = S;
   target[i++] = weight > 0 ? PLUS : MINUS;
-  i = writePart(origin, target, i);
-  i = writePart(account, target, i);
+  if (origin !== null) i = writePart(origin, target, i);
+  if (account !== null) i = writePart(account, target, i);
   target[i++] = SP;
   i = copyBytes(subject, from, to, target, i);
-  i = writePart(queue, target, i);
+  if (queue !== null) i = writePart(queue, target, i);
   if (queue !== null && weight > 0) {
     target[i++] = SP;
     i = writeDecimal(Math.min(weight, WEIGHT_MAX), target, i);
@@ -64,8 +67,8 @@ function partBytes(part: Uint8Array | null): number {
   return part === null ? 0 : 1 + part.length;
 }
 
-function writePart(part: Uint8Array | null, target: Uint8Array, at: number): number {
-  if (part === null || part.length === 0) return at;
+function writePart(part: Uint8Array, target: Uint8Array, at: number): number {
+  if (part.length === 0) return at;
   target[at] = SP;
   return copyBytes(part, 0, part.length, target, at + 1);
 }

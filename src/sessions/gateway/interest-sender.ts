@@ -5,6 +5,7 @@ import type { Cursor } from "../../interest/store.ts";
 import { LF } from "../../lib/ascii.ts";
 import { LISTING_SLICE_BYTES } from "../../lib/limits.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
+import type { InterestLine } from "../../protocol/interest-writer.ts";
 import { isMappedSpace } from "../../protocol/subject/reserved.ts";
 import type { GroupChange } from "../common/choice.ts";
 import type { SessionCore } from "../common/core.ts";
@@ -33,6 +34,9 @@ const HOLDERS = RECEIVERS.region.interest;
 const HEAD_BYTES = 5;
 
 export class GatewayInterestSender extends InterestSender<GatewayList> {
+  /** Reused: each change of interest is written for every region. */
+  readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
+
   constructor(
     core: SessionCore,
     egress: Egress,
@@ -125,13 +129,10 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
 
   /** Writes one RS+ or RS-. A region counts as one member of a queue group. */
   write(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number): void {
-    const name = this.core.accounts.bytes(account);
-    const weight = added ? 1 : 0;
-    this.line(
-      { verb: "RS", origin: null, account: name, queue: this.queueName(queue), weight },
-      subject,
-      from,
-      to,
-    );
+    const line = this.#line;
+    line.account = this.core.accounts.bytes(account);
+    line.queue = this.queueName(queue);
+    line.weight = added ? 1 : 0;
+    this.line(line, subject, from, to);
   }
 }
