@@ -1,10 +1,9 @@
 // One running appliance: starts, reloads and stops all its parts. Listeners accept before any remote is
 // dialed.
 
-import type { Configuration } from "../config/config.ts";
 import { type Change, planOf, requireReloadable } from "../config/plan.ts";
 import type { Loaded } from "../config/read.ts";
-import { type Ports, withPorts } from "../config/running.ts";
+import { withPorts } from "../config/running.ts";
 import { effectiveOf } from "../config/schema/effective.ts";
 import { CHECKS_AGAIN } from "../config/schema/schema.ts";
 import { dateOf, type Millis, SystemClock } from "../lib/clock.ts";
@@ -26,10 +25,10 @@ import type { CoreOptions, Environment } from "../server/options.ts";
 import type { AccountFile } from "../server/resolver.ts";
 import { AccountFiles } from "./account-files.ts";
 import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
-import { coreOptions, type Identity } from "./build.ts";
-import { withFreshCredentials } from "./build-leaf.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { Control, type Load } from "./control.ts";
+import { coreOptions } from "./core-options.ts";
+import { withFreshCredentials } from "./credentials-file.ts";
 import { DescriptorWatch } from "./descriptor-watch.ts";
 import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
@@ -46,7 +45,6 @@ const STOP_GRACE_MILLIS = 2_000;
 /** The parts created from a configuration. */
 interface StartedParts {
   readonly core: Core;
-  readonly identity: Identity;
   /** Also serves the admin socket, with or without a monitoring port. */
   readonly monitor: MonitorServer;
   readonly system: SystemService;
@@ -61,6 +59,7 @@ export class Appliance {
   readonly control: Control;
   readonly #clock = new SystemClock();
   readonly #random = new SystemRandom();
+  readonly #serverId = makeServerId(this.#random);
   #tls: TlsContexts;
   #certificates: CertificateWatch;
   readonly #gcTrigger = new GcTrigger();
@@ -112,16 +111,14 @@ export class Appliance {
   #start(): void {
     const { log } = this;
     const { configuration, digest, warnings } = this.#loaded;
-    const serverId = makeServerId(this.#random);
-    const identity = { serverId, serverName: configuration.serverName ?? serverId, version: NATS_VERSION };
     log.info(`Starting isthmus v${PRODUCT_VERSION}, as nats-server ${NATS_VERSION}`);
-    log.info(`  Name:     ${identity.serverName}`);
-    log.info(`  ID:       ${serverId}`);
+    log.info(`  Name:     ${configuration.serverName ?? this.#serverId}`);
+    log.info(`  ID:       ${this.#serverId}`);
     log.info(`  Config:   ${digest}`);
     for (const { message, path } of warnings) log.warn(`${path}: ${message}`);
     const { ports, use } = this.#listeners.stage(configuration, this.#tls);
     use();
-    const core = new Core(optionsOf(configuration, identity, ports), {
+    const core = new Core(coreOptions(withPorts(configuration, ports), this.#serverId), {
       clock: this.#clock,
       random: this.#random,
       log,
@@ -146,7 +143,7 @@ export class Appliance {
       () => monitor.listener,
       () => this.#driver.planTurn(),
     );
-    this.#started = { core, identity, monitor, system };
+    this.#started = { core, monitor, system };
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
@@ -172,7 +169,7 @@ export class Appliance {
 
   /** The directory of account JWTs, or the function that fetches them by URL; empty without a resolver. */
   #resolver({
-    identity: { operator },
+    accounts: { operator },
   }: Loaded["configuration"]): Pick<Environment, "fetchAccount" | "accountDisk"> {
     const { resolverUrl: url, directory } = operator ?? { resolverUrl: null, directory: null };
     if (directory !== null) {
@@ -320,7 +317,7 @@ export class Appliance {
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */
   #prepare(
     { configuration: next }: Loaded,
-    { core, identity, monitor }: StartedParts,
+    { core, monitor }: StartedParts,
   ): { parts: Staged; options: CoreOptions; tls: TlsContexts; accountFiles: readonly AccountFile[] } {
     const { configuration: before } = this.#loaded;
     const stage = new Stage();
@@ -328,13 +325,13 @@ export class Appliance {
       const tls = new TlsContexts(next, this.#tls);
       this.#certificates.checkReplacements(tls.uses);
       // Called before anything is opened, because credentials files may be unusable.
-      optionsOf(next, identity, this.#listeners.ports);
+      coreOptions(next, this.#serverId);
       const accountFiles = core.operator?.resolver.read() ?? [];
       stage.add(this.#serverLog.stage(before.log, next.log));
       const monitoring = stage.add(monitor.stage(monitorOptions(next, tls)));
       const { ports } = stage.add(this.#listeners.stage(next, tls));
       stage.add(this.#runFiles.stage(next, ports, monitoring.ports));
-      const options = optionsOf(next, identity, ports);
+      const options = coreOptions(withPorts(next, ports), this.#serverId);
       const use = (): void => {
         stage.use();
         logMonitoringListeners(this.log, before, next, monitoring.ports);
@@ -350,7 +347,7 @@ export class Appliance {
     const meter = new ProcessMeter();
     return {
       core,
-      servers: new OtherServers(core.options.client.serverId),
+      servers: new OtherServers(this.#serverId),
       running: () => ({
         configuration: withPorts(this.#loaded.configuration, this.#listeners.ports),
         digest: this.#loaded.digest,
@@ -374,8 +371,4 @@ export class Appliance {
     if (this.#isLame) return `failed to be ready for connections after 1ms: ${gone.join(", ")}`;
     return this.#isReady ? null : "server is not ready";
   }
-}
-
-function optionsOf(configuration: Configuration, identity: Identity, ports: Ports): CoreOptions {
-  return coreOptions(withPorts(configuration, ports), identity, ports);
 }

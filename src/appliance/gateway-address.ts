@@ -1,7 +1,7 @@
 // The address at which other clusters reach this server.
 
 import { networkInterfaces } from "node:os";
-import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
+import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
 import type { BoundAddress } from "../config/schema/address.ts";
 
 /**
@@ -10,10 +10,10 @@ import type { BoundAddress } from "../config/schema/address.ts";
  * Source: nats-server, setGatewayInfoHostPort.
  */
 export function gatewayAddress(
-  { listen, advertise }: Pick<GatewayConfiguration, "listen" | "advertise">,
+  { listen, advertise }: ListenerAddresses,
   interfaces = networkInterfaces(),
 ): BoundAddress {
-  if (advertise !== null) return { host: advertise.host, port: advertise.port ?? listen.port };
+  if (advertise !== null) return advertisedAddress({ listen, advertise });
   if (listen.host !== "0.0.0.0" && listen.host !== "::") return listen;
   const own = Object.values(interfaces)
     .flatMap((addresses) => addresses ?? [])

@@ -4,7 +4,6 @@ import { loadText } from "../config/load.ts";
 import type { Clock } from "../lib/clock.ts";
 import { Log, SILENT } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
-import { NATS_VERSION } from "../lib/version.ts";
 import { Driver } from "../net/driver.ts";
 import { Link } from "../net/link.ts";
 import type { Transport } from "../net/transport.ts";
@@ -12,11 +11,10 @@ import { Core } from "../server/core.ts";
 import type { CoreOptions } from "../server/options.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
-import { coreOptions } from "./build.ts";
+import { coreOptions } from "./core-options.ts";
 import { TlsContexts } from "./tls-contexts.ts";
 
 const ADDRESS = { ip: "127.0.0.1", port: 1 };
-const PORTS = { client: 1, gateway: 1, leaf: 1, route: 1, webSocket: 1 };
 
 /** One end of a connection. Data from the other end is queued until it is read. */
 class ConnectionEnd implements Transport {
@@ -73,18 +71,20 @@ export class Region {
     const text = `{ping_interval: 1h, gateway: {name: ${name}, port: 1, link: ${link}, gateways: ${gateways}}}`;
     const { configuration } = loadText(text, "warm-up", { environment: {} });
     const random = new SystemRandom();
-    const identity = { serverId: makeServerId(random), serverName: name, version: NATS_VERSION };
     this.driver = new Driver(clock, new TlsContexts(configuration));
-    this.core = new Core(small(coreOptions(configuration, identity, PORTS), accounts), {
-      clock,
-      random,
-      log: new Log(SILENT, clock),
-      dial: (request) => this.#dials.push(request),
-      dialLeaf: () => {},
-      dialRoute: () => {},
-      passwordMatches: (given, wanted) => given === wanted,
-      flushLarge: (leastBytes) => this.driver.flushLarge(leastBytes),
-    });
+    this.core = new Core(
+      small(coreOptions({ ...configuration, serverName: name }, makeServerId(random)), accounts),
+      {
+        clock,
+        random,
+        log: new Log(SILENT, clock),
+        dial: (request) => this.#dials.push(request),
+        dialLeaf: () => {},
+        dialRoute: () => {},
+        passwordMatches: (given, wanted) => given === wanted,
+        flushLarge: (leastBytes) => this.driver.flushLarge(leastBytes),
+      },
+    );
     this.driver.core = this.core;
     this.core.start(clock.now());
   }

@@ -1,6 +1,6 @@
 // The whole configuration: its keys by topic, the rules between blocks, and the form that the server uses.
 
-import { ACCOUNTS, AUTHORIZATION, buildIdentity, checkAccounts, operated } from "./blocks/accounts.ts";
+import { ACCOUNTS, AUTHORIZATION, buildAccounts, checkAccounts } from "./blocks/accounts.ts";
 import { buildClient, CLIENTS, checkClients, checkClientTls } from "./blocks/clients.ts";
 import { buildCluster, CLUSTER, checkCluster } from "./blocks/cluster.ts";
 import { buildGateway, checkGateway, GATEWAY } from "./blocks/gateway.ts";
@@ -12,7 +12,7 @@ import { OPERATOR_KEYS, type OperatorConfiguration } from "./blocks/operator.ts"
 import { OTHER_KEYS } from "./blocks/other-keys.ts";
 import { checkPermissions } from "./blocks/permissions.ts";
 import { buildProcess, checkProcess, PROCESS } from "./blocks/process.ts";
-import { MAPPINGS } from "./blocks/traffic.ts";
+import { buildTraffic, MAPPINGS } from "./blocks/traffic.ts";
 import { checkTraffic } from "./blocks/traffic-rules.ts";
 import { buildWebSocket, checkWebSocket, WEBSOCKET } from "./blocks/websocket.ts";
 import type { Path, Places } from "./finding.ts";
@@ -127,12 +127,13 @@ function checkBounds(settings: Settings, places: Places): void {
 /** Requires settings without error findings: required keys are assumed to be present. */
 export function build(settings: Settings, operator: OperatorConfiguration | null = null) {
   const { cluster, gateway, leafnodes, websocket } = settings;
+  const accounts = buildAccounts(settings, operator);
   return {
     /** Null: the server uses its generated id as its name. */
     serverName: settings.server_name ?? null,
     labels: buildLabels(settings),
     clusterName: cluster?.name ?? gateway?.name ?? null,
-    cluster: cluster === undefined ? null : buildCluster(settings, cluster),
+    cluster: cluster === undefined ? null : buildCluster(settings, cluster, accounts.systemAccount),
     client: buildClient(settings),
     gateway: gateway === undefined ? null : buildGateway(settings, gateway),
     leaf: leafnodes === undefined ? null : buildLeaf(settings, leafnodes),
@@ -146,7 +147,9 @@ export function build(settings: Settings, operator: OperatorConfiguration | null
       route: cluster?.connection_rate ?? null,
       websocket: websocket?.connection_rate ?? null,
     },
-    identity: operator === null ? buildIdentity(settings) : operated(settings, operator),
+    accounts,
+    /** Imports and mappings of the accounts that have any. In operator mode, JWTs have them. */
+    traffic: operator === null ? buildTraffic(settings) : [],
     log: buildLog(settings),
     ...buildProcess(settings),
   };

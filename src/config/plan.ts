@@ -21,8 +21,8 @@ export interface Change {
 /** Keys that need a restart, and whose value may come from another key or a file. The value in use counts. */
 const IN_USE: Readonly<Record<string, (configuration: Configuration) => unknown>> = {
   "cluster.name": ({ clusterName }) => clusterName ?? undefined,
-  system_account: ({ identity }) => identity.systemAccount,
-  operator: ({ identity }) => identity.operator?.trust.operators,
+  system_account: ({ accounts }) => accounts.systemAccount,
+  operator: ({ accounts }) => accounts.operator?.trust.operators,
 };
 
 /** Returns the changed keys, and then the files that both configurations name and whose content differs. */

@@ -32,7 +32,7 @@ export class Clients implements ClientHost {
     // Client lines have debug level, as in nats-server: there may be thousands a second.
     if (session.log.debugs) session.log.debug(`${session.name} - Client connection created`, session.fields);
     this.all.add(session);
-    if (this.all.size > core.options.maxConnections) {
+    if (this.all.size > core.options.client.maxConnections) {
       session.close("Maximum Connections Exceeded", "maximum connections exceeded");
     }
     return session;

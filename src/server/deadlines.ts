@@ -10,9 +10,11 @@ import type { CoreOptions } from "./options.ts";
  *  and goes on over another connection. */
 function writeDeadlineOf(options: CoreOptions, { kind, stream }: Session): Millis {
   if (stream !== null) return NEVER;
-  if (kind === Kind.Leaf) return options.leafWriteDeadlineMillis;
-  if (kind === Kind.Client) return options.clientWriteDeadlineMillis;
-  return kind === Kind.Route ? options.route!.writeDeadlineMillis : options.gatewayWriteDeadlineMillis;
+  const { client, gateway, leaf, route } = options;
+  if (kind === Kind.Client) return client.writeDeadlineMillis;
+  const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : gateway;
+  // A reload may have removed the block.
+  return (block ?? client).writeDeadlineMillis;
 }
 
 /** Runs everything that is due. An exception in a session closes that session; an exception elsewhere is

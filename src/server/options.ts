@@ -20,24 +20,25 @@ export interface CoreOptions {
   readonly accounts: AccountsOptions;
   /** Imports and subject mappings of accounts; absent: there are none. */
   readonly traffic?: readonly ImportOptions[];
-  readonly client: Omit<ClientOptions, "authRequired" | "asksSignatures" | "webSocket" | "connectUrls">;
+  readonly client: Omit<ClientOptions, "authRequired" | "asksSignatures" | "webSocket" | "connectUrls"> &
+    WriteDeadline & { readonly maxConnections: number };
   /** null: no gateway is configured. */
-  readonly gateway: GatewayOptions | null;
+  readonly gateway: (GatewayOptions & WriteDeadline) | null;
   /** null: no leaf nodes are configured. */
-  readonly leaf: LeafOptions | null;
+  readonly leaf: (LeafOptions & WriteDeadline) | null;
   /** Absent or null: this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
-  readonly maxConnections: number;
-  /** Maximum time a write may block before the connection is closed. */
-  readonly clientWriteDeadlineMillis: Millis;
-  readonly gatewayWriteDeadlineMillis: Millis;
-  readonly leafWriteDeadlineMillis: Millis;
   /** Number of cache entries; a power of two. */
   readonly cacheSlots: number;
   /** Uses the fast path for simple messages if the machine can run it. */
   readonly fastPath?: boolean;
   /** Bytes of memory for output buffers; see lib/limits.ts. */
   readonly arenaBytes?: number;
+}
+
+interface WriteDeadline {
+  /** Maximum time a write may block before the connection is closed. */
+  readonly writeDeadlineMillis: Millis;
 }
 
 /** Process control through messages in the system account. */

@@ -38,12 +38,14 @@ test("an empty file opens only a client listener on loopback", () => {
     webSocket: null,
     monitor: null,
     connectionRates: { client: null, gateway: null, leaf: null, route: null, websocket: null },
-    identity: {
-      accounts: [
-        { name: "$G", users: [] },
-        { name: "$SYS", users: [] },
-      ],
-      traffic: [],
+    traffic: [],
+    accounts: {
+      names: ["$G", "$SYS"],
+      users: [],
+      bounds: new Map(),
+      webSocketNoAuthUser: null,
+      mapsCertificates: false,
+      webSocketMapsCertificates: false,
       systemAccount: "$SYS",
       noAuthUser: null,
       admitsGuests: false,
@@ -71,7 +73,7 @@ test("an empty file opens only a client listener on loopback", () => {
 
 describe("connections without credentials", () => {
   const SYSTEM = "accounts: { $SYS: { users: [{ user: s, password: s }] } }\n";
-  const admits = (text: string): boolean => configuration(text).identity.admitsGuests;
+  const admits = (text: string): boolean => configuration(text).accounts.admitsGuests;
 
   test("are accepted in $G if only the system account is configured", () => {
     expect(admits(SYSTEM)).toBe(true);
@@ -128,7 +130,7 @@ const NATS_SERVER_JSON = `{
 `;
 
 test("a nats-server configuration written as JSON works unchanged", () => {
-  const { client, gateway, monitor, identity, serverName, clusterName } = configuration(NATS_SERVER_JSON);
+  const { client, gateway, monitor, accounts, serverName, clusterName } = configuration(NATS_SERVER_JSON);
   expect(findings(NATS_SERVER_JSON)).toEqual([]);
   expect([serverName, clusterName]).toEqual(["n1", "A"]);
   expect(client).toMatchObject({
@@ -144,21 +146,24 @@ test("a nats-server configuration written as JSON works unchanged", () => {
     secureListen: null,
     basePath: "/nats",
   });
-  expect(identity.accounts).toEqual([
-    { name: "$G", users: [] },
-    { name: "SYS", users: [{ user: "admin", password: "s3cret", ...NAMED }] },
-    {
-      name: "$ORDERS/x",
-      users: [{ user: "bob", password: "$2a$11$W2zko751KUvVy59mUTWmpO", ...NAMED }],
-    },
+  expect(accounts.names).toEqual(["$G", "SYS", "$ORDERS/x"]);
+  expect(accounts.users).toEqual([
+    { account: "SYS", user: "admin", password: "s3cret", ...NAMED },
+    { account: "$ORDERS/x", user: "bob", password: "$2a$11$W2zko751KUvVy59mUTWmpO", ...NAMED },
   ]);
-  expect([identity.systemAccount, identity.noAuthUser]).toEqual(["SYS", "bob"]);
+  expect([accounts.systemAccount, accounts.noAuthUser]).toEqual(["SYS", "bob"]);
   const nobody = { user: null, password: null };
   expect(gateway).toEqual({
     name: "A",
     listen: { host: "0.0.0.0", port: 7333 },
     advertise: { host: "a.example.org", port: null },
-    authorization: { user: "gw", password: "pw" },
+    user: "gw",
+    password: "pw",
+    logins: new Map(),
+    verifyAndMap: false,
+    knownHosts: null,
+    pingMillis: 15_000,
+    pingMax: 2,
     authTimeoutMillis: 500,
     tls: null,
     rejectUnknown: true,
@@ -177,11 +182,9 @@ test("a nats-server configuration written as JSON works unchanged", () => {
           { scheme: "nats", host: "b1", port: 7222, ...nobody },
           { scheme: "nats", host: "b2", port: 7222, user: "u", password: "p" },
         ],
-        authorization: null,
         tls: null,
       },
     ],
-    ownUrls: [{ scheme: "nats", host: "a.example.org", port: 7333, ...nobody }],
   });
 });
 
@@ -206,25 +209,25 @@ test("with TLS, the auth timeout is a second longer than the handshake; remotes 
     ...USUAL,
   };
   expect(gateway?.authTimeoutMillis).toBe(4_000);
-  expect(gateway?.tls).toEqual({ ...shared, verifyAndMap: false, verifyCertAndCheckKnownUrls: false });
+  expect(gateway?.tls).toEqual(shared);
   expect(gateway?.remotes[0]?.tls).toEqual(shared);
   expect(gateway?.remotes[1]?.tls).toMatchObject({ certFile: null, insecure: true, timeoutMillis: 2_000 });
 });
 
 describe("users", () => {
   test("users of authorization are in $G", () => {
-    const { identity } = configuration("authorization: {users: [{user: a, password: p}], timeout: 5s}");
-    expect(identity.accounts[0]).toEqual({ name: "$G", users: [{ user: "a", password: "p", ...NAMED }] });
+    const { accounts } = configuration("authorization: {users: [{user: a, password: p}], timeout: 5s}");
+    expect(accounts.users).toEqual([{ account: "$G", user: "a", password: "p", ...NAMED }]);
   });
 
   test("a token needs no users", () => {
-    const { identity, client } = configuration("authorization: {token: t, timeout: 5s}");
-    expect(identity).toMatchObject({ token: "t" });
+    const { accounts, client } = configuration("authorization: {token: t, timeout: 5s}");
+    expect(accounts).toMatchObject({ token: "t" });
     expect(client.authTimeoutMillis).toBe(5_000);
   });
 
   test("accounts without users may be a list or empty", () => {
-    const names = (text: string): string[] => configuration(text).identity.accounts.map(({ name }) => name);
+    const names = (text: string): string[] => configuration(text).accounts.names;
     expect(names("accounts: [A, B]")).toEqual(["$G", "A", "B", "$SYS"]);
     expect(names("accounts:\n  A:\n  $SYS:\n  B: {}")).toEqual(["$G", "A", "$SYS", "B"]);
   });

@@ -52,7 +52,7 @@ test("a tls block of nats-server works unchanged", () => {
   });
   expect(built.client.authTimeoutMillis).toBe(4_000);
   expect(built.monitor).toEqual({ listen: null, secureListen: { host: "h", port: 8_443 }, basePath: "" });
-  expect(built.identity.accounts[0]?.users).toMatchObject([{ user: "CN=a", password: null }]);
+  expect(built.accounts.users).toMatchObject([{ user: "CN=a", password: null }]);
 });
 
 test("a configured auth timeout is used also with TLS", () => {

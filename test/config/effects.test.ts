@@ -7,7 +7,7 @@ import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { coreOptions } from "../../src/appliance/build.ts";
+import { coreOptions } from "../../src/appliance/core-options.ts";
 import { TlsContexts } from "../../src/appliance/tls-contexts.ts";
 import type { Configuration } from "../../src/config/config.ts";
 import { formatFinding } from "../../src/config/finding.ts";
@@ -46,9 +46,6 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
   [/^pid_file$|^ports_file_dir$/, "test/cli/life.test.ts", "contain process id and listen addresses"],
   [/^lame_duck_/, "test/server/lame-duck.test.ts", "connections stay open for the grace period"],
 ];
-
-const IDENTITY = { serverId: "N", serverName: "generated", version: "2.15.2" };
-const PORTS = { client: 4222, gateway: 7222, leaf: 7422, route: 6222, webSocket: 8443 };
 
 const why = whyNoCertificates();
 if (why !== undefined) console.error(`SKIPPED effects of keys: ${why}`);
@@ -122,11 +119,10 @@ function attempt(seen: (configuration: Configuration) => unknown, configuration:
 
 /** The options of sessions and listeners. */
 function given(configuration: Configuration) {
-  const { client, cluster, gateway, leaf, webSocket, connectionRates, serverName } = configuration;
+  const { client, cluster, gateway, leaf, webSocket, connectionRates } = configuration;
   const { tls: _, ...request } = webSocket ?? { tls: null };
-  const identity = { ...IDENTITY, serverName: serverName ?? IDENTITY.serverName };
   const addresses = [client.listen, cluster?.listen, gateway?.listen, leaf?.listener?.listen];
-  return { sessions: coreOptions(configuration, identity, PORTS), addresses, request, connectionRates };
+  return { sessions: coreOptions(configuration, "N"), addresses, request, connectionRates };
 }
 
 /** The TLS options of sockets. */

@@ -244,8 +244,8 @@ describe("input that expands", () => {
       { length: 10_000 },
       (_, at) => `  A${at}: {users: [{user: u${at}, password: p}]}`,
     );
-    const { identity } = read(`accounts:\n${accounts.join("\n")}`).configuration;
-    expect(identity.accounts).toHaveLength(10_002);
+    const { names } = read(`accounts:\n${accounts.join("\n")}`).configuration.accounts;
+    expect(names).toHaveLength(10_002);
   });
 });
 

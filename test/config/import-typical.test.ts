@@ -100,7 +100,7 @@ describe("a region of a super-cluster", () => {
   test("keeps its remotes, certificates, accounts and limits", () => {
     expect(result.isUsable).toBe(true);
     expect(result.findings).toEqual([]);
-    const { client, cluster, gateway, identity, monitor, log, ...rest } = result.configuration();
+    const { client, cluster, gateway, accounts, monitor, log, ...rest } = result.configuration();
     expect(rest).toMatchObject({
       serverName: "gw-eu-1",
       clusterName: "EU",
@@ -140,13 +140,13 @@ describe("a region of a super-cluster", () => {
       "gw-eu-2:6222",
       "gw-eu-3:6222",
     ]);
-    const orders = identity.accounts.find(({ name }) => name === "ORDERS")!;
-    expect(orders.users.map(({ user, nkey }) => user ?? nkey?.slice(0, 4))).toEqual(["alice", "bob", "UBEK"]);
-    expect(orders.users[0]!.permissions).toEqual({
+    const orders = accounts.users.filter(({ account }) => account === "ORDERS");
+    expect(orders.map(({ user, nkey }) => user ?? nkey?.slice(0, 4))).toEqual(["alice", "bob", "UBEK"]);
+    expect(orders[0]!.permissions).toEqual({
       publish: { allow: ["orders.>", "_INBOX.>"], deny: [] },
       subscribe: { allow: ["orders.>", "_INBOX.>"], deny: ["orders.audit"] },
     });
-    expect(identity.systemAccount).toBe("SYS");
+    expect(accounts.systemAccount).toBe("SYS");
   });
 
   test("reports only JetStream", () => {
@@ -190,7 +190,7 @@ const HUB = `{
 test("a hub of leaf nodes, written as JSON, keeps its users, certificates and WebSocket listener", () => {
   const { notes, findings, configuration } = imported(HUB);
   expect([notes, findings]).toEqual([[], []]);
-  const { leaf, webSocket, identity } = configuration();
+  const { leaf, webSocket, accounts } = configuration();
   expect(leaf).toMatchObject({
     listener: {
       listen: { host: "0.0.0.0", port: 7422 },
@@ -199,7 +199,7 @@ test("a hub of leaf nodes, written as JSON, keeps its users, certificates and We
     },
   });
   expect(webSocket).toMatchObject({ listen: { host: "0.0.0.0", port: 8443 } });
-  expect(identity.noAuthUser).toBe("core");
+  expect(accounts.noAuthUser).toBe("core");
   expect(direct(HUB)).toMatchObject({ configuration: configuration() });
 });
 
@@ -281,14 +281,12 @@ test("limits, queue groups and connection types of an account are kept", () => {
       }
     }`);
   expect([notes, isUsable]).toEqual([[], true]);
-  const { accounts } = configuration().identity;
-  expect(accounts.find(({ name }) => name === "A")).toMatchObject({
-    users: [
-      {
-        connectionTypes: ["STANDARD", "LEAFNODE"],
-        permissions: { subscribe: { allow: ["orders.> workers", "_INBOX.>"], deny: ["orders.x w.*"] } },
-      },
-    ],
-    limits: { connections: 5, subs: 10, payload: 1_000, leafs: 2 },
-  });
+  const { accounts } = configuration();
+  expect(accounts.users.filter(({ account }) => account === "A")).toMatchObject([
+    {
+      connectionTypes: ["STANDARD", "LEAFNODE"],
+      permissions: { subscribe: { allow: ["orders.> workers", "_INBOX.>"], deny: ["orders.x w.*"] } },
+    },
+  ]);
+  expect(accounts.bounds.get("A")).toEqual({ connections: 5, subs: 10, payload: 1_000, leafs: 2 });
 });

@@ -100,7 +100,7 @@ describe("values", () => {
           .map((byte) => `\\x${byte.toString(16).padStart(2, "0")}`)
           .join("");
         const { configuration } = imported(`authorization { user: "${quoted}", password: "${quoted}" }`);
-        const users = configuration().identity.accounts.flatMap((account) => account.users);
+        const users = configuration().accounts.users;
         expect(users).toMatchObject([{ user: password, password }]);
       }),
       { numRuns: 300, seed: 3 },

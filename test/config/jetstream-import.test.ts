@@ -21,7 +21,7 @@ test.each([
   ["no account that disables it", `${GATEWAY}\naccounts: {A: {jetstream: disabled}}`, []],
 ])("%s", (_who, text, expected) => {
   const { configuration } = readConfiguration(text, { file: "isthmus.yaml", environment: {} });
-  const found = configuration.identity.traffic.flatMap(({ account, services }) =>
+  const found = configuration.traffic.flatMap(({ account, services }) =>
     services
       .filter(({ subject, share }) => subject === "$JS.API.>" && share)
       .map((service) => `${account} from ${service.account}`),

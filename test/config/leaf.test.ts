@@ -11,7 +11,12 @@ const AUTO = { mode: "s2_auto", rttThresholdsMillis: [10, 50, 100] } as const;
 const USUAL = { minVersion: "1.2", ciphers: null, curves: null } as const;
 const NOBODY = { user: null, password: null };
 
+const LIMITS = { pingMillis: 120_000, pingMax: 2, link: linkOf(undefined), maxControlLine: 65_536 };
+
 const REMOTE = {
+  index: 0,
+  tlsRequired: false,
+  handshakeFirst: false,
   urls: [{ scheme: "nats", host: "h", port: 7422, path: "", ...NOBODY }],
   account: "$G",
   credentialsFile: null,
@@ -40,8 +45,7 @@ test("remotes without a listener have nats-server's defaults", () => {
     listener: null,
     remotes: [REMOTE],
     writeDeadlineMillis: 10_000,
-    pendingMax: 67_108_864,
-    link: linkOf(undefined),
+    limits: { ...LIMITS, pendingMax: 67_108_864 },
     stream: streamOf(),
   });
   expect(webSocket).toBeNull();
@@ -68,12 +72,15 @@ test("a port alone opens a listener on loopback, where leaf nodes log in like cl
       tls: null,
       compression: AUTO,
       minVersion: null,
+      tlsRequired: false,
+      tlsVerify: false,
+      handshakeFirst: false,
+      verifyAndMap: false,
       isolate: false,
     },
     remotes: [],
     writeDeadlineMillis: 4_000,
-    pendingMax: 8_388_608,
-    link: linkOf(undefined),
+    limits: { ...LIMITS, pendingMax: 8_388_608 },
     stream: streamOf(),
   });
 });
@@ -148,6 +155,10 @@ test("a nats-server configuration with leaf nodes, written as JSON, works unchan
     },
     compression: { mode: "s2_auto", rttThresholdsMillis: [1, 0, 9] },
     minVersion: "2.9.25",
+    tlsRequired: true,
+    tlsVerify: true,
+    handshakeFirst: 50,
+    verifyAndMap: true,
     isolate: true,
   });
   expect(leaf?.writeDeadlineMillis).toBe(3_000);
@@ -180,13 +191,16 @@ test("a nats-server configuration with leaf nodes, written as JSON, works unchan
         timeoutMillis: 2_000,
         pinnedCerts: [],
         ...USUAL,
-        handshakeFirst: true,
       },
+      tlsRequired: true,
+      handshakeFirst: true,
     },
     {
       ...REMOTE,
       urls: [{ scheme: "wss", host: "h3", port: 7422, path: "/base", ...NOBODY }],
       account: "B",
+      index: 1,
+      tlsRequired: true,
       dialTimeoutMillis: 2_000,
       reconnectMillis: 5_000,
       webSocketCompression: true,
@@ -289,7 +303,7 @@ test.each([
     `leafnodes: {listen: 'h:1', tls: ${tls}, remotes: [{url: nats://h, tls: ${tls}}]}`,
   );
   expect(leaf?.listener?.tls?.handshakeFirst).toBe(first);
-  expect(leaf?.remotes[0]?.tls?.handshakeFirst).toBe(first !== false);
+  expect(leaf?.remotes[0]?.handshakeFirst).toBe(first !== false);
 });
 
 test("an https proxy has its own tls block", () => {

@@ -46,10 +46,10 @@ test("a file in nats-server's format may have any name, and variables of any nam
     ["server.cfg", authorization],
     ["accounts.conf", accounts],
   ] as const) {
-    const { identity } = loadConfiguration(file(name, text), { environment: {} }).configuration;
-    const users = identity.accounts.flatMap((account) => account.users);
+    const { accounts } = loadConfiguration(file(name, text), { environment: {} }).configuration;
+    const users = accounts.users;
     expect(users).toMatchObject([{ user: "a", password: "abc" }]);
-    expect(identity.accounts.map((account) => account.name)).not.toContain("PASS");
+    expect(accounts.names).not.toContain("PASS");
   }
 });
 

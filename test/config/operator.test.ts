@@ -38,17 +38,17 @@ function read(settings: object): Loaded | string[] {
 const preload = { [SYS]: sysJwt, [RED]: redJwt };
 const right = { operator, resolver: "MEMORY", resolver_preload: preload };
 
-function identity(settings: object) {
+function accountsOf(settings: object) {
   const loaded = read(settings);
   if (Array.isArray(loaded)) throw new Error(loaded.join("\n"));
-  return loaded.configuration.identity;
+  return loaded.configuration.accounts;
 }
 
 test("an operator JWT with a memory resolver may be inline or in a file", () => {
   for (const of of [operator, "op.jwt", [operator], ["op.jwt"]]) {
-    const { systemAccount, accounts, operator: trusted } = identity({ ...right, operator: of });
+    const { systemAccount, names, operator: trusted } = accountsOf({ ...right, operator: of });
     expect(systemAccount).toBe(SYS);
-    expect(accounts.map(({ name }) => name)).toEqual(["$G", SYS]);
+    expect(names).toEqual(["$G", SYS]);
     expect(trusted?.trust.operators.map(({ name }) => name)).toEqual(["tests"]);
     expect(trusted?.preload).toEqual([sysJwt, redJwt]);
     expect(trusted?.resolverUrl).toBeNull();
@@ -58,12 +58,12 @@ test("an operator JWT with a memory resolver may be inline or in a file", () => 
 test("the other key names of nats-server and MEM for MEMORY are accepted", () => {
   const { operator: _, ...rest } = right;
   for (const name of ["operators", "roots", "root_operator"]) {
-    expect(identity({ ...rest, [name]: operator, resolver: "mem" }).operator).not.toBeNull();
+    expect(accountsOf({ ...rest, [name]: operator, resolver: "mem" }).operator).not.toBeNull();
   }
 });
 
 test("accounts are requested at the URL of the resolver, or at that in the operator JWT", () => {
-  const url = (settings: object) => identity(settings).operator?.resolverUrl;
+  const url = (settings: object) => accountsOf(settings).operator?.resolverUrl;
   expect(url({ operator, resolver: "URL(http://h:9090/jwt/v1/accounts/)" })).toBe(
     "http://h:9090/jwt/v1/accounts/",
   );
@@ -73,8 +73,8 @@ test("accounts are requested at the URL of the resolver, or at that in the opera
 
 test("remotes name their account by its public key", () => {
   const remote = { url: "nats://h:7422", account: RED };
-  const { accounts } = identity({ ...right, leafnodes: { remotes: [remote] } });
-  expect(accounts.map(({ name }) => name)).toEqual(["$G", RED, SYS]);
+  const { names } = accountsOf({ ...right, leafnodes: { remotes: [remote] } });
+  expect(names).toEqual(["$G", RED, SYS]);
 });
 
 const OTHER = other.getPublicKey();
@@ -209,8 +209,8 @@ test.each(WRONG)("%s is reported", (_what, settings, findings) => {
 });
 
 test("the directory resolver has nats-server's defaults", () => {
-  const directory = (resolver: object) => identity({ operator, resolver }).operator?.directory;
-  expect(identity(right).operator?.directory).toBeNull();
+  const directory = (resolver: object) => accountsOf({ operator, resolver }).operator?.directory;
+  expect(accountsOf(right).operator?.directory).toBeNull();
   expect(directory({ type: "FULL", dir: "./jwt" })).toEqual({
     type: "full",
     dir: "./jwt",
@@ -242,7 +242,7 @@ test("trusted_keys replaces the operator JWT and cannot be combined with it", ()
   const key = keys.getPublicKey();
   const rest = { resolver: "MEMORY", resolver_preload: preload, system_account: SYS };
   for (const name of ["trusted_keys", "trusted"]) {
-    expect(identity({ ...rest, [name]: [key] }).operator?.trust).toMatchObject({
+    expect(accountsOf({ ...rest, [name]: [key] }).operator?.trust).toMatchObject({
       operators: [{ subject: key }],
       systemAccount: SYS,
     });
@@ -260,8 +260,8 @@ test("default_sentinel must be the JWT of a user with a bearer token", async () 
   const bob = createUser();
   const jwt = (nats: object) => encodeUser("bob", bob, red, { subs: -1, data: -1, payload: -1, ...nats });
   const bearer = await jwt({ bearer_token: true });
-  expect(identity({ ...right, default_sentinel: bearer }).operator?.sentinel).toBe(bearer);
-  expect(identity(right).operator?.sentinel).toBeNull();
+  expect(accountsOf({ ...right, default_sentinel: bearer }).operator?.sentinel).toBe(bearer);
+  expect(accountsOf(right).operator?.sentinel).toBeNull();
   expect(read({ ...right, default_sentinel: await jwt({}) })).toEqual([
     "default_sentinel: the user must have a bearer token, because such clients have no seed",
   ]);
@@ -273,7 +273,7 @@ test("default_sentinel must be the JWT of a user with a bearer token", async () 
 test("a URL resolver may have its own client certificate and certificate authorities", () => {
   const at = { operator, resolver: "URL(https://h/jwt/v1/accounts/)" };
   const files = { cert_file: "c", key_file: "k", ca_file: "ca" };
-  expect(identity({ ...at, resolver_tls: files }).operator?.resolverTls).toEqual({
+  expect(accountsOf({ ...at, resolver_tls: files }).operator?.resolverTls).toEqual({
     certFile: "c",
     keyFile: "k",
     caFile: "ca",

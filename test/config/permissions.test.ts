@@ -2,16 +2,16 @@
 
 import { describe, expect, test } from "bun:test";
 import { createAccount, createUser } from "@nats-io/nkeys";
-import type { UserConfiguration } from "../../src/config/blocks/users.ts";
+import type { UserOptions } from "../../src/server/configured-users.ts";
 import { configuration, findings } from "./support.ts";
 
 const ALL = { allow: null, deny: [] };
 
-function usersOf(text: string): readonly UserConfiguration[] {
-  return configuration(text).identity.accounts.flatMap(({ users }) => users);
+function usersOf(text: string): readonly UserOptions[] {
+  return configuration(text).accounts.users;
 }
 
-function permissionsOf(text: string): UserConfiguration["permissions"] | undefined {
+function permissionsOf(text: string): UserOptions["permissions"] | undefined {
   return usersOf(`accounts: {A: {users: [{user: u, password: p, permissions: ${text}}]}}`)[0]?.permissions;
 }
 
@@ -150,6 +150,7 @@ describe("nkeys", () => {
         user: null,
         password: null,
         nkey,
+        account: "A",
         permissions: { publish: { allow: ["x"], deny: [] }, subscribe: ALL },
       },
     ]);

@@ -21,8 +21,8 @@ test.each([
   ["PASS_FILE: $FILE", "sesame"],
   ["password_file: /run/spaces", " a b "],
 ])("%s is the password without the line end", (written, password) => {
-  const { identity } = configuration(`authorization: {user: u, ${written}}`, source);
-  expect(identity.accounts[0]?.users).toMatchObject([{ user: "u", password }]);
+  const { accounts } = configuration(`authorization: {user: u, ${written}}`, source);
+  expect(accounts.users).toMatchObject([{ user: "u", password }]);
 });
 
 test("the files are known, so that their changes are noticed", () => {
@@ -56,7 +56,7 @@ test("a second password alone has no effect, and is an error", () => {
 test("a login is accepted with both passwords, of which the first is sent to others", async () => {
   const hash = await Bun.password.hash("hashed", { algorithm: "bcrypt", cost: 4 });
   const written = `authorization: {user: u, password: "plain", other_password: "${hash}"}`;
-  const wanted = configuration(written).identity.accounts[0]!.users[0]!.password!;
+  const wanted = configuration(written).accounts.users[0]!.password!;
   const accepts = async (given: string): Promise<boolean> => {
     const answer = passwordMatches(given, wanted);
     return typeof answer === "boolean" ? answer : answer();

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { configuration, findings } from "./support.ts";
 
-const traffic = (text: string) => configuration(text).identity.traffic;
+const traffic = (text: string) => configuration(text).traffic;
 
 const account = (name: string, ...keys: string[]): string =>
   `  ${name}:\n${keys.map((key) => `    ${key}\n`).join("")}`;

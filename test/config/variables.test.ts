@@ -28,19 +28,19 @@ test.each([
   ["$WEIRD", "p: [w"],
   ["$TRUE_PASSWORD", "true"],
 ])("the value of %s is used unchanged if the key needs a text", (variable, password) => {
-  const { identity } = configuration(`authorization: {user: u, password: ${variable}}`, source);
-  expect(identity.accounts[0]?.users).toMatchObject([{ user: "u", password }]);
+  const { accounts } = configuration(`authorization: {user: u, password: ${variable}}`, source);
+  expect(accounts.users).toMatchObject([{ user: "u", password }]);
 });
 
 test.each(['"$PORT"', "'$PORT'"])("%s in quotes is not a variable", (written) => {
   expect(
-    configuration(`authorization: {user: u, password: ${written}}`, source).identity.accounts[0]?.users,
+    configuration(`authorization: {user: u, password: ${written}}`, source).accounts.users,
   ).toMatchObject([{ user: "u", password: "$PORT" }]);
 });
 
 test.each(["$2a$11$abc", "$2b$11$abc", "$2y$11$abc"])("the hash %s is not a variable", (hash) => {
-  const { identity } = configuration(`authorization: {user: u, password: ${hash}}`, source);
-  expect(identity.accounts[0]?.users[0]?.password).toBe(hash);
+  const { accounts } = configuration(`authorization: {user: u, password: ${hash}}`, source);
+  expect(accounts.users[0]?.password).toBe(hash);
 });
 
 test("a variable within a URL may have any characters", () => {

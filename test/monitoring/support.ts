@@ -18,7 +18,7 @@ import type { SessionTransport } from "../../src/sessions/common/transport.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
 import type { DialRequest } from "../../src/sessions/gateway/remotes.ts";
-import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
+import type { LeafListenOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LeafDialRequest } from "../../src/sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import { configuration } from "../config/support.ts";
@@ -79,7 +79,8 @@ const LISTEN: LeafListenOptions = {
   authorization: null,
 };
 
-const LEAF: LeafOptions = {
+const LEAF: NonNullable<CoreOptions["leaf"]> = {
+  writeDeadlineMillis: 10_000,
   identity: {
     serverId: SERVER_ID,
     serverName: "isthmus",
@@ -129,7 +130,7 @@ export const OPTIONS: CoreOptions = {
     token: null,
     noAuthUser: null,
   },
-  client: CLIENT_OPTIONS,
+  client: { ...CLIENT_OPTIONS, maxConnections: 65_536, writeDeadlineMillis: 10_000 },
   gateway: {
     identity: IDENTITY,
     user: null,
@@ -149,12 +150,9 @@ export const OPTIONS: CoreOptions = {
     connectBackoff: false,
     pendingMax: 67_108_864,
     links: { others: ONE_LANE, remotes: new Map() },
+    writeDeadlineMillis: 10_000,
   },
-  maxConnections: 65_536,
-  clientWriteDeadlineMillis: 10_000,
-  gatewayWriteDeadlineMillis: 10_000,
   leaf: LEAF,
-  leafWriteDeadlineMillis: 10_000,
   cacheSlots: 64,
   arenaBytes: 8 * 1024 * 1024,
 };

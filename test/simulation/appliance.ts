@@ -132,6 +132,7 @@ interface Identity {
 function coreOptions(options: ApplianceOptions, serverId: string): CoreOptions {
   const { region, cluster, accounts, pendingMax, writeDeadlineMillis, leaf } = options;
   const identity = { serverId, serverName: serverName(region), version: "2.15.2" };
+  const leafs = leafOptions(region, leaf, { ...identity, cluster, maxPayload: MAX_PAYLOAD }, pendingMax);
   return {
     accounts: {
       names: ["$G", ...accounts],
@@ -153,13 +154,11 @@ function coreOptions(options: ApplianceOptions, serverId: string): CoreOptions {
       pingMillis: 20_000,
       pingMax: 2,
       pendingMax,
+      maxConnections: 1_000,
+      writeDeadlineMillis,
     },
-    gateway: options.gateway ? gatewayOptions(options, identity) : null,
-    maxConnections: 1_000,
-    clientWriteDeadlineMillis: writeDeadlineMillis,
-    leaf: leafOptions(region, leaf, { ...identity, cluster, maxPayload: MAX_PAYLOAD }, pendingMax),
-    leafWriteDeadlineMillis: writeDeadlineMillis,
-    gatewayWriteDeadlineMillis: writeDeadlineMillis,
+    gateway: options.gateway ? { ...gatewayOptions(options, identity), writeDeadlineMillis } : null,
+    leaf: leafs && { ...leafs, writeDeadlineMillis },
     cacheSlots: 64, // Small, so that cache entries are evicted often.
     fastPath: options.fastPath,
     arenaBytes: ARENA_BYTES[options.hasLittleMemory ? 0 : 1],

@@ -255,17 +255,27 @@ export class TestServer {
 
   constructor(options: TestServerOptions = {}) {
     const clock = { now: () => this.now, ahead: () => this.dateAhead };
+    const {
+      maxConnections = 100,
+      clientWriteDeadlineMillis = 10_000,
+      gatewayWriteDeadlineMillis = 10_000,
+    } = options;
+    const leaf = leafOptions(options.leaf);
     const all: CoreOptions = {
       accounts: { ...ACCOUNTS, ...options.accounts },
       traffic: options.traffic ?? [],
-      client: { ...CLIENT, ...options.client },
-      gateway: options.gateway === null ? null : { ...GATEWAY, ...options.gateway },
-      leaf: leafOptions(options.leaf),
+      client: {
+        ...CLIENT,
+        ...options.client,
+        maxConnections,
+        writeDeadlineMillis: clientWriteDeadlineMillis,
+      },
+      gateway:
+        options.gateway === null
+          ? null
+          : { ...GATEWAY, ...options.gateway, writeDeadlineMillis: gatewayWriteDeadlineMillis },
+      leaf: leaf && { ...leaf, writeDeadlineMillis: 10_000 },
       route: options.route === undefined ? null : { ...ROUTE, ...options.route },
-      leafWriteDeadlineMillis: 10_000,
-      maxConnections: options.maxConnections ?? 100,
-      clientWriteDeadlineMillis: options.clientWriteDeadlineMillis ?? 10_000,
-      gatewayWriteDeadlineMillis: options.gatewayWriteDeadlineMillis ?? 10_000,
       cacheSlots: 1_024,
       fastPath: options.fastPath ?? false,
       arenaBytes: 4 * 1024 * 1024,

@@ -114,13 +114,13 @@ function hostOf({ listen, advertise, tls }: ClusterConfiguration): string {
   return listen.host === "0.0.0.0" || listen.host === "::" ? LOOPBACK : listen.host;
 }
 
-function privateCluster({ client }: Configuration, { password }: Member): ClusterConfiguration {
-  const { pingMillis, pingMax, writeDeadlineMillis } = client;
+function privateCluster({ client, accounts }: Configuration, { password }: Member): ClusterConfiguration {
+  const { pingMillis, pingMax, pendingMax, writeDeadlineMillis } = client;
   return {
     listen: PRIVATE,
     advertise: null,
     tls: null,
-    isBridge: false,
+    bridge: null,
     noAdvertise: true,
     user: "isthmus",
     password,
@@ -130,7 +130,8 @@ function privateCluster({ client }: Configuration, { password }: Member): Cluste
     export: ruleOf(undefined),
     compression: compressionOf("off"),
     poolSize: 0,
-    accounts: [],
+    dedicated: new Set([accounts.systemAccount]),
+    pendingMax,
     connectRetries: 0,
     connectBackoff: false,
     pingMillis: Math.min(pingMillis, PING_MILLIS),

@@ -2,7 +2,7 @@
 
 import type { AccountBounds } from "../../accounts/login.ts";
 import { withOther } from "../../accounts/passwords.ts";
-import type { ImportOptions } from "../../routing/imports/options.ts";
+import type { AccountsOptions, UserOptions } from "../../server/configured-users.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
@@ -17,11 +17,12 @@ import {
   table,
   type UnsupportedKeys,
 } from "../schema/schema.ts";
+import { listenAddress } from "./listener.ts";
 import type { OperatorConfiguration } from "./operator.ts";
 import { OTHER_PASSWORD } from "./other-secrets.ts";
 import { PERMISSIONS, permissionsOf } from "./permissions.ts";
 import { HANDSHAKE_TIME } from "./tls.ts";
-import { buildTraffic, EXPORTS, IMPORTS, MAPPINGS } from "./traffic.ts";
+import { EXPORTS, IMPORTS, MAPPINGS } from "./traffic.ts";
 import {
   admitsGuests,
   allAccounts,
@@ -35,7 +36,6 @@ import {
   SYSTEM_ACCOUNT,
   USER_NAME,
   USERS,
-  type UserConfiguration,
   writtenAccounts,
   writtenUsers,
 } from "./users.ts";
@@ -228,92 +228,59 @@ export function checkAccount(
   places.onValue(path, `there is no account ${account}; write it in accounts`);
 }
 
-export interface IdentityConfiguration {
-  /**
-   * $G first, then the accounts in the order of the file; the system account is last unless the file has it.
-   */
-  readonly accounts: readonly AccountConfiguration[];
-  /** Imports and mappings of accounts; accounts with neither are omitted. */
-  readonly traffic: readonly ImportOptions[];
-  readonly systemAccount: string;
-  /** The name or nkey of a user in `accounts`; used for clients without credentials. */
-  readonly noAuthUser: string | null;
-  /** Clients and leaf nodes without credentials use $G, even if users are configured. */
-  readonly admitsGuests: boolean;
-  /** A token for $G, plain text or a bcrypt hash; excludes configured users. */
-  readonly token: string | null;
-  /**
-   * Null: accounts and users are configured in the file. Otherwise there are no users, and accounts are also
-   * loaded from JWTs.
-   */
-  readonly operator: OperatorConfiguration | null;
+/** `operator` is null if the file has the accounts and users. */
+export function buildAccounts(settings: Settings, operator: OperatorConfiguration | null) {
+  const { tls, authorization: { token, other_token } = {} } = settings;
+  const webSocket = listenAddress(settings.websocket ?? {}) === null ? undefined : settings.websocket;
+  const systemAccount =
+    operator === null ? settings.system_account : (operator.trust.systemAccount ?? SYSTEM_ACCOUNT);
+  // In operator mode, all other accounts come with their JWTs.
+  const bound = (settings.leafnodes?.remotes ?? []).map(({ account }) => account ?? GLOBAL_ACCOUNT);
+  return {
+    /** $G first, then in the order of the file; the system account is last unless the file has it. */
+    names: [
+      ...new Set(operator === null ? allAccounts(settings) : [GLOBAL_ACCOUNT, ...bound, systemAccount]),
+    ],
+    systemAccount,
+    users: buildUsers(settings),
+    bounds: buildBounds(settings),
+    token: token === undefined ? null : withOther(token, other_token),
+    noAuthUser: settings.no_auth_user ?? null,
+    admitsGuests: operator === null && admitsGuests(settings),
+    webSocketNoAuthUser: webSocket?.no_auth_user ?? null,
+    mapsCertificates: tls?.verify_and_map ?? false,
+    webSocketMapsCertificates: webSocket?.tls?.verify_and_map ?? false,
+    operator,
+  } satisfies AccountsOptions;
 }
 
-interface AccountConfiguration {
-  readonly name: string;
-  readonly users: readonly UserConfiguration[];
-  /** Absent: no limits. */
-  readonly limits?: AccountBounds;
-}
-
-export function buildIdentity(settings: Settings): IdentityConfiguration {
-  const users = new Map<string, UserConfiguration[]>();
-  for (const name of allAccounts(settings)) users.set(name, []);
-  for (const written of writtenUsers(settings)) {
-    const { user = null, nkey = null, connectionTypes } = written;
-    const password = written.password ?? (isNoAuthUser(settings, written) ? "" : null);
-    users.get(written.account)?.push({
+function buildUsers(settings: Settings): UserOptions[] {
+  return writtenUsers(settings).map((written) => {
+    const { user = null, nkey = null, account, connectionTypes } = written;
+    return {
       user,
-      password,
+      password: written.password ?? (isNoAuthUser(settings, written) ? "" : null),
       nkey,
+      account,
       ...(connectionTypes.length === 0 ? {} : { connectionTypes }),
       permissions: permissionsOf(written.permissions),
-    });
-  }
-  const { token, other_token } = settings.authorization ?? {};
-  const accounts: AccountConfiguration[] = [...users].map(([name, of]) => ({
-    name,
-    users: of,
-    ...limitsOf(settings, name),
-  }));
-  return {
-    accounts,
-    traffic: buildTraffic(settings),
-    systemAccount: settings.system_account,
-    noAuthUser: settings.no_auth_user ?? null,
-    admitsGuests: admitsGuests(settings),
-    token: token === undefined ? null : withOther(token, other_token),
-    operator: null,
-  };
+    };
+  });
 }
 
 /** Returns an empty object for an account without limits. */
-function limitsOf({ accounts }: Settings, name: string): Pick<AccountConfiguration, "limits"> {
-  if (accounts === undefined || Array.isArray(accounts) || !Object.hasOwn(accounts, name)) return {};
-  const { limits } = accounts[name]!;
-  if (limits === undefined) return {};
-  const {
-    max_connections: connections = -1,
-    max_leafnodes: leafs = -1,
-    max_subscriptions: subs = -1,
-    max_payload: payload = -1,
-  } = limits;
-  return { limits: { connections, leafs, subs, payload } };
-}
-
-/** The accounts of leaf node remotes exist from the start; others are created when their JWTs are loaded. */
-export function operated({ leafnodes }: Settings, operator: OperatorConfiguration): IdentityConfiguration {
-  const systemAccount = operator.trust.systemAccount ?? SYSTEM_ACCOUNT;
-  const bound = (leafnodes?.remotes ?? []).map(({ account }) => account ?? GLOBAL_ACCOUNT);
-  const names = [...new Set([GLOBAL_ACCOUNT, ...bound, systemAccount])];
-  const accounts = names.map((name) => ({ name, users: [] }));
-  return {
-    accounts,
-    traffic: [],
-    systemAccount,
-    noAuthUser: null,
-    admitsGuests: false,
-    token: null,
-    operator,
-  };
+function buildBounds({ accounts = [] }: Settings): Map<string, AccountBounds> {
+  const bounds = new Map<string, AccountBounds>();
+  if (Array.isArray(accounts)) return bounds;
+  for (const [name, { limits }] of Object.entries(accounts)) {
+    if (limits === undefined) continue;
+    const {
+      max_connections: connections = -1,
+      max_leafnodes: leafs = -1,
+      max_subscriptions: subs = -1,
+      max_payload: payload = -1,
+    } = limits;
+    bounds.set(name, { connections, leafs, subs, payload });
+  }
+  return bounds;
 }

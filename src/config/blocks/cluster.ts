@@ -1,5 +1,6 @@
 // The `cluster` block: the name of this cluster, and routes to its other servers.
 
+import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { type GatewayUrl, type Parsed, parseRouteUrl } from "../schema/address.ts";
@@ -221,7 +222,7 @@ function checkAuthorization({ authorization }: ClusterSettings, places: Places):
 }
 
 /** Null: this server has no routes. */
-export function buildCluster(settings: Settings, cluster: ClusterSettings) {
+export function buildCluster(settings: Settings, cluster: ClusterSettings, systemAccount: string) {
   const listen = listenAddress(cluster);
   if (listen === null) return null;
   const { authorization } = cluster;
@@ -229,7 +230,7 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings) {
     listen,
     advertise: cluster.advertise ?? null,
     tls: cluster.tls === undefined ? null : buildTls(cluster.tls),
-    isBridge: cluster.bridge,
+    bridge: cluster.bridge ? (settings.gateway?.name ?? null) : null,
     noAdvertise: cluster.no_advertise,
     user: authorization?.user ?? null,
     /** Every password with which a server is accepted; null without a user. */
@@ -241,10 +242,11 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings) {
     compression: compressionOf(cluster.compression, "accept"),
     /** 0: no pool. */
     poolSize: Math.max(0, cluster.pool_size || POOL_SIZE),
-    accounts: cluster.accounts,
+    dedicated: new Set([...cluster.accounts, systemAccount]),
     connectRetries: cluster.connect_retries,
     connectBackoff: cluster.connect_backoff,
-    pingMillis: cluster.ping_interval ?? settings.ping_interval,
+    pingMillis: Math.min(cluster.ping_interval ?? settings.ping_interval, ROUTE_PING_MILLIS_MAX),
+    pendingMax: settings.max_pending,
     pingMax: cluster.ping_max ?? settings.ping_max,
     writeDeadlineMillis: cluster.write_deadline ?? settings.write_deadline,
   };

@@ -1,6 +1,6 @@
 // The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
 
-import type { ByRemote } from "../../sessions/gateway/options.ts";
+import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
@@ -147,8 +147,21 @@ export function buildRemote(gateway: GatewaySettings, remote: RemoteSettings) {
   return {
     name: remote.name ?? "",
     urls: urlsOf(remote),
-    /** What this remote must present when it connects; null: the login of the gateway block. */
-    authorization: loginOf(remote.authorization),
     tls: tls === undefined ? null : buildTls(tls),
   };
+}
+
+/** The logins of the remotes that have their own, by name. */
+export function loginsOf(entries: readonly RemoteSettings[]): GatewayOptions["logins"] {
+  return new Map(
+    entries.flatMap(({ name = "", authorization }) => {
+      const login = loginOf(authorization);
+      return login === null ? [] : [[name, login]];
+    }),
+  );
+}
+
+/** Hosts of the configured URLs by cluster, including the entry for this cluster. Source: gateway.md §6. */
+export function knownHosts(entries: readonly RemoteSettings[]): Map<string, string[]> {
+  return new Map(entries.map((entry) => [entry.name ?? "", urlsOf(entry).map(({ host }) => host)]));
 }

@@ -1,5 +1,6 @@
 // The `gateway` block: the name of this cluster, and its listener for other clusters.
 
+import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
@@ -13,6 +14,8 @@ import {
   buildRules,
   byRemote,
   checkRemotes,
+  knownHosts,
+  loginsOf,
   REMOTE,
   urlsOf,
 } from "./gateway-remotes.ts";
@@ -162,15 +165,19 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const { authorization, tls, name = "" } = gateway;
   // The last entry of a name counts.
   const entries = [...new Map(gateway.gateways?.map((remote) => [remote.name, remote])).values()];
-  const own = entries.filter((remote) => remote.name === name);
+  const remotes = entries.filter((remote) => remote.name !== name && remote.name !== ALL_OTHERS);
   return {
     name,
     listen: listenAddress(gateway),
     advertise: gateway.advertise ?? null,
-    /** What inbound gateways must present, and what is sent to URLs without credentials; null: nothing. */
-    authorization: loginOf(authorization),
+    ...(loginOf(authorization) ?? { user: null, password: null }),
+    logins: loginsOf(remotes),
+    verifyAndMap: tls?.verify_and_map ?? false,
+    knownHosts: tls?.verify_cert_and_check_known_urls === true ? knownHosts(entries) : null,
+    pingMillis: Math.min(settings.ping_interval, GATEWAY_PING_MILLIS_MAX),
+    pingMax: settings.ping_max,
     authTimeoutMillis: authorization?.timeout ?? authTimeout(tls?.timeout ?? null),
-    tls: tls === undefined ? null : buildGatewayTls(tls),
+    tls: tls === undefined ? null : buildTls(tls),
     rejectUnknown: gateway.reject_unknown,
     rules: buildRules(entries),
     connectRetries: gateway.connect_retries,
@@ -180,20 +187,8 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
     links: byRemote(gateway, entries, linkOf),
     streams: byRemote(gateway, entries, streamOf),
     interestOnlyThreshold: gateway.interest_only_threshold,
-    remotes: entries
-      .filter((remote) => remote.name !== name && remote.name !== ALL_OTHERS)
-      .map((remote) => buildRemote(gateway, remote)),
-    /** URLs of this cluster's own entry; never dialed. */
-    ownUrls: own.flatMap(urlsOf),
+    remotes: remotes.map((remote) => buildRemote(gateway, remote)),
   };
 }
 
 export type GatewayConfiguration = ReturnType<typeof buildGateway>;
-
-function buildGatewayTls(tls: NonNullable<GatewaySettings["tls"]>) {
-  return {
-    ...buildTls(tls),
-    verifyAndMap: tls.verify_and_map,
-    verifyCertAndCheckKnownUrls: tls.verify_cert_and_check_known_urls,
-  };
-}

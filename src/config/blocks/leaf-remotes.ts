@@ -276,10 +276,13 @@ export function leafUrlsOf({ url, urls, user, password, token }: LeafRemoteSetti
 }
 
 /** The options of a session with a hub, with credentials and certificates still as file names. */
-export function buildRemote(leaf: LeafSettings, remote: LeafRemoteSettings) {
+export function buildRemote(leaf: LeafSettings, remote: LeafRemoteSettings, index: number) {
+  const { tls } = remote;
+  const urls = leafUrlsOf(remote);
   const dialTimeoutMillis = remote.dial_timeout ?? leaf.dial_timeout;
   return {
-    urls: leafUrlsOf(remote),
+    index,
+    urls,
     account: remote.account ?? GLOBAL_ACCOUNT,
     credentialsFile: remote.credentials ?? null,
     nkeySeed: remote.nkey ?? null,
@@ -296,16 +299,11 @@ export function buildRemote(leaf: LeafSettings, remote: LeafRemoteSettings) {
     reconnectMillis: leaf.reconnect,
     compression: compressionOf(remote.compression),
     /** Null: TLS with the system's CA certificates, if the URL or the hub requires TLS. */
-    tls: remote.tls === undefined ? null : buildRemoteTls(remote.tls),
+    tls: tls === undefined ? null : buildTls(tls),
+    tlsRequired: tls !== undefined || urls.some(({ scheme }) => scheme === "tls" || scheme === "wss"),
+    handshakeFirst: tls !== undefined && tls.handshake_first !== false,
     webSocketCompression: remote.ws_compression,
     proxy: buildProxy(remote.proxy, dialTimeoutMillis),
     proxyTls: remote.proxy?.tls === undefined ? null : buildTls(remote.proxy.tls),
   };
-}
-
-export type LeafRemoteConfiguration = ReturnType<typeof buildRemote>;
-
-/** An outbound connection starts with TLS or not; unlike a listener it has no first byte to wait for. */
-function buildRemoteTls(tls: NonNullable<LeafRemoteSettings["tls"]>) {
-  return { ...buildTls(tls), handshakeFirst: tls.handshake_first !== false };
 }

@@ -285,15 +285,23 @@ function checkCredentials(
   }
 }
 
+/** Maximum line length for servers as a multiple of that for clients. Source: leafnode.md §1. */
+const CONTROL_LINE_FACTOR = 16;
+
 export function buildLeaf(settings: Settings, leaf: LeafSettings) {
   return {
     /** Null: leaf node connections are not accepted. */
     listener: buildListener(leaf),
     /** In the order of the file; includes disabled remotes. */
-    remotes: (leaf.remotes ?? []).map((remote) => buildRemote(leaf, remote)),
+    remotes: (leaf.remotes ?? []).map((remote, index) => buildRemote(leaf, remote, index)),
     writeDeadlineMillis: leaf.write_deadline ?? settings.write_deadline,
-    pendingMax: leaf.max_pending ?? settings.max_pending,
-    link: linkOf(leaf.link),
+    limits: {
+      pingMillis: settings.ping_interval,
+      pingMax: settings.ping_max,
+      pendingMax: leaf.max_pending ?? settings.max_pending,
+      link: linkOf(leaf.link),
+      maxControlLine: CONTROL_LINE_FACTOR * settings.max_control_line,
+    },
     stream: streamOf(leaf.link),
   };
 }
@@ -302,22 +310,25 @@ export type LeafConfiguration = ReturnType<typeof buildLeaf>;
 
 function buildListener(leaf: LeafSettings) {
   const listen = listenAddress(leaf);
-  const { tls, authorization } = leaf;
   if (listen === null) return null;
+  const { authorization } = leaf;
+  const tls = leaf.tls === undefined ? null : buildTcpTls(leaf.tls);
   return {
     listen,
     advertise: leaf.advertise ?? null,
     noAdvertise: leaf.no_advertise,
     authorization: buildAuthorization(authorization),
-    authTimeoutMillis: authorization?.timeout ?? authTimeout(tls?.timeout ?? null),
-    tls: tls === undefined ? null : buildTcpTls(tls),
+    authTimeoutMillis: authorization?.timeout ?? authTimeout(tls?.timeoutMillis ?? null),
+    tls,
+    tlsRequired: tls !== null,
+    tlsVerify: tls?.verify ?? false,
+    handshakeFirst: tls?.handshakeFirst ?? false,
+    verifyAndMap: tls?.verifyAndMap ?? false,
     compression: compressionOf(leaf.compression),
     minVersion: leaf.min_version ?? null,
     isolate: leaf.isolate_leafnode_interest,
   };
 }
-
-export type LeafListenerConfiguration = NonNullable<ReturnType<typeof buildListener>>;
 
 /**
  * Null: leaf nodes log in with the users of the accounts. The same holds without `users` and `nkey`;

@@ -8,7 +8,7 @@ import type { Parsed } from "../schema/address.ts";
 import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";
 import { block, key, list, scalar } from "../schema/schema.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
-import { PERMISSIONS, type PermissionsConfiguration, type PermissionsSettings } from "./permissions.ts";
+import { PERMISSIONS, type PermissionsSettings } from "./permissions.ts";
 
 /** A client connection type, case-insensitive. */
 function connectionType() {
@@ -219,21 +219,4 @@ export function checkNoAuthUser(
 ): void {
   if (name === undefined || users.some((user) => calledBy(user) === name)) return;
   places.onValue(path, `there is no user ${name}; write it in accounts or authorization.users`);
-}
-
-/** A user, identified by name and password or by an nkey alone. */
-export interface UserConfiguration {
-  /** Null with an nkey. */
-  readonly user: string | null;
-  /**
-   * Plain text or a bcrypt hash ($2a$...); null with an nkey, or if only a certificate authenticates the
-   * user.
-   */
-  readonly password: string | null;
-  /** Public user nkey (U...); null with a name. */
-  readonly nkey: string | null;
-  /** Allowed connection types; absent: all. */
-  readonly connectionTypes?: readonly ConnectionType[];
-  /** The user's own permissions, else those of the enclosing block; null: everything is allowed. */
-  readonly permissions: PermissionsConfiguration | null;
 }

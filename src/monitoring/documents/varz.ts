@@ -86,7 +86,7 @@ function refused(source: MonitorSource): Document {
 function limits(core: Core): Document {
   const { client } = core.options;
   return {
-    max_connections: core.options.maxConnections,
+    max_connections: client.maxConnections,
     ...omitEmpty({ max_subscriptions: client.maxSubscriptions }),
     ping_interval: nanosOf(client.pingMillis),
     ping_max: client.pingMax,
@@ -118,7 +118,7 @@ function clusterFields(core: Core, { configuration: { cluster } }: Running): Doc
     auth_timeout: cluster.authTimeoutMillis / 1_000,
     urls: cluster.urls.map(urlKey),
     tls_timeout: TLS_MILLIS / 1_000,
-    pool_size: core.options.route?.poolSize || -1,
+    pool_size: cluster.poolSize || -1,
     write_deadline: nanosOf(cluster.writeDeadlineMillis),
   });
 }

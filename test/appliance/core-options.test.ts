@@ -5,15 +5,15 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
-import { leafOptions } from "../../src/appliance/build-leaf.ts";
+import { coreOptions } from "../../src/appliance/core-options.ts";
 import { linkOf } from "../../src/config/blocks/link.ts";
 import { streamOf } from "../../src/config/blocks/link-stream.ts";
 import type { Configuration } from "../../src/config/config.ts";
 import { readConfiguration } from "../../src/config/read.ts";
-import type { LeafOptions } from "../../src/sessions/leaf/options.ts";
+import { withPorts } from "../../src/config/running.ts";
 
 const IDENTITY = { serverId: "NID", serverName: "isthmus", version: "2.15.2" };
-const PORTS = { leaf: 17422, webSocket: 18443 };
+const PORTS = { client: 0, gateway: 0, route: 0, leaf: 17422, webSocket: 18443 };
 
 let folder = "";
 beforeAll(() => {
@@ -31,12 +31,12 @@ function configuration(text: string): Configuration {
   return readConfiguration(text, { file: "isthmus.yaml", environment: {} }).configuration;
 }
 
-function options(text: string): LeafOptions | null {
-  return leafOptions(configuration(text), IDENTITY, PORTS);
+function options(text: string, serverName = IDENTITY.serverName) {
+  return coreOptions({ ...withPorts(configuration(text), PORTS), serverName }, IDENTITY.serverId).leaf;
 }
 
 test("without a port and without remotes there are no leaf node options", () => {
-  for (const text of ["", "leafnodes: {}", "websocket: {listen: 'h:1', no_tls: true}"]) {
+  for (const text of ["", "leafnodes: {}", "websocket: {listen: 'h:-1', no_tls: true}"]) {
     expect(options(text)).toBeNull();
   }
 });
@@ -57,6 +57,7 @@ leafnodes: {listen: '127.0.0.1:-1', max_pending: 8MB, min_version: 2.10.0, isola
       maxControlLine: 131_072,
     },
     stream: streamOf(),
+    writeDeadlineMillis: 10_000,
     listen: {
       host: "127.0.0.1",
       port: 17422,
@@ -77,13 +78,12 @@ leafnodes: {listen: '127.0.0.1:-1', max_pending: 8MB, min_version: 2.10.0, isola
 });
 
 test("leaf nodes receive the gateway's name as the cluster", () => {
-  expect(options("gateway: {name: eu, host: h}\nleafnodes: {listen: 'h:1'}")?.identity.cluster).toBe("eu");
+  expect(options("gateway: {name: eu, host: h}\nleafnodes: {listen: 'h:-1'}")?.identity.cluster).toBe("eu");
 });
 
 test("two servers with one gateway name log in at hubs with different cluster names", () => {
   const text = "gateway: {name: east}\nleafnodes: {remotes: [{url: nats://h}]}";
-  const loginOf = (serverName: string) =>
-    leafOptions(configuration(text), { ...IDENTITY, serverName }, PORTS)!.identity.loginCluster;
+  const loginOf = (serverName: string) => options(text, serverName)!.identity.loginCluster;
   expect([loginOf("east"), loginOf("east-2")]).toEqual(["east", "east(east-2)"]);
 });
 
@@ -95,15 +95,15 @@ describe("URLs sent to leaf nodes", () => {
   };
 
   test.each([
-    ["'h:1'", "'[::1]:2'", ["h", 17422, ["h:17422"], ["[::1]:18443"]]],
+    ["'h:-1'", "'[::1]:-1'", ["h", 17422, ["h:17422"], ["[::1]:18443"]]],
     [
-      "'0.0.0.0:1', advertise: hub.example.org",
-      "':2', advertise: 'hub.example.org:443'",
+      "'0.0.0.0:-1', advertise: hub.example.org",
+      "':-1', advertise: 'hub.example.org:443'",
       ["hub.example.org", 17422, ["hub.example.org:17422"], ["hub.example.org:443"]],
     ],
     // A wildcard address is not advertised, because other servers can't dial it.
-    ["'0.0.0.0:1'", "'[::]:2'", ["0.0.0.0", 17422, [], []]],
-    ["'h:1', no_advertise: true", "'h:2'", ["h", 17422, [], []]],
+    ["'0.0.0.0:-1'", "'[::]:-1'", ["0.0.0.0", 17422, [], []]],
+    ["'h:-1', no_advertise: true", "'h:-1'", ["h", 17422, [], []]],
   ])("listening on %s and %s", (leaf, webSocket, told) => {
     expect(urlsOf(leaf, webSocket)).toEqual(told as never);
   });
@@ -112,7 +112,7 @@ describe("URLs sent to leaf nodes", () => {
 test("the options have the listener's TLS and authorization", () => {
   const tls = "{cert_file: c, key_file: k, verify_and_map: true, handshake_first: auto, timeout: 4s}";
   const users = "[{user: a, account: A}]";
-  const text = `accounts: [A]\nleafnodes: {listen: 'h:1', tls: ${tls}, authorization: {users: ${users}}}`;
+  const text = `accounts: [A]\nleafnodes: {listen: 'h:-1', tls: ${tls}, authorization: {users: ${users}}}`;
   expect(options(text)?.listen).toMatchObject({
     tlsRequired: true,
     tlsVerify: true,
@@ -136,7 +136,7 @@ describe("remotes", () => {
     expect(remotes?.[1]).toMatchObject({ index: 1, tlsRequired, handshakeFirst });
     expect(remotes?.[1]).not.toHaveProperty("tls");
     expect(remotes?.[1]).not.toHaveProperty("proxyTls");
-    expect(remotes?.[1]).not.toHaveProperty("credentialsFile");
+    expect(remotes?.[1]).toHaveProperty("credentialsFile", null);
   });
 
   const seed = new TextDecoder().decode(createUser().getSeed());

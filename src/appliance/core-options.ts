@@ -1,0 +1,110 @@
+// Joins the blocks of a configuration with what the file cannot say: the server's id, the addresses that it
+// announces, and the content of credentials files. All other options reach the sessions as their block made
+// them. `tls` stays behind: sockets get it from tls-contexts.ts.
+
+import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
+import type { Configuration } from "../config/config.ts";
+import { NATS_VERSION } from "../lib/version.ts";
+import type { CoreOptions } from "../server/options.ts";
+import { urlKey } from "../sessions/gateway/options.ts";
+import { type LeafListenOptions, loginCluster } from "../sessions/leaf/options.ts";
+import type { RouteOptions } from "../sessions/route/options.ts";
+import { withCredentials } from "./credentials-file.ts";
+import { gatewayAddress } from "./gateway-address.ts";
+
+/** Number of slots in the cache of resolved subjects. */
+const CACHE_SLOTS = 65_536;
+
+/** What every INFO says of this server. */
+interface ServerIdentity {
+  readonly serverId: string;
+  readonly serverName: string;
+  readonly version: string;
+  readonly cluster: string;
+  readonly maxPayload: number;
+}
+
+/** `configuration` must have the ports in use. Throws an Error that names an unusable credentials file. */
+export function coreOptions(configuration: Configuration, serverId: string): CoreOptions {
+  const { listen, advertise, tls, ...client } = configuration.client;
+  const serverName = configuration.serverName ?? serverId;
+  const cluster = configuration.clusterName ?? serverName;
+  const self = { serverId, serverName, version: NATS_VERSION, cluster, maxPayload: client.maxPayload };
+  return {
+    accounts: configuration.accounts,
+    traffic: configuration.traffic,
+    client: {
+      ...client,
+      ...self,
+      ...advertisedAddress({ listen, advertise }),
+      tls: tls && { verify: tls.verify, allowClear: tls.allowClear },
+    },
+    gateway: gatewayOptions(configuration, self),
+    leaf: leafOptions(configuration, self),
+    route: routeOptions(configuration, self),
+    cacheSlots: CACHE_SLOTS,
+    fastPath: true,
+  };
+}
+
+function gatewayOptions({ gateway }: Configuration, self: ServerIdentity): CoreOptions["gateway"] {
+  if (gateway === null) return null;
+  const { name, listen, advertise, tls, ...options } = gateway;
+  const address = gatewayAddress({ listen, advertise });
+  const required = { authRequired: options.user !== null, tlsRequired: tls !== null };
+  return { ...options, identity: { ...self, ...address, ...required, gateway: name, url: urlKey(address) } };
+}
+
+function leafOptions(configuration: Configuration, self: ServerIdentity): CoreOptions["leaf"] {
+  const { leaf, gateway } = configuration;
+  if (leaf === null) return null;
+  const { listener, remotes, ...options } = leaf;
+  if (listener === null && remotes.length === 0) return null;
+  return {
+    ...options,
+    identity:
+      gateway === null ? self : { ...self, loginCluster: loginCluster(gateway.name, self.serverName) },
+    listen: leafListenOptions(configuration),
+    remotes: remotes.map(({ tls: _, proxyTls: _proxy, ...remote }) => withCredentials(remote)),
+  };
+}
+
+function leafListenOptions({ leaf, webSocket }: Configuration): LeafListenOptions | null {
+  if (leaf === null || leaf.listener === null) return null;
+  const { listen, advertise, noAdvertise, tls: _, ...options } = leaf.listener;
+  const urlsOf = (listener: ListenerAddresses | null): string[] => {
+    if (noAdvertise || listener === null) return [];
+    const address = advertisedAddress(listener);
+    // With an unspecified address, a leaf node would dial itself. It keeps the URL that it has.
+    return address.host === "0.0.0.0" || address.host === "::" ? [] : [urlKey(address)];
+  };
+  const address = advertisedAddress({ listen, advertise });
+  return { ...options, ...address, urls: urlsOf(leaf.listener), webSocketUrls: urlsOf(webSocket) };
+}
+
+function routeOptions(configuration: Configuration, self: ServerIdentity): RouteOptions | null {
+  const { cluster, client, gateway, leaf, webSocket } = configuration;
+  if (cluster === null) return null;
+  const { listen, advertise, tls, ...options } = cluster;
+  const urlOf = (listener: ListenerAddresses): string => urlKey(gatewayAddress(listener));
+  const leafs = leaf?.listener ?? null;
+  return {
+    ...options,
+    identity: {
+      ...self,
+      ...advertisedAddress({ listen, advertise }),
+      isAdvertised: advertise !== null,
+      authRequired: cluster.user !== null,
+      tlsRequired: tls !== null,
+      import: cluster.import,
+      export: cluster.export,
+      addresses: {
+        clients: cluster.noAdvertise ? [] : [urlOf(client)],
+        webSocket: cluster.noAdvertise || webSocket === null ? [] : [urlOf(webSocket)],
+        leafs: leafs === null || leafs.noAdvertise ? [] : [urlOf(leafs)],
+        // The other servers have no part in the gateway of a bridge.
+        gateway: gateway === null || cluster.bridge !== null ? "" : urlOf(gateway),
+      },
+    },
+  };
+}
