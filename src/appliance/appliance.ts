@@ -1,4 +1,4 @@
-// One running appliance: starts, reloads and stops all its parts. Listeners accept before any remote is
+// One running server: starts, reloads and stops all its parts. Listeners accept before any remote is
 // dialed.
 
 import { type Change, planOf, requireReloadable } from "../config/plan.ts";
@@ -17,13 +17,12 @@ import { runAtOnce } from "../monitoring/slices.ts";
 import type { MonitorSource } from "../monitoring/source.ts";
 import { OtherServers } from "../monitoring/system-account/other-servers.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
-import { fetchAccount } from "../net/account-fetch.ts";
 import { Driver } from "../net/driver.ts";
 import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/sockets.ts";
 import { Core } from "../server/core.ts";
-import type { CoreOptions, Environment } from "../server/options.ts";
+import type { CoreOptions } from "../server/options.ts";
 import type { AccountFile } from "../server/resolver.ts";
-import { AccountFiles } from "./account-files.ts";
+import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { Control, type Load } from "./control.ts";
@@ -37,7 +36,7 @@ import { connectionTls, logMonitoringListeners, monitorOptions } from "./monitor
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
 import { stateOf } from "./state.ts";
-import { resolverTls, TlsContexts } from "./tls-contexts.ts";
+import { TlsContexts } from "./tls-contexts.ts";
 
 /** Maximum time to flush output buffers during shutdown, in milliseconds. */
 const STOP_GRACE_MILLIS = 2_000;
@@ -133,7 +132,10 @@ export class Appliance {
       flushLarge: (leastBytes) => this.#driver.flushLarge(leastBytes),
       wakeIn: (millis) => this.#driver.wakeIn(millis),
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },
-      ...this.#resolver(configuration),
+      ...accountSource(configuration.accounts.operator, log, (key, { jwt, why }) => {
+        this.core?.operator?.fetched(key, jwt, why);
+        this.#driver.turn();
+      }),
     });
     this.#driver.core = core;
     const source = this.#monitorSource(core);
@@ -165,30 +167,6 @@ export class Appliance {
     const answer = passwordMatches(given, wanted);
     if (typeof answer === "boolean") return answer;
     return () => answer().finally(() => this.#driver.planTurn());
-  }
-
-  /** The directory of account JWTs, or the function that fetches them by URL; empty without a resolver. */
-  #resolver({
-    accounts: { operator },
-  }: Loaded["configuration"]): Pick<Environment, "fetchAccount" | "accountDisk"> {
-    const { resolverUrl: url, directory } = operator ?? { resolverUrl: null, directory: null };
-    if (directory !== null) {
-      this.log.info(`Managing JWTs of accounts in directory ${directory.dir}`);
-      return { accountDisk: new AccountFiles(directory.dir, !directory.hardDelete) };
-    }
-    if (url === null) return {};
-    const tls = operator?.resolverTls ?? null;
-    // Read for each request, because certificates may be renewed. Also read once now, to report unusable
-    // files at the start.
-    const readTls = () => tls && resolverTls("resolver_tls", tls);
-    readTls();
-    return {
-      fetchAccount: (key) =>
-        void fetchAccount(url, key, readTls).then(({ jwt, why }) => {
-          this.#started?.core.operator?.fetched(key, jwt, why);
-          this.#driver.turn();
-        }),
-    };
   }
 
   /** The message core; null before the start. */
