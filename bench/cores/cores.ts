@@ -105,7 +105,7 @@ function processes(system: System, spec: LoadSpec, count: number): Candidate {
     spec: { ...spec, processes: count },
     warmTurns: system.warmTurns ?? 1,
     pinned: spreadPinning(count),
-    start: (loadPort, seat, cores) => startProcesses(system, count, loadPort, `bench-${seat}`, cores),
+    start: (loadPort, slot, cores) => startProcesses(system, count, loadPort, `bench-${slot}`, cores),
   };
 }
 

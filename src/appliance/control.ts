@@ -83,7 +83,7 @@ export class Control {
   }
 
   /** The same for requests in the system account: returns the error, or null. */
-  async reloadError(): Promise<string | null> {
+  reloadError(): string | null {
     return errorLines(this.reload()).join("\n") || null;
   }
 

@@ -39,8 +39,8 @@ export class Commands {
     session.egress.text(clientInfoLine(core.clients.options(session.webSocket), session, { ldm: true }));
   }
 
-  async reload(): Promise<void> {
-    const why = await this.#control().reload();
+  reload(): void {
+    const why = this.#control().reload();
     if (why !== null) throw new RequestError(500, why);
   }
 

@@ -108,7 +108,7 @@ export class SystemService {
     const statsz: Handler = (message) => this.#answerStatsz(message);
     this.#subscribeServerRequest("STATSZ", statsz);
     system.subscribe("$SYS.REQ.SERVER.PING", statsz);
-    const command = (name: string, run: (payload: Uint8Array) => Promise<void> | void): void =>
+    const command = (name: string, run: (payload: Uint8Array) => void): void =>
       system.subscribe(`$SYS.REQ.SERVER.${id}.${name}`, (message) => this.#runCommand(message, run));
     command("KICK", (payload) => this.#commands.kick(payload));
     command("LDM", (payload) => this.#commands.lameDuck(payload));
@@ -164,21 +164,14 @@ export class SystemService {
     this.options.source.core.system.publish(message.reply, text);
   }
 
-  #runCommand(message: InternalMessage, run: (payload: Uint8Array) => Promise<void> | void): void {
-    const done = (): void => {
-      if (message.reply.length > 0) this.#respond(message, {});
-    };
+  #runCommand(message: InternalMessage, run: (payload: Uint8Array) => void): void {
     try {
       const { payload, subject } = message;
       if (payload.length > 0 && !isSelected(readValues(payload, NO_OPTIONS), this.#server.self)) return;
       const what = `${subject.split(".").at(-1)} ${keptText(textOf(payload))}`.trimEnd();
       this.options.source.core.world.log.info(`System account request ${what} from ${senderOf(message)}`);
-      const running = run(payload);
-      if (running === undefined) done();
-      else
-        void running
-          .then(done, (error) => this.#failed(message, error))
-          .finally(() => this.options.defer(() => inOneStep(() => {})));
+      run(payload);
+      if (message.reply.length > 0) this.#respond(message, {});
     } catch (error) {
       this.#failed(message, error);
     }
