@@ -123,7 +123,8 @@ describe("a region of a super-cluster", () => {
         rejectUnknown: true,
         authTimeoutMillis: 3_000,
       },
-      authorization: { user: "gateway", password: "gw-s3cret" },
+      user: "gateway",
+      password: "gw-s3cret",
       tls: { certFile: "/etc/nats/tls/gw.pem", caFile: "/etc/nats/tls/ca.pem" },
       advertise: { host: "gw.eu.example.org", port: 7222 },
     });
