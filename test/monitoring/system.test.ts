@@ -241,13 +241,13 @@ describe("requests", () => {
     expect(speaking.asks(id("IDZ"))).toHaveLength(1);
   });
 
-  test("for RELOAD and LDM return an error if there is no process to notify", async () => {
+  test("for RELOAD and LDM return an error if there is no process to notify", () => {
     const speaking = new Speaking();
     expect(speaking.asks(id("LDM"))[0]!["error"]).toEqual({ code: 500, description: "not available here" });
-    expect(speaking.asks(id("RELOAD"))).toEqual([]);
-    await Bun.sleep(0);
-    speaking.server.settle();
-    expect(speaking.hears()[0]!["error"]).toEqual({ code: 500, description: "not available here" });
+    expect(speaking.asks(id("RELOAD"))[0]!["error"]).toEqual({
+      code: 500,
+      description: "not available here",
+    });
   });
 });
 
