@@ -15,8 +15,8 @@ export function withCredentials(remote: Omit<LeafRemoteOptions, "credentials">):
   return { ...remote, credentials };
 }
 
-/** The same before each dial, because the file may be renewed. If it is unusable, logs a warning and keeps the
- *  previous credentials. */
+/** The same before each dial, because the file may be renewed. If it is unusable, logs a warning and keeps
+ *  the previous credentials. */
 export function withFreshCredentials(remote: LeafRemoteOptions, log: Log): LeafRemoteOptions {
   try {
     return withCredentials(remote);
