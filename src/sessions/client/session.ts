@@ -217,9 +217,8 @@ export class ClientSession extends ProtocolSession {
   }
 
   #connect(now: Millis): void {
-    const { frame } = this.core;
-    const fields = readConnect(frame.buf, frame.lineFrom, frame.lineTo);
-    if (fields === null) return this.closeForFault("json-unreadable");
+    const fields = this.readDocument(readConnect);
+    if (fields === null) return;
     const before = this.#lastConnect;
     const asked = connect(fields, false, before);
     const lost = `Rejecting connection from gateway "${asked.gateway}" on the client port`;

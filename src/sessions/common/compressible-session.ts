@@ -35,14 +35,14 @@ export abstract class CompressibleSession extends ProtocolSession {
 
   /** Returns the mode to use if the peer announced `theirs`. If that is unknown, closes the connection and
    *  returns null. */
-  protected agreeOn(own: CompressionMode, theirs: string): AgreedMode | null {
+  agreeOn(own: CompressionMode, theirs: string): AgreedMode | null {
     const agreed = negotiated(own, theirs);
     if (agreed === null) this.close("Protocol Violation", `unsupported route compression mode "${theirs}"`);
     return agreed;
   }
 
   /** From the next byte on, both directions are S2. Source: leafnode.md §9.2. */
-  protected compress(options: CompressionOptions, mode: Exclude<AgreedMode, "off">, now: Millis): void {
+  compress(options: CompressionOptions, mode: Exclude<AgreedMode, "off">, now: Millis): void {
     const { codec, buffers } = this.core.s2;
     this.#levels = mode === "s2_auto" ? options : null;
     const level = mode === "s2_auto" ? levelFor(options, now - this.startedAt) : mode;
@@ -54,7 +54,7 @@ export abstract class CompressibleSession extends ProtocolSession {
   }
 
   /** The peer is trusted now: it may send blocks as large as any server's. */
-  protected allowLargeBlocks(): void {
+  allowLargeBlocks(): void {
     if (this.decoder !== null) this.decoder.blockMax = S2_BLOCK_BYTES_MAX;
   }
 

@@ -2,7 +2,8 @@
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { CONTROL_SLACK_BYTES, HELD_BYTES_MAX } from "../../lib/limits.ts";
+import { CONTROL_SLACK_BYTES, FIRST_PING_MILLIS, HELD_BYTES_MAX } from "../../lib/limits.ts";
+import { readObject } from "../../protocol/documents.ts";
 import { FAULTS, type FaultName, WireError } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { LineReader } from "../../protocol/line-reader.ts";
@@ -128,8 +129,28 @@ export abstract class ProtocolSession extends Session {
     this.log.trace(`${this.name} - <<- [${OP_VERBS[op]}${said === "" ? "" : ` ${said}`}]`);
   }
 
+  /** Returns the JSON of the INFO or CONNECT in the frame. If `read` fails, closes the connection and returns
+   *  null. */
+  readDocument(read = readObject): ReturnType<typeof readObject> {
+    const { buf, lineFrom, lineTo } = this.core.frame;
+    const fields = read(buf, lineFrom, lineTo);
+    if (fields === null) this.closeForFault("json-unreadable");
+    return fields;
+  }
+
+  /** The text of the -ERR in the frame. */
+  protected get errorText(): string {
+    const { buf, lineFrom, lineTo } = this.core.frame;
+    return textOf(buf, lineFrom, lineTo);
+  }
+
+  /** Plans the first PING. Up to a fifth of the delay is added, to spread the PINGs of many peers. */
+  startPings(now: Millis, delayMillis = FIRST_PING_MILLIS): void {
+    this.heartbeat.start(now, delayMillis * (1 + (this.id % 20) / 100));
+  }
+
   /** Handles a protocol violation: logs the place and the fault, sends an -ERR and closes the connection. */
-  protected closeForFault(fault: FaultName, answer: string | null = FAULTS[fault].answer): void {
+  closeForFault(fault: FaultName, answer: string | null = FAULTS[fault].answer): void {
     if (fault !== this.reader.fault) this.reader.brokenLine(fault);
     const error = new WireError(fault, this.reader.where(this.name));
     this.log.error(error.message, { ...this.fields, reason: FAULTS[fault].close });

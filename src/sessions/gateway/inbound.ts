@@ -3,10 +3,7 @@
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { FIRST_PING_MILLIS, SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
-import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
-import { gatewayInfo, readObject } from "../../protocol/documents.ts";
-import { FAULTS } from "../../protocol/fault.ts";
+import { SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { accountRemoveLine, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
@@ -17,8 +14,7 @@ import { Count } from "../common/counters.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection, Session } from "../common/session.ts";
-import type { StreamOptions } from "../common/stream.ts";
-import { type GatewayLogin, ownerOf } from "./admission.ts";
+import type { GatewayLogin } from "./admission.ts";
 import type { GatewayHost } from "./host.ts";
 import {
   type InboundAccount,
@@ -28,10 +24,11 @@ import {
   nextInbound,
 } from "./inbound-account.ts";
 import { InboundAccounts } from "./inbound-accounts.ts";
+import { InboundHandshake } from "./inbound-handshake.ts";
 import { GatewayInterestSender, type ListContent } from "./interest-sender.ts";
 import { ModeHistory, type TransitionCause } from "./mode-history.ts";
 import { addNoInterest, isShort, NO_SUBJECTS, removeNoInterest } from "./no-interest.ts";
-import { type GatewayOptions, offersStreams } from "./options.ts";
+import type { GatewayOptions } from "./options.ts";
 import { type RemoteRules, rulesOf } from "./rules.ts";
 
 /** Maximum number of unknown accounts for which A- is sent; messages of further ones are dropped silently. */
@@ -53,37 +50,35 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
   readonly accounts: InboundAccounts;
   readonly modes = new ModeHistory();
   readonly #refused = new Set<string>();
-  #rules: RemoteRules;
+  rules: RemoteRules;
   readonly #interestSender: GatewayInterestSender;
-  #connected = false;
   /** The accepted login; null before. */
   login: GatewayLogin | null = null;
-  #verbose = false;
-  #authDeadline: Millis;
+  isVerbose = false;
+  readonly #handshake: InboundHandshake;
   #now: Millis;
 
   constructor(
     connection: Connection,
-    private readonly options: GatewayOptions,
+    readonly options: GatewayOptions,
     core: SessionCore,
-    private readonly host: GatewayHost,
+    readonly host: GatewayHost,
   ) {
     super(connection, options, core, GATEWAY);
     const { egress } = connection;
     this.#now = connection.now;
-    this.#authDeadline = connection.now + options.authTimeoutMillis;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
-    this.#rules = rulesOf(options.rules, "", core.accounts);
-    this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.#rules.in(account)));
+    this.rules = rulesOf(options.rules, "", core.accounts);
+    this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.rules.in(account)));
     const listed = (account: number, what: ListContent) => this.#listSent(account, what);
     this.#interestSender = new GatewayInterestSender(core, egress, listed);
-    egress.text(infoLine(options.identity, offersStreams(options.streams), host.ownUrls));
+    this.#handshake = new InboundHandshake(this);
   }
 
   override get deadline(): Millis {
     return this.closing === null && !this.ready
-      ? Math.min(this.#authDeadline, super.deadline)
+      ? Math.min(this.#handshake.deadline, super.deadline)
       : super.deadline;
   }
 
@@ -94,7 +89,7 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
 
   protected override fastPath(now: Millis): number {
     const { core, reader } = this;
-    if (this.#verbose || core.choices.size > 0) return 0;
+    if (this.isVerbose || core.choices.size > 0) return 0;
     return core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
   }
 
@@ -104,15 +99,14 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += this.core.frame.size;
     this.core.forwarder.fromGateway(this, now);
-    if (this.#verbose) this.egress.text("+OK\r\n");
+    if (this.isVerbose) this.egress.text("+OK\r\n");
   }
 
   tick(now: Millis): void {
     this.#now = now;
     if (this.closing !== null) return;
-    if (!this.ready && now >= this.#authDeadline) {
-      this.close("Authentication Timeout", "Authentication Timeout");
-    } else this.checkHeartbeat(now);
+    if (!this.ready && now >= this.#handshake.deadline) this.#handshake.on("Late", now);
+    else this.checkHeartbeat(now);
   }
 
   override flushed(now: Millis): void {
@@ -173,7 +167,7 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
     return this.#interestSender.isIdle;
   }
 
-  /** Changes as whose interest the account's is sent. */
+  /** Sends the account's interest also as that of a hand-over's queue group, or stops doing so. */
   tellAs(account: number, group: number, what: GroupChange): void {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);
@@ -268,14 +262,12 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
   }
 
   protected onLine(op: Op, now: Millis): void {
-    if (op === Op.Broken) return this.#protocolFault();
-    if (op === Op.Connect) return this.#connect(now);
+    if (this.#handshake.takes(op, now)) return;
+    if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     // Also before CONNECT: our INFO may show the other end that it dialed the wrong address.
     if (op === Op.Err) return this.#refusedByPeer();
-    if (!this.#connected) return this.close("Authentication Failure", "Authorization Violation");
     if (op === Op.Ping) return this.host.inboundPinged(this, now);
     if (op === Op.Pong) return void this.heartbeat.pong(now);
-    if (op === Op.Info) return this.#info(now);
     if (op === Op.Ok) return;
     // Only the accepting side sends RS+, RS-, A+ and A- (gateway.md §0.6).
     this.log.warn(
@@ -284,77 +276,14 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
     this.close("Protocol Violation");
   }
 
-  #connect(now: Millis): void {
-    const { frame } = this.core;
-    const fields = readConnect(frame.buf, frame.lineFrom, frame.lineTo);
-    if (fields === null) return this.#protocolFault("json-unreadable");
-    const asked = connect(fields, true);
-    if (asked.gateway === "") return this.close("Incorrect Port", "attempted to connect to gateway port");
-    this.#authorize(asked, now);
-  }
-
-  #authorize(asked: Connect, now: Millis): void {
-    const login = { asked, certificate: this.transport.certificate };
-    const refusal = this.host.refusalOf(login, this);
-    if (refusal === "waits") return this.postpone((later) => this.#authorize(asked, later));
-    if (refusal !== null) return this.refuse(refusal.reason, refusal.why, refusal.answer);
-    this.login = login;
-    this.#verbose = asked.verbose;
-    if (this.#connected) return;
-    this.#connected = true;
-    this.gateway = asked.gateway;
-    this.#rules = rulesOf(this.options.rules, asked.gateway, this.core.accounts);
-    this.heartbeat.start(now, FIRST_PING_MILLIS * (1 + (this.id % 20) / 100));
-    if (asked.streamVersion > 0 && offersStreams(this.options.streams)) this.#requestStream(login);
-  }
-
-  #requestStream(login: GatewayLogin): void {
-    const options = (): StreamOptions => this.host.streamOptions(this.gateway);
-    this.requestStream({
-      side: "acceptor",
-      version: login.asked.streamVersion,
-      owner: ownerOf(login),
-      options,
-    });
-  }
-
   /** The password may have changed. */
   override loggedInAgain(later: Session): void {
     if (later instanceof GatewayInbound) this.login = later.login;
   }
 
-  #info(now: Millis): void {
-    if (this.ready) return; // Later INFOs of the dialing side carry nothing new (gateway.md §1.1).
-    const { frame } = this.core;
-    const fields = readObject(frame.buf, frame.lineFrom, frame.lineTo);
-    if (fields === null) return this.#protocolFault("json-unreadable");
-    const info = gatewayInfo(fields);
-    const { gateway, serverName } = this.options.identity;
-    if (info.gateway === "") {
-      return this.close("Wrong Gateway", `Attempt to connect to gateway "${gateway}" using wrong port`);
-    }
-    if (info.gateway !== this.gateway) {
-      const text = `INFO names gateway "${info.gateway}", but CONNECT named "${this.gateway}"`;
-      return this.refuse("Wrong Gateway", text);
-    }
-    if (info.serverName !== "" && info.serverName === serverName) {
-      const text = `remote server has a duplicate name: "${info.serverName}"`;
-      return this.refuse("Duplicate Server Name", text);
-    }
-    this.serverId = info.serverId;
-    this.serverName = info.serverName;
-    this.version = info.version;
-    this.peerInterestOnly = info.interestOnly;
-    this.ready = true;
-    this.reader.messageFault = null;
-    this.reader.lineMax = Math.max(UNKNOWN_LINE_BYTES, 65_536);
-    this.host.inboundReady(this, info, now);
-    this.#announceAll();
-  }
-
   /** Sends queue groups first, then gossip, then the lists of accounts that are interest-only from the start.
    *  Source: gateway.md §1.2, §3.4, §3.6. */
-  #announceAll(): void {
+  announceAll(): void {
     for (const account of this.core.ownAccounts) {
       const { in: rules } = this.accounts.state(account);
       if (this.core.store.queueGroups(account) > 0 && !rules.isClosed)
@@ -370,16 +299,8 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
     }
   }
 
-  #protocolFault(fault = this.reader.fault): void {
-    // Before CONNECT the peer is unauthenticated, and gets an authorization error for most faults (gateway.md
-    // §1.4). Only a too long line and unreadable JSON are answered as such.
-    const strange = !this.#connected && fault !== "line-too-long" && fault !== "json-unreadable";
-    this.closeForFault(fault, strange ? "Authorization Violation" : FAULTS[fault].answer);
-  }
-
   #refusedByPeer(): void {
-    const { frame } = this.core;
-    this.lastError = textOf(frame.buf, frame.lineFrom, frame.lineTo);
+    this.lastError = this.errorText;
     this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
   }
 

@@ -1,13 +1,9 @@
 // An outbound gateway connection: sends messages and receives the remote cluster's interest. Source:
 // gateway.md §3.
 
-import { loginFor } from "../../accounts/passwords.ts";
-import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { FIRST_INFO_MILLIS, FIRST_PING_MILLIS, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
-import { makeStreamId } from "../../lib/random.ts";
-import { commandAccount, type GatewayInfo, gatewayInfo, readObject } from "../../protocol/documents.ts";
-import { connectLine, infoLine } from "../../protocol/gateway-writer.ts";
+import { REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
+import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
@@ -16,12 +12,13 @@ import type { SessionCore } from "../common/core.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection } from "../common/session.ts";
-import { isPlain, type StreamOptions, UNREACHABLE_MILLIS } from "../common/stream.ts";
+import { UNREACHABLE_MILLIS } from "../common/stream.ts";
 import type { GatewayHost } from "./host.ts";
 import type { ModeHistory } from "./mode-history.ts";
-import { type GatewayOptions, type GatewayUrl, urlKey } from "./options.ts";
+import type { GatewayOptions, GatewayUrl } from "./options.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundAccounts } from "./outbound-accounts.ts";
+import { OutboundHandshake } from "./outbound-handshake.ts";
 import { RemoteInterest } from "./remote-interest.ts";
 import { RemoteRows } from "./remote-rows.ts";
 import { rulesOf } from "./rules.ts";
@@ -49,19 +46,18 @@ export class GatewayOutbound extends ProtocolSession {
   readonly #interest: RemoteInterest;
   /** Kinds of names that exceeded a limit and are already in the log. */
   readonly #warned = new Set<string>();
-  #infoDeadline: Millis;
+  readonly #handshake = new OutboundHandshake(this);
 
   constructor(
     connection: Connection,
     /** The name of the remote cluster. */
     readonly gateway: string,
     readonly url: GatewayUrl,
-    private readonly options: GatewayOptions,
+    readonly options: GatewayOptions,
     core: SessionCore,
-    private readonly host: GatewayHost,
+    readonly host: GatewayHost,
   ) {
     super(connection, options, core, GATEWAY);
-    this.#infoDeadline = connection.now + FIRST_INFO_MILLIS;
     this.reader.messageFault = "message-from-acceptor";
     const rules = rulesOf(options.rules, gateway, core.accounts);
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id));
@@ -111,7 +107,7 @@ export class GatewayOutbound extends ProtocolSession {
     const unreachableAt = this.isUnreachable ? NEVER : this.awaySince + UNREACHABLE_MILLIS;
     return this.ready
       ? Math.min(super.deadline, this.#interest.switchLog.dueAt, unreachableAt)
-      : this.#infoDeadline;
+      : this.#handshake.deadline;
   }
 
   /** The reader reports a message as a fault. */
@@ -127,7 +123,7 @@ export class GatewayOutbound extends ProtocolSession {
       const op = this.reader.next();
       if (op === Op.Starved) break;
       if (this.isTraced) this.trace(op, this.core.frame);
-      if (!this.confirmed && this.ready && op !== Op.Err) this.host.outboundConfirmed(this, now);
+      if (!this.confirmed && op !== Op.Err) this.#handshake.on("Answered", now);
       if ((op === Op.Subscribe || op === Op.Unsubscribe) && this.ready) this.#line(op === Op.Subscribe);
       else this.onLine(op, now);
     }
@@ -143,10 +139,8 @@ export class GatewayOutbound extends ProtocolSession {
 
   tick(now: Millis): void {
     if (this.closing !== null) return;
-    if (!this.ready && now >= this.#infoDeadline) {
-      this.close("Stale Connection", "Stale Connection");
-      this.lastError = `no INFO from ${urlKey(this.url)} within ${FIRST_INFO_MILLIS / 1_000} s`;
-    } else if (this.ready) {
+    if (!this.ready && now >= this.#handshake.deadline) this.#handshake.on("Late", now);
+    else if (this.ready) {
       this.#logSwitches(now);
       this.checkHeartbeat(now);
       if (!this.isUnreachable && now >= this.awaySince + UNREACHABLE_MILLIS) this.#reaches(false);
@@ -166,11 +160,10 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   protected onLine(op: Op, now: Millis): void {
+    if (this.#handshake.takes(op, now)) return;
     switch (op) {
       case Op.Broken:
         return this.closeForFault(this.reader.fault);
-      case Op.Info:
-        return this.#info(now);
       case Op.Ping:
         return this.egress.text("PONG\r\n");
       case Op.Pong:
@@ -180,9 +173,6 @@ export class GatewayOutbound extends ProtocolSession {
         return this.#refusedByPeer();
       case Op.Ok:
         return;
-    }
-    if (!this.ready) return this.closeForFault("verb-unknown");
-    switch (op) {
       case Op.AccountAdd:
       case Op.AccountRemove:
         return this.#interest.accountLine(op === Op.AccountAdd ? "A+" : "A-", now);
@@ -212,7 +202,8 @@ export class GatewayOutbound extends ProtocolSession {
     this.close("Protocol Violation", "maximum subscriptions exceeded");
   }
 
-  #command(info: GatewayInfo, now: Millis): void {
+  /** Handles the INFO in the frame, which begins or completes the list of an account's interest. */
+  command(info: GatewayInfo, now: Millis): void {
     const word = info.command === 2 ? "start" : "complete";
     const name = commandAccount(info.commandPayload);
     if (name === null) {
@@ -225,77 +216,18 @@ export class GatewayOutbound extends ProtocolSession {
     this.#interest.command(accounts.internBytes(name, 0, name.length, this.id), command, now);
   }
 
-  #info(now: Millis): void {
-    const { frame } = this.core;
-    const fields = readObject(frame.buf, frame.lineFrom, frame.lineTo);
-    if (fields === null) return this.closeForFault("json-unreadable");
-    const info = gatewayInfo(fields);
-    if (info.command === 1) return this.host.urlsReceived(this, info.gateway, info.urls, now);
-    const { gateway: self, serverId, serverName } = this.options.identity;
-    if (info.serverId === serverId) {
-      const text = `${urlKey(this.url)} is this server, "${self}"`;
-      return this.refuse("Wrong Gateway", `Connection to gateway "${this.gateway}" rejected: ${text}`);
-    }
-    if (info.gateway === "") {
-      return this.close("Wrong Gateway", `Attempt to connect to gateway "${this.gateway}" using wrong port`);
-    }
-    if (info.gateway !== this.gateway) {
-      const text = `Connection from "${self}" rejected, wanted to connect to "${this.gateway}", this is "${info.gateway}"`;
-      return this.close("Wrong Gateway", text);
-    }
-    if (info.command === 2 || info.command === 3) return this.ready ? this.#command(info, now) : undefined;
-    if (info.command !== 0) return this.log.warn(`${this.name} - Unknown gateway command ${info.command}`);
-    if (info.serverName !== "" && info.serverName === serverName) {
-      const text = `remote server has a duplicate name: "${info.serverName}"`;
-      this.lastError = text;
-      return this.refuse("Duplicate Server Name", text, null);
-    }
-    if (this.ready) return this.host.urlsReceived(this, info.gateway, info.urls, now);
-    this.#start(info, now);
-  }
-
-  #start(info: GatewayInfo, now: Millis): void {
-    this.serverId = info.serverId;
-    this.serverName = info.serverName;
-    this.proto = info.proto;
-    this.version = info.version;
-    this.headers = info.headers;
-    this.peerInterestOnly = info.interestOnly;
-    this.newReplyPrefix = info.newReplyPrefix;
-    const isStream = info.streamVersion > 0 && !isPlain(this.host.streamOptions(this.gateway));
-    const earlier = this.host.remotes.earlierSession(this, isStream, now);
-    if (earlier === "elsewhere") return;
-    if (earlier === null && !this.host.outboundReady(this, info, now))
-      return this.close("Duplicate Remote Gateway");
-    const { url, options } = this;
-    this.egress.text(connectLine(options.identity, ...loginFor(url, options), isStream));
-    if (isStream) this.#requestStream(info.streamVersion, earlier);
-    else this.streamBegins(now);
-  }
-
-  #requestStream(version: number, earlier: GatewayOutbound | null): void {
-    const options = (): StreamOptions => this.host.streamOptions(this.gateway);
-    const id = makeStreamId(this.core.random);
-    this.requestStream({ side: "dialer", version, id, earlier, options });
-  }
-
-  /** The peer has our CONNECT. */
-  override streamBegins(now: Millis): void {
-    this.egress.text(infoLine(this.options.identity, false, this.host.ownUrls));
-    this.ready = true;
-    for (const account of this.host.accountsToAskFor()) this.askForInterest(account);
-    this.heartbeat.start(now, FIRST_PING_MILLIS * (1 + (this.id % 20) / 100));
-  }
-
   #refusedByPeer(): void {
-    const { frame } = this.core;
-    this.lastError = textOf(frame.buf, frame.lineFrom, frame.lineTo);
+    this.lastError = this.errorText;
     this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
   }
 
   #reaches(isReachable: boolean): void {
     this.isUnreachable = !isReachable;
     this.host.reachabilityChanged();
+  }
+
+  override streamBegins(now: Millis): void {
+    this.#handshake.on("Open", now);
   }
 
   override streamPaused(why: string, now: Millis): void {

@@ -32,14 +32,14 @@ const PULSE_WAIT_MILLIS = 1_000;
 
 export abstract class HubSession extends LeafSession {
   readonly solicited = true;
-  protected readonly identity: LeafIdentity;
-  protected readonly options: LeafRemoteOptions;
+  readonly identity: LeafIdentity;
+  readonly options: LeafRemoteOptions;
   /** The mark of an active server that waits for us to take over; null for none. */
   readonly #awaitedBy: Mark | null;
   #role: HubRole = "handshake";
-  /** The time limit of the current step of the handshake or the survey. */
+  /** The time limit of the current step of the survey. */
   protected stepDeadline: Millis = NEVER;
-  protected readonly marks: RegionMarks;
+  readonly marks: RegionMarks;
   #survey: MarkSurvey | null = null;
   /** Marks of other servers have changed. */
   #hasNews = false;
@@ -199,7 +199,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   /** The handshake is over: finds out whether another server is active. */
-  protected joined(now: Millis): void {
+  joined(now: Millis): void {
     const servers = this.host.standby.regionServers(this.account);
     if (this.isHub || servers.size === 0) return this.#start("alone", now);
     this.#on("regions");
@@ -299,7 +299,7 @@ export abstract class HubSession extends LeafSession {
     this.#write(this.marks.update());
   }
 
-  protected override onMark(buf: Uint8Array, from: number, to: number, isThere: boolean): boolean {
+  override onMark(buf: Uint8Array, from: number, to: number, isThere: boolean): boolean {
     const mark = this.isHub || !isLoopSubject(buf, from, to) ? null : readMark(buf, from, to);
     if (mark === null) return false;
     const subject = textOf(buf, from, to);

@@ -7,17 +7,8 @@ import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
-import type { FaultName } from "../../protocol/fault.ts";
 import { Op } from "../../protocol/op.ts";
-import {
-  behindPrefixes,
-  isJetStreamOwn,
-  isLoopSubject,
-  isMappedSpace,
-  isServersOwn,
-  isSystemSubject,
-} from "../../protocol/subject/reserved.ts";
-import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
+import { behindPrefixes, isJetStreamOwn, isServersOwn } from "../../protocol/subject/reserved.ts";
 import { LEAF } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
 import { CompressibleSession } from "../common/compressible-session.ts";
@@ -32,9 +23,7 @@ import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
 import { PayloadBound } from "./payload-bound.ts";
 import { mayReceive, maySend } from "./permits.ts";
-
-/** Faults that are named to a peer even before it has logged in. */
-const ANSWERED_BEFORE_LOGIN: readonly FaultName[] = ["line-too-long", "payload-too-large", "json-unreadable"];
+import { addInterest, removeInterest } from "./remote-interest.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -56,7 +45,7 @@ export abstract class LeafSession extends CompressibleSession {
   /** The peer accepts HMSG. */
   headers = false;
   /** What requests to the JetStream domain of the peer begin with; empty if it has none. */
-  protected ownApi: Uint8Array = NOTHING;
+  ownApi: Uint8Array = NOTHING;
   readonly payload = new PayloadBound();
   ready = false;
   /** Subjects that we may send to the peer, and that it may send to us. */
@@ -69,9 +58,9 @@ export abstract class LeafSession extends CompressibleSession {
   /** Replies that the peer may publish in addition to its permissions; null: none. */
   answers: ResponsePermissions | null = null;
   /** Maximum number of the peer's subscriptions. */
-  protected interestMax = LEAF_INTEREST_MAX;
-  protected readonly limits: LeafLimits;
-  protected readonly host: LeafHost;
+  interestMax = LEAF_INTEREST_MAX;
+  readonly limits: LeafLimits;
+  readonly host: LeafHost;
   readonly rows: OwnedRows;
   readonly #replyInterest: ReplyInterest;
   readonly #awayQueues: AwayQueues;
@@ -95,11 +84,9 @@ export abstract class LeafSession extends CompressibleSession {
   /** true for the end that connected. */
   abstract readonly solicited: boolean;
 
-  /** Each end handles INFO, CONNECT and -ERR in its own way. */
-  protected abstract onInfo(now: Millis): void;
-  protected abstract onConnect(now: Millis): void;
+  /** Each end has its own table of transitions, and handles -ERR in its own way. */
+  protected abstract readonly handshake: { takes(op: Op, now: Millis): boolean };
   protected abstract onError(text: string): void;
-  protected abstract get isKnown(): boolean;
   /** When the next step of the handshake must be done; else onHandshakeDue is called. */
   protected abstract get handshakeDeadline(): Millis;
   protected abstract onHandshakeDue(now: Millis): void;
@@ -132,94 +119,39 @@ export abstract class LeafSession extends CompressibleSession {
     this.counters[Count.Refused]!++;
     // Only a spoke that connected to us is closed for it, since we have sent it its permissions.
     if (this.solicited || !this.isHub) return false;
-    this.#violation("Publish", textOf(buf, from, to));
+    this.closeForViolation("Publish", textOf(buf, from, to));
     return false;
   }
 
-  #violation(what: string, subject: string): void {
+  closeForViolation(what: string, subject: string): void {
     const text = `Permissions Violation for ${what} to "${subject}"`;
     this.log.error(`${this.name} - ${text}`);
     this.close("Protocol Violation", text);
   }
 
   protected onLine(op: Op, now: Millis): void {
-    const { frame } = this.core;
+    if (this.handshake.takes(op, now)) return;
     switch (op) {
-      case Op.Broken:
-        return this.protocolFault();
-      case Op.Info:
-        return this.onInfo(now);
-      case Op.Connect:
-        return this.onConnect(now);
+      case Op.Subscribe:
+        return addInterest(this);
+      case Op.Unsubscribe:
+        return removeInterest(this);
+      case Op.Ping:
+        return this.egress.text("PONG\r\n");
+      case Op.Pong:
+        return this.pong(now);
+      case Op.Ok:
+        return;
       case Op.Err:
-        return this.onError(textOf(frame.buf, frame.lineFrom, frame.lineTo));
+        return this.onError(this.errorText);
+      default:
+        return this.closeForFault(op === Op.Broken ? this.reader.fault : "verb-unknown");
     }
-    if (!this.isKnown) return this.close("Authentication Failure", "Authorization Violation");
-    if (op === Op.Ok) return;
-    if (op === Op.Ping) return this.egress.text("PONG\r\n");
-    if (op === Op.Pong) return this.pong(now);
-    if (op === Op.Subscribe) return this.#addInterest();
-    if (op === Op.Unsubscribe) return this.#removeInterest();
-    this.protocolFault("verb-unknown");
   }
 
-  /** Handles LS+. Source: leafnode.md §3, §6, §8. */
-  #addInterest(): void {
-    const { core } = this;
-    const { frame } = core;
-    const { buf, subjectFrom: from, subjectTo: to } = frame;
-    if (!isValidSubject(buf, from, to)) return this.egress.text("-ERR 'Invalid Subscription'\r\n");
-    if (isLoopSubject(buf, from, to)) {
-      if (rangeEquals(buf, from, to, this.host.loopSubject(this.account))) return this.closeForLoop();
-      if (frame.queuesTo === frame.queuesFrom && this.onMark(buf, from, to, true)) return;
-    }
-    if (this.isStandby || !this.#mayWant(buf, from, to)) return;
-    const hasQueue = frame.queuesTo > frame.queuesFrom;
-    // The other appliance of a hand-over is in this group, not a member in the cluster.
-    const { group = NOTHING } = core.choices.get(this.account) ?? {};
-    if (hasQueue && rangeEquals(buf, frame.queuesFrom, frame.queuesTo, group)) return;
-    const queue = hasQueue ? this.groupId(this.account, buf, frame.queuesFrom, frame.queuesTo) : 0;
-    const hasNoId = hasQueue && queue === 0;
-    const row = hasNoId ? "full" : this.rows.add(this.#interestOf(queue), frame.weight, this.interestMax);
-    if (row === "full") this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
-    // A changed weight is no recent interest: that would keep requests on the slow path.
-    if (row === "new" && core.hasGateways)
-      core.recentInterest(this.account, buf, from, to, this.lastActivity);
-  }
-
-  /** Called for interest that may be another appliance's mark; true if it is not kept as interest. */
-  protected onMark(_buf: Uint8Array, _from: number, _to: number, _isThere: boolean): boolean {
+  /** Called for interest that may be another server's mark; true if it is not kept as interest. */
+  onMark(_buf: Uint8Array, _from: number, _to: number, _isThere: boolean): boolean {
     return false;
-  }
-
-  /** Whether to keep the peer's interest. A forbidden literal subject closes a spoke's connection. */
-  #mayWant(buf: Uint8Array, from: number, to: number): boolean {
-    if (isLoopSubject(buf, from, to) || isMappedSpace(buf, from, to)) return true;
-    if (isJetStreamOwn(buf, from, to)) return false;
-    // Every server answers these requests for itself.
-    if (isSystemSubject(buf, from, to) && !this.core.isSystem(this.account)) return false;
-    if (this.out.isOpen || this.out.allowsInterest(buf, from, to)) return true;
-    if (!this.solicited && this.isHub && isLiteral(buf, from, to)) {
-      this.#violation("Subscription", textOf(buf, from, to));
-    }
-    return false;
-  }
-
-  #removeInterest(): void {
-    const { core } = this;
-    const { frame } = core;
-    const { buf } = frame;
-    const hasQueue = frame.queuesTo > frame.queuesFrom;
-    if (!hasQueue) this.onMark(buf, frame.subjectFrom, frame.subjectTo, false);
-    const queue = hasQueue ? core.queues.find(buf, frame.queuesFrom, frame.queuesTo) : 0;
-    if (hasQueue && queue === 0) return;
-    this.rows.remove(this.#interestOf(queue));
-  }
-
-  /** Returns the interest of the line in the frame. */
-  #interestOf(queue: number) {
-    const { buf, subjectFrom: from, subjectTo: to } = this.core.frame;
-    return { account: this.account, buf, from, to, queue, holder: this.holder, owner: this.id };
   }
 
   /** The kind of holder under which the store has the peer's interest. */
@@ -234,7 +166,7 @@ export abstract class LeafSession extends CompressibleSession {
     this.refuse("Loop Detected", text);
   }
 
-  // ---- called by the appliance ----
+  // ---- called by the server ----
 
   override get isListed(): boolean {
     return this.interestSender.isIdle;
@@ -334,7 +266,7 @@ export abstract class LeafSession extends CompressibleSession {
   }
 
   /** Must be called before the peer's first interest, which is stored under this origin. */
-  protected setOrigin(): void {
+  setOrigin(): void {
     const own = this.remoteServerId === "" ? this.id : this.remoteServerId;
     this.originKey = this.cluster === "" ? `#${own}` : this.cluster;
   }
@@ -345,20 +277,9 @@ export abstract class LeafSession extends CompressibleSession {
     this.ready = true;
     this.reader.messageFault = null;
     this.allowLargeBlocks();
-    this.heartbeat.start(
-      now,
-      Math.min(FIRST_PING_MILLIS, this.limits.pingMillis) * (1 + (this.id % 20) / 100),
-    );
+    this.startPings(now, Math.min(FIRST_PING_MILLIS, this.limits.pingMillis));
     this.host.leafReady(this, now);
     if (this.closing === null) this.interestSender.start();
-  }
-
-  protected protocolFault(fault: FaultName = this.reader.fault): void {
-    const strange = !this.isKnown && !ANSWERED_BEFORE_LOGIN.includes(fault);
-    // Before login, any unknown verb is an authorization error.
-    if (strange && fault === "verb-unknown") this.close("Authentication Failure", "Authorization Violation");
-    if (strange) this.closeForFault(fault, "Authorization Violation");
-    else this.closeForFault(fault);
   }
 
   protected override onClosing(): void {

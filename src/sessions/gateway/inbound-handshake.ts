@@ -1,0 +1,96 @@
+// The handshake of an inbound gateway connection: our INFO, then the peer's CONNECT and INFO. Source:
+// gateway.md §1.2, §1.4.
+
+import type { Millis } from "../../lib/clock.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
+import { gatewayInfo } from "../../protocol/documents.ts";
+import { infoLine } from "../../protocol/gateway-writer.ts";
+import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
+import type { StreamOptions } from "../common/stream.ts";
+import { ownerOf } from "./admission.ts";
+import type { GatewayInbound } from "./inbound.ts";
+import { offersStreams } from "./options.ts";
+import { rulesOf } from "./rules.ts";
+
+type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
+
+/** A later CONNECT must be a valid login too. Later INFOs carry nothing new (gateway.md §1.1). */
+const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
+  AwaitsConnect: { ...STRANGER, CONNECT: ["AwaitsConnect", "checkLogin"], Admitted: ["AwaitsInfo", "admit"] },
+  AwaitsInfo: {
+    CONNECT: ["AwaitsInfo", "checkLogin"],
+    INFO: ["Done", "identify"],
+    Late: ["Closed", "timeOut"],
+  },
+  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "none"] },
+};
+
+export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Admitted"> {
+  /** Sends our INFO. */
+  constructor(session: GatewayInbound) {
+    const { options, host, egress, startedAt } = session;
+    super(session, STEPS, "AwaitsConnect", startedAt + options.authTimeoutMillis);
+    egress.text(infoLine(options.identity, offersStreams(options.streams), host.ownUrls));
+  }
+
+  checkLogin(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument(readConnect);
+    if (fields === null) return;
+    const asked = connect(fields, true);
+    if (asked.gateway === "") return session.close("Incorrect Port", "attempted to connect to gateway port");
+    this.#authorize(asked, now);
+  }
+
+  #authorize(asked: Connect, now: Millis): void {
+    const { session } = this;
+    const login = { asked, certificate: session.transport.certificate };
+    const refusal = session.host.refusalOf(login, session);
+    if (refusal === "waits") return session.postpone((later) => this.#authorize(asked, later));
+    if (refusal !== null) return session.refuse(refusal.reason, refusal.why, refusal.answer);
+    session.login = login;
+    session.isVerbose = asked.verbose;
+    this.on("Admitted", now);
+  }
+
+  admit(now: Millis): void {
+    const { session } = this;
+    const login = session.login!;
+    const { gateway, streamVersion: version } = login.asked;
+    session.gateway = gateway;
+    session.rules = rulesOf(session.options.rules, gateway, session.core.accounts);
+    session.startPings(now);
+    if (version === 0 || !offersStreams(session.options.streams)) return;
+    const options = (): StreamOptions => session.host.streamOptions(gateway);
+    session.requestStream({ side: "acceptor", version, owner: ownerOf(login), options });
+  }
+
+  identify(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument();
+    if (fields === null) return;
+    const info = gatewayInfo(fields);
+    const { gateway, serverName } = session.options.identity;
+    if (info.gateway === "") {
+      return session.close("Wrong Gateway", `Attempt to connect to gateway "${gateway}" using wrong port`);
+    }
+    if (info.gateway !== session.gateway) {
+      const text = `INFO names gateway "${info.gateway}", but CONNECT named "${session.gateway}"`;
+      return session.refuse("Wrong Gateway", text);
+    }
+    if (info.serverName !== "" && info.serverName === serverName) {
+      const text = `remote server has a duplicate name: "${info.serverName}"`;
+      return session.refuse("Duplicate Server Name", text);
+    }
+    session.serverId = info.serverId;
+    session.serverName = info.serverName;
+    session.version = info.version;
+    session.peerInterestOnly = info.interestOnly;
+    session.ready = true;
+    session.reader.messageFault = null;
+    session.reader.lineMax = Math.max(UNKNOWN_LINE_BYTES, 65_536);
+    session.host.inboundReady(session, info, now);
+    session.announceAll();
+  }
+}

@@ -1,0 +1,127 @@
+// The handshake of an outbound gateway connection: the peer's INFO, then our CONNECT and INFO. It also checks
+// that each later INFO is from the right cluster. Source: gateway.md §1.
+
+import { loginFor } from "../../accounts/passwords.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
+import { makeStreamId } from "../../lib/random.ts";
+import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
+import { connectLine, infoLine } from "../../protocol/gateway-writer.ts";
+import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
+import { isPlain, type StreamOptions } from "../common/stream.ts";
+import { urlKey } from "./options.ts";
+import type { GatewayOutbound } from "./outbound.ts";
+
+type OutboundStep = "AwaitsInfo" | "Connecting" | "AwaitsAnswer" | "Done";
+
+/** Greeted: an INFO in which the right cluster describes itself. Open: our CONNECT is written, and the stream
+ *  has begun if there is one. Answered: any line but -ERR, since the protocol does not confirm a login. */
+type OutboundResult = "Greeted" | "Open" | "Answered";
+
+const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHandshake>> = {
+  AwaitsInfo: {
+    INFO: ["AwaitsInfo", "checkInfo"],
+    Greeted: ["Connecting", "connect"],
+    Interest: ["Closed", "unexpected"],
+    Late: ["Closed", "timeOut"],
+  },
+  Connecting: { Open: ["AwaitsAnswer", "introduce"], Late: ["Closed", "timeOut"] },
+  AwaitsAnswer: { Answered: ["Done", "confirm"] },
+  Done: { INFO: ["Done", "checkInfo"], Greeted: ["Done", "updateUrls"] },
+};
+
+export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, OutboundResult> {
+  /** The INFO of the last Greeted. */
+  #info: GatewayInfo | null = null;
+
+  constructor(session: GatewayOutbound) {
+    super(session, STEPS, "AwaitsInfo", session.startedAt + FIRST_INFO_MILLIS);
+  }
+
+  checkInfo(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument();
+    if (fields === null) return;
+    const info = gatewayInfo(fields);
+    if (info.command === 1) return session.host.urlsReceived(session, info.gateway, info.urls, now);
+    const { gateway: self, serverId, serverName } = session.options.identity;
+    if (info.serverId === serverId) {
+      const text = `${urlKey(session.url)} is this server, "${self}"`;
+      return session.refuse("Wrong Gateway", `Connection to gateway "${session.gateway}" rejected: ${text}`);
+    }
+    if (info.gateway === "") {
+      return session.close(
+        "Wrong Gateway",
+        `Attempt to connect to gateway "${session.gateway}" using wrong port`,
+      );
+    }
+    if (info.gateway !== session.gateway) {
+      const text =
+        `Connection from "${self}" rejected, wanted to connect to "${session.gateway}", ` +
+        `this is "${info.gateway}"`;
+      return session.close("Wrong Gateway", text);
+    }
+    if (info.command === 2 || info.command === 3)
+      return session.ready ? session.command(info, now) : undefined;
+    if (info.command !== 0)
+      return session.log.warn(`${session.name} - Unknown gateway command ${info.command}`);
+    if (info.serverName !== "" && info.serverName === serverName) {
+      const text = `remote server has a duplicate name: "${info.serverName}"`;
+      session.lastError = text;
+      return session.refuse("Duplicate Server Name", text, null);
+    }
+    this.#info = info;
+    this.on("Greeted", now);
+  }
+
+  connect(now: Millis): void {
+    const { session } = this;
+    const info = this.#info!;
+    session.serverId = info.serverId;
+    session.serverName = info.serverName;
+    session.proto = info.proto;
+    session.version = info.version;
+    session.headers = info.headers;
+    session.peerInterestOnly = info.interestOnly;
+    session.newReplyPrefix = info.newReplyPrefix;
+    const isStream = info.streamVersion > 0 && !isPlain(session.host.streamOptions(session.gateway));
+    const earlier = session.host.remotes.earlierSession(session, isStream, now);
+    if (earlier === "elsewhere") return;
+    if (earlier === null && !session.host.outboundReady(session, info, now))
+      return session.close("Duplicate Remote Gateway");
+    const { url, options } = session;
+    session.egress.text(connectLine(options.identity, ...loginFor(url, options), isStream));
+    if (isStream) this.#requestStream(info.streamVersion, earlier);
+    else this.on("Open", now);
+  }
+
+  #requestStream(version: number, earlier: GatewayOutbound | null): void {
+    const { session } = this;
+    const options = (): StreamOptions => session.host.streamOptions(session.gateway);
+    const id = makeStreamId(session.core.random);
+    session.requestStream({ side: "dialer", version, id, earlier, options });
+  }
+
+  introduce(now: Millis): void {
+    const { session } = this;
+    session.egress.text(infoLine(session.options.identity, false, session.host.ownUrls));
+    session.ready = true;
+    for (const account of session.host.accountsToAskFor()) session.askForInterest(account);
+    session.startPings(now);
+  }
+
+  confirm(now: Millis): void {
+    this.session.host.outboundConfirmed(this.session, now);
+  }
+
+  updateUrls(now: Millis): void {
+    const { gateway, urls } = this.#info!;
+    this.session.host.urlsReceived(this.session, gateway, urls, now);
+  }
+
+  override timeOut(): void {
+    const { session } = this;
+    session.close("Stale Connection", "Stale Connection");
+    session.lastError = `no INFO from ${urlKey(session.url)} within ${FIRST_INFO_MILLIS / 1_000} s`;
+  }
+}

@@ -1,0 +1,115 @@
+// The handshake of a leaf node that connected to us: our INFO, optional compression, its CONNECT, our second
+// INFO. TLS is done before the first line is read. Source: leafnode.md §2, §9.2.
+
+import type { Login } from "../../accounts/login.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { readConnect } from "../../protocol/connect.ts";
+import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
+import { leafInfoLine } from "../../protocol/leaf-writer.ts";
+import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
+import type { LeafAccepted } from "./accepted.ts";
+import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
+
+type AcceptedStep = "AwaitsConnect" | "AwaitsCompressedConnect" | "ChecksLogin" | "AwaitsStream" | "Done";
+
+/** StreamBegins does not come if the connection continues the stream of an earlier session. */
+type AcceptedResult = "Compressed" | "Admitted" | "AdmittedAsStream" | "StreamBegins";
+
+const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
+  AwaitsConnect: {
+    ...STRANGER,
+    INFO: ["AwaitsConnect", "negotiate"],
+    Compressed: ["AwaitsCompressedConnect", "greet"],
+    CONNECT: ["ChecksLogin", "checkLogin"],
+  },
+  AwaitsCompressedConnect: { ...STRANGER, CONNECT: ["ChecksLogin", "checkLogin"] },
+  ChecksLogin: {
+    ...STRANGER,
+    Admitted: ["Done", "begin"],
+    AdmittedAsStream: ["AwaitsStream", "requestStream"],
+  },
+  AwaitsStream: { ...STRANGER, StreamBegins: ["Done", "begin"] },
+  Done: { INFO: ["Done", "none"], CONNECT: ["Done", "none"] },
+};
+
+export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, AcceptedResult> {
+  /** The accepted login, until the session begins. */
+  #admitted: readonly [LeafConnect, Login] | null = null;
+
+  /** Sends our INFO. */
+  constructor(session: LeafAccepted) {
+    super(session, STEPS, "AwaitsConnect", session.startedAt + session.options.authTimeoutMillis);
+    this.greet();
+  }
+
+  greet(): void {
+    this.session.egress.text(leafInfoLine(this.session.ownInfo()));
+  }
+
+  /** An INFO before CONNECT asks for compression. */
+  negotiate(now: Millis): void {
+    const { session } = this;
+    const { mode } = session.options.compression;
+    if (mode === "off" || mode === "not supported" || session.webSocket) return this.refuseLine();
+    const fields = session.readDocument();
+    if (fields === null) return;
+    const { compression, maxPayload } = leafInfo(fields);
+    // A leaf node without compression never sends it.
+    if (maxPayload > 0) session.payload.max = maxPayload;
+    const agreed = session.agreeOn(mode, compression ?? "");
+    if (agreed === null || agreed === "off") return;
+    session.compress(session.options.compression, agreed, now);
+    this.on("Compressed", now);
+  }
+
+  checkLogin(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument(readConnect);
+    if (fields === null) return;
+    this.#authorize(leafConnect(fields), now);
+  }
+
+  #authorize(asked: LeafConnect, now: Millis): void {
+    const { session } = this;
+    const login = asked.account === "" ? session.host.leafLogin(asked, session) : null;
+    if (login === "waits") {
+      return session.postpone((later) => this.#authorize(asked, later));
+    }
+    if (login === null) {
+      const user = asked.user === "" ? "" : ` - User "${asked.user}"`;
+      return session.refuse(
+        "Authentication Failure",
+        `authentication error${user}`,
+        "Authorization Violation",
+      );
+    }
+    const refusal = connectRefusal(asked, session.own.cluster, session.options.minVersion);
+    // Without this INFO, a current leaf node would not recognize a leaf node port and would reconnect too
+    // early. Source: nats-server 2.15 server/leafnode.go, processLeafNodeConnect.
+    if (refusal?.[0] === "Minimum Version Required" && asked.streamVersion === 0) session.welcome(login);
+    if (refusal !== null) return session.refuse(...refusal);
+    this.#admitted = [asked, login];
+    this.on(asked.streamVersion > 0 && session.offersStream ? "AdmittedAsStream" : "Admitted", now);
+  }
+
+  requestStream(): void {
+    const { session } = this;
+    const [asked, login] = this.#admitted!;
+    session.requestStream({
+      side: "acceptor",
+      version: asked.streamVersion,
+      owner: ownerOf(asked, login, session.certificate),
+      login: `${login.account} ${login.user}`,
+      options: () => session.host.streamOptions,
+    });
+  }
+
+  begin(now: Millis): void {
+    this.session.begin(...this.#admitted!, now);
+    this.#admitted = null;
+  }
+
+  override refuseFault(): void {
+    closeForEarlyFault(this.session, this.session.reader.fault);
+  }
+}

@@ -1,0 +1,66 @@
+// Why a leaf node connection is refused during its handshake, apart from its login. Source: leafnode.md §2.2,
+// §7.
+
+import type { Login } from "../../accounts/login.ts";
+import type { FaultName } from "../../protocol/fault.ts";
+import type { LeafConnect } from "../../protocol/leaf-documents.ts";
+import type { CloseReason } from "../common/close.ts";
+import type { ProtocolSession } from "../common/protocol-session.ts";
+import type { CertificateNames } from "../common/transport.ts";
+
+/** The text goes to the peer. */
+type LeafRefusal = readonly [reason: CloseReason, why: string];
+
+/** Checks the CONNECT of a leaf node. `own`: the name of our cluster. */
+export function connectRefusal(
+  { cluster, gateway, lang, version }: LeafConnect,
+  own: string,
+  minVersion: string | null,
+): LeafRefusal | null {
+  if (lang !== "") return ["Incorrect Port", "attempted to connect to leaf node port"];
+  const refusal = clusterNameRefusal(cluster);
+  if (refusal !== null) return refusal;
+  if (cluster !== "" && cluster === own)
+    return ["Cluster Names Identical", "remote leafnode has same cluster name"];
+  if (gateway !== "")
+    return ["Wrong Gateway", `Rejecting connection from gateway "${gateway}" on the leafnode port`];
+  if (minVersion === null || isAtLeast(version, minVersion)) return null;
+  return [
+    "Minimum Version Required",
+    `connection rejected since minimum version required is "${minVersion}"`,
+  ];
+}
+
+export function clusterNameRefusal(cluster: string): LeafRefusal | null {
+  if (/\s/.test(cluster)) return ["Protocol Violation", "cluster name cannot contain spaces"];
+  return cluster === "_" ? ["Protocol Violation", "cluster name is reserved"] : null;
+}
+
+/** Closes the connection for a fault before the login. The peer learns only of limits that it exceeded. */
+export function closeForEarlyFault(session: ProtocolSession, fault: FaultName): void {
+  if (fault === "line-too-long" || fault === "payload-too-large") return session.closeForFault(fault);
+  // The first reason stays, and the next call only logs the place.
+  if (fault === "verb-unknown") session.close("Authentication Failure", "Authorization Violation");
+  session.closeForFault(fault, "Authorization Violation");
+}
+
+/** Returns the same text for each connection that one leaf node opens with the same login. Only it may
+ *  continue a stream. */
+export function ownerOf(
+  { name, remoteAccount }: LeafConnect,
+  { account, user }: Login,
+  certificate: CertificateNames | null,
+): string {
+  return JSON.stringify([account, user, name, remoteAccount, certificate?.all ?? []]);
+}
+
+/** Whether version x.y.z, with or without a suffix, is at least `least`; false if it is unreadable. */
+function isAtLeast(version: string, least: string): boolean {
+  const parts = (text: string): number[] => (/^v?(\d+)\.(\d+)\.(\d+)/.exec(text) ?? []).slice(1).map(Number);
+  const own = parts(version);
+  if (own.length === 0) return false;
+  for (const [i, wanted] of parts(least).entries()) {
+    if (own[i] !== wanted) return own[i]! > wanted;
+  }
+  return true;
+}

@@ -1,0 +1,70 @@
+// Receives the interest of a leaf node or hub: LS+ and LS-. Source: leafnode.md §3, §6, §8.
+
+import { rangeEquals, textOf } from "../../lib/bytes.ts";
+import {
+  isJetStreamOwn,
+  isLoopSubject,
+  isMappedSpace,
+  isSystemSubject,
+} from "../../protocol/subject/reserved.ts";
+import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
+import type { LeafSession } from "./session.ts";
+
+const NOTHING = new Uint8Array(0);
+
+/** Handles the LS+ in the frame. */
+export function addInterest(session: LeafSession): void {
+  const { core } = session;
+  const { frame } = core;
+  const { buf, subjectFrom: from, subjectTo: to } = frame;
+  if (!isValidSubject(buf, from, to)) return session.egress.text("-ERR 'Invalid Subscription'\r\n");
+  if (isLoopSubject(buf, from, to)) {
+    if (rangeEquals(buf, from, to, session.host.loopSubject(session.account))) return session.closeForLoop();
+    if (frame.queuesTo === frame.queuesFrom && session.onMark(buf, from, to, true)) return;
+  }
+  if (session.isStandby || !mayWant(session, buf, from, to)) return;
+  const hasQueue = frame.queuesTo > frame.queuesFrom;
+  // The other server of a hand-over is in this group, not a member in the cluster.
+  const { group = NOTHING } = core.choices.get(session.account) ?? {};
+  if (hasQueue && rangeEquals(buf, frame.queuesFrom, frame.queuesTo, group)) return;
+  const queue = hasQueue ? session.groupId(session.account, buf, frame.queuesFrom, frame.queuesTo) : 0;
+  const hasNoId = hasQueue && queue === 0;
+  const row = hasNoId
+    ? "full"
+    : session.rows.add(interestOf(session, queue), frame.weight, session.interestMax);
+  if (row === "full") session.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
+  // A changed weight is no recent interest: that would keep requests on the slow path.
+  if (row === "new" && core.hasGateways)
+    core.recentInterest(session.account, buf, from, to, session.lastActivity);
+}
+
+/** Handles the LS- in the frame. */
+export function removeInterest(session: LeafSession): void {
+  const { core } = session;
+  const { frame } = core;
+  const { buf } = frame;
+  const hasQueue = frame.queuesTo > frame.queuesFrom;
+  if (!hasQueue) session.onMark(buf, frame.subjectFrom, frame.subjectTo, false);
+  const queue = hasQueue ? core.queues.find(buf, frame.queuesFrom, frame.queuesTo) : 0;
+  if (hasQueue && queue === 0) return;
+  session.rows.remove(interestOf(session, queue));
+}
+
+/** Whether to keep the peer's interest. A forbidden literal subject closes a spoke's connection. */
+function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
+  if (isLoopSubject(buf, from, to) || isMappedSpace(buf, from, to)) return true;
+  if (isJetStreamOwn(buf, from, to)) return false;
+  // Every server answers these requests for itself.
+  if (isSystemSubject(buf, from, to) && !session.core.isSystem(session.account)) return false;
+  if (session.out.isOpen || session.out.allowsInterest(buf, from, to)) return true;
+  if (!session.solicited && session.isHub && isLiteral(buf, from, to)) {
+    session.closeForViolation("Subscription", textOf(buf, from, to));
+  }
+  return false;
+}
+
+/** Returns the interest of the line in the frame. */
+function interestOf(session: LeafSession, queue: number) {
+  const { buf, subjectFrom: from, subjectTo: to } = session.core.frame;
+  return { account: session.account, buf, from, to, queue, holder: session.holder, owner: session.id };
+}

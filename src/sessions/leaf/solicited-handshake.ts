@@ -1,0 +1,266 @@
+// The handshake of a connection to a hub: its INFO, optional TLS and compression, our CONNECT, its second
+// INFO. Source: leafnode.md §2, §9.2, §11.
+
+import { publicKeyOf, signNonce } from "../../accounts/nkey.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { CONNECT_INFO_MILLIS } from "../../lib/limits.ts";
+import { makeStreamId } from "../../lib/random.ts";
+import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
+import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
+import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
+import { isPlain, type StreamOptions } from "../common/stream.ts";
+import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
+import type { HubLogin } from "./marks.ts";
+import type { Awaited } from "./pair-memory.ts";
+import type { LeafSession } from "./session.ts";
+import type { LeafSolicited } from "./solicited.ts";
+
+type SolicitedStep =
+  | "AwaitsInfo"
+  | "AwaitsTls"
+  | "Negotiating"
+  | "AwaitsCompressedInfo"
+  | "AwaitsWelcome"
+  | "Done";
+
+/** TransportReady: TLS is established or not needed. Welcomed: the hub has answered CONNECT with an INFO, or
+ *  is too old to do so. */
+type SolicitedResult = "NeedsTls" | "TransportReady" | "Plain" | "Compressed" | "Welcomed";
+
+const BEFORE_CONNECT = { ...STRANGER, CONNECT: ["Closed", "unexpected"] } as const;
+
+const STEPS: HandshakeTable<SolicitedStep, SolicitedResult, ActionOf<SolicitedHandshake>> = {
+  AwaitsInfo: {
+    ...BEFORE_CONNECT,
+    INFO: ["AwaitsInfo", "checkHub"],
+    NeedsTls: ["AwaitsTls", "startTls"],
+    TransportReady: ["Negotiating", "negotiate"],
+  },
+  AwaitsTls: {
+    ...BEFORE_CONNECT,
+    INFO: ["Closed", "unexpected"],
+    TransportReady: ["Negotiating", "negotiate"],
+  },
+  Negotiating: { Plain: ["AwaitsWelcome", "connect"], Compressed: ["AwaitsCompressedInfo", "none"] },
+  AwaitsCompressedInfo: { ...BEFORE_CONNECT, INFO: ["AwaitsWelcome", "connectCompressed"] },
+  AwaitsWelcome: {
+    INFO: ["AwaitsWelcome", "update"],
+    Welcomed: ["Done", "join"],
+    Late: ["Closed", "giveUp"],
+  },
+  Done: { INFO: ["Done", "update"] },
+};
+
+/** Extra time before the next connection after a loop. Source: leafnode.md §5.2. */
+export const LOOP_DELAY_MILLIS = 30_000;
+
+/** Timeout of a TLS handshake after INFO. Source: leafnode.md §10. */
+const TLS_MILLIS = 2_000;
+
+export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, SolicitedResult> {
+  /** The hub's last INFO. */
+  #info: LeafInfo | null = null;
+  /** The error if the deadline passes. */
+  #whyLate = "no INFO from the hub";
+
+  constructor(
+    session: LeafSolicited,
+    /** The connection only replaces that of another server at this hub. */
+    private readonly replaced: HubLogin | null,
+    /** An active server waits for us to take over at its hub. */
+    private readonly awaited: Awaited | null,
+  ) {
+    super(session, STEPS, "AwaitsInfo", session.startedAt + session.options.firstInfoTimeoutMillis);
+  }
+
+  get isDone(): boolean {
+    return this.step === "Done";
+  }
+
+  checkHub(now: Millis): void {
+    const { session } = this;
+    const info = this.#readInfo();
+    if (info === null) return;
+    if (info.clientId <= 0 || info.gateway !== "" || (info.urls === null && !info.infoOnConnect))
+      return session.fail("Incorrect Port", "attempted to connect to wrong port");
+    const refusal = clusterNameRefusal(info.cluster);
+    if (refusal !== null) return session.close(...refusal);
+    const { secure, webSocket } = session.transport;
+    const needsTls = (info.tlsRequired || session.options.tlsRequired) && !secure && !webSocket;
+    this.on(needsTls ? "NeedsTls" : "TransportReady", now);
+  }
+
+  startTls(now: Millis): void {
+    this.#waitUntil(now + TLS_MILLIS, "TLS handshake timeout");
+    this.session.wantsTls = true;
+  }
+
+  negotiate(now: Millis): void {
+    const { session } = this;
+    const info = this.#info!;
+    const { compression, firstInfoTimeoutMillis } = session.options;
+    const mode = session.transport.webSocket || this.#isStream(info) ? "off" : compression.mode;
+    const agreed = session.agreeOn(mode, info.compression ?? "");
+    if (agreed === null) return;
+    if (agreed === "off") return this.on("Plain", now);
+    session.egress.text(leafCompressionInfoLine(info.clientId, agreed, session.identity.maxPayload));
+    session.compress(compression, agreed, now);
+    this.#waitUntil(
+      now + firstInfoTimeoutMillis,
+      "no INFO from the hub after the compression was negotiated",
+    );
+    this.on("Compressed", now);
+  }
+
+  /** Whether the connection will be a stream. It has its own compression. A server with gateways may have a
+   *  standby, which waits until the hub notices that the connection is lost. */
+  #isStream({ streamVersion }: LeafInfo): boolean {
+    const { session } = this;
+    const isPossible = streamVersion > 0 && session.encoder === null && !session.transport.webSocket;
+    return isPossible && !session.core.hasGateways && !isPlain(session.host.streamOptions);
+  }
+
+  connectCompressed(now: Millis): void {
+    if (this.#readInfo() !== null) this.connect(now);
+  }
+
+  connect(now: Millis): void {
+    const { session } = this;
+    const { identity, options, url } = session;
+    const info = this.#info!;
+    this.#identify(info);
+    if (session.closing !== null) return;
+    const { credentials, nkeySeed } = options;
+    const seed = credentials?.seed ?? nkeySeed;
+    const isToken = url.user !== null && url.password === null;
+    const beginsStream = this.#isStream(info);
+    const earlier = session.host.remotes.earlierSession(session, beginsStream, now);
+    if (earlier === "elsewhere") return;
+    if (beginsStream) session.compression = nameOf(session.host.streamOptions);
+    session.egress.text(
+      leafConnectLine({
+        version: identity.version,
+        serverId: identity.serverId,
+        name: identity.serverName,
+        cluster: session.marks.place.cluster,
+        user: url.user,
+        pass: url.password,
+        authToken: isToken ? url.user : null,
+        nkey: credentials === null && nkeySeed !== null ? publicKeyOf(nkeySeed) : null,
+        jwt: credentials?.jwt ?? null,
+        sig: seed === null ? null : signNonce(seed, info.nonce),
+        headers: true,
+        isHub: options.hub,
+        denyPub: options.denyImports,
+        isolate: options.requestIsolation,
+        compressMode: session.compression,
+        remoteAccount: session.core.accounts.text(session.account),
+        beginsStream,
+      }),
+    );
+    if (beginsStream) this.#requestStream(info.streamVersion, earlier);
+    session.allowLargeBlocks(); // The hub's next lines are a list of all its interest.
+    session.permit({ ...info, import: null, export: null });
+    this.#discover(info, true);
+    this.#waitUntil(now + CONNECT_INFO_MILLIS, "no INFO from the hub after CONNECT");
+    if (!info.infoOnConnect) this.on("Welcomed", now);
+  }
+
+  /** Takes the hub's properties, or closes the connection if it leads to the wrong server. */
+  #identify(info: LeafInfo): void {
+    const { session } = this;
+    const { identity } = session;
+    if (info.serverId === identity.serverId) {
+      session.delayMillis = LOOP_DELAY_MILLIS;
+      const text = `Loop detected: ${session.address} is this server`;
+      return session.refuse("Loop Detected", text);
+    }
+    session.remoteName = info.serverName === "" ? info.serverId : info.serverName;
+    session.proto = info.proto;
+    session.remoteServerId = info.serverId;
+    // Two servers at one hub are given each message once, whatever its way through the cluster.
+    const { awaited } = this;
+    if (awaited !== null && awaited.hubsLeft > 0 && awaited.mark.hub !== info.serverId) {
+      return session.close("Standby Moves");
+    }
+    if (this.replaced !== null && this.replaced.hub !== info.serverId) return session.close("Client Closed");
+    const cluster = identity.loginCluster ?? identity.cluster;
+    session.marks.place = { hub: info.serverId, cluster };
+    session.remoteVersion = info.version;
+    session.cluster = info.cluster;
+    if (info.domain !== "") session.ownApi = bytesOf(`$JS.${info.domain}.API.`);
+    session.setOrigin();
+    session.headers = info.headers;
+    if (info.maxPayload > 0) session.payload.max = info.maxPayload;
+  }
+
+  #requestStream(version: number, earlier: LeafSession | null): void {
+    const { session } = this;
+    const options = (): StreamOptions => session.host.streamOptions;
+    const id = makeStreamId(session.core.random);
+    session.requestStream({ side: "dialer", version, id, earlier, options });
+  }
+
+  /** Each INFO after CONNECT may bring permissions and URLs. */
+  update(now: Millis): void {
+    const info = this.#readInfo();
+    if (info === null) return;
+    this.session.permit(info);
+    this.#discover(info, false);
+    if (info.connectInfo) this.on("Welcomed", now);
+  }
+
+  #discover(info: LeafInfo, isFirst: boolean): void {
+    const { session } = this;
+    const urls = session.transport.webSocket ? info.webSocketUrls : (info.urls ?? []);
+    // Only the first INFO of a connection says by an empty list that there are no other URLs.
+    if (urls.length > 0 || isFirst) session.host.remotes.discovered(session, urls);
+  }
+
+  join(now: Millis): void {
+    const { session } = this;
+    // Not checked earlier, since a hub normally refuses this itself, and then its log names the reason.
+    if (session.cluster !== "" && session.cluster === session.identity.cluster) {
+      session.delayMillis = LOOP_DELAY_MILLIS;
+      const text = "remote leafnode has same cluster name";
+      return session.refuse("Cluster Names Identical", `${text} "${session.cluster}"`, text);
+    }
+    session.remoteAccount = this.#info!.remoteAccount;
+    if (this.replaced !== null) return session.close("Client Closed");
+    session.joined(now);
+  }
+
+  override timeOut(): void {
+    this.session.fail("Stale Connection", this.#whyLate);
+  }
+
+  giveUp(): void {
+    this.session.fail("Stale Connection", this.#whyLate, "Stale Leaf Node Connection - Closing");
+  }
+
+  override refuseFault(): void {
+    closeForEarlyFault(this.session, this.session.reader.fault);
+  }
+
+  override unexpected(): void {
+    closeForEarlyFault(this.session, "verb-unknown");
+  }
+
+  /** Returns null if the connection is closed for the INFO in the frame. */
+  #readInfo(): LeafInfo | null {
+    const fields = this.session.readDocument();
+    this.#info = fields && leafInfo(fields);
+    return this.#info;
+  }
+
+  #waitUntil(deadline: Millis, whyLate: string): void {
+    this.deadline = deadline;
+    this.#whyLate = whyLate;
+  }
+}
+
+/** Like nats-server's names, such as s2_auto. */
+function nameOf({ compression }: StreamOptions): string {
+  return compression === "off" ? "off" : `zstd_${compression}`;
+}

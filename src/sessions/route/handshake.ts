@@ -1,0 +1,191 @@
+// The handshake of a route. The end that dials sends CONNECT, gets the other end's INFO and answers with its
+// own. With compression both send INFO twice. Source: route.md §1, §2, §6.
+
+import { loginFor } from "../../accounts/passwords.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { hash6 } from "../../lib/digest.ts";
+import { ROUTE_WAITING_BYTES_MAX, SERVER_LINE_BYTES } from "../../lib/limits.ts";
+import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
+import { type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
+import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
+import { DEDICATED_ROUTE, OLD_ROUTE } from "../../protocol/verbs.ts";
+import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
+import { clusterRefusal, serverRefusal, slotRefusal, strangerRefusal } from "./admission.ts";
+import type { RouteSession } from "./session.ts";
+
+/** A route that we dialed begins with AwaitsInfo. Registering: if there is a second route to the same server,
+ *  the other end may have to decide which one stays. */
+type RouteStep = "AwaitsConnect" | "AwaitsInfo" | "AwaitsCompressedInfo" | "Registering" | "Done";
+type RouteResult = "Admitted" | "Plain" | "Compressed" | "Registered";
+
+const BEFORE_INFO = { Interest: ["Closed", "unexpected"], Late: ["Closed", "timeOut"] } as const;
+
+const STEPS: HandshakeTable<RouteStep, RouteResult, ActionOf<RouteHandshake>> = {
+  AwaitsConnect: { ...STRANGER, CONNECT: ["AwaitsConnect", "checkLogin"], Admitted: ["AwaitsInfo", "admit"] },
+  AwaitsInfo: {
+    ...BEFORE_INFO,
+    INFO: ["AwaitsInfo", "negotiate"],
+    Plain: ["Registering", "identify"],
+    Compressed: ["AwaitsCompressedInfo", "none"],
+  },
+  AwaitsCompressedInfo: { ...BEFORE_INFO, INFO: ["Registering", "identify"] },
+  Registering: { Registered: ["Done", "begin"], Late: ["Closed", "closeDuplicate"] },
+  Done: {},
+};
+
+export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResult> {
+  /** Sends the first line. */
+  constructor(session: RouteSession) {
+    const { options, solicited, egress, startedAt } = session;
+    super(
+      session,
+      STEPS,
+      solicited === null ? "AwaitsConnect" : "AwaitsInfo",
+      startedAt + options.authTimeoutMillis,
+    );
+    if (solicited === null) this.#sendInfo(options.compression.mode);
+    else egress.text(routeConnectLine(options.identity, ...loginFor(solicited.url, options)));
+  }
+
+  /** Source: nats-server 2.15, processRouteConnect. */
+  checkLogin(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument(readConnect);
+    if (fields === null) return;
+    const asked = connect(fields, true);
+    const refusal = strangerRefusal(asked);
+    if (refusal !== null) return session.refuse(...refusal);
+    this.#authorize(asked, now);
+  }
+
+  #authorize(asked: Connect, now: Millis): void {
+    const { session } = this;
+    const isAdmitted = session.host.admits(asked, session);
+    if (isAdmitted === "waits") return session.postpone((later) => this.#authorize(asked, later));
+    if (!isAdmitted) {
+      const why = `a server presents another login than cluster.authorization: user "${asked.user}"`;
+      return session.refuse("Authentication Failure", why, "Authorization Violation");
+    }
+    const refusal = clusterRefusal(asked.cluster, session.options.identity.cluster);
+    if (refusal !== null) return session.refuse(...refusal);
+    session.login = asked;
+    this.on("Admitted", now);
+  }
+
+  admit(now: Millis): void {
+    this.session.startPings(now);
+  }
+
+  /** Agrees on compression. The end that dialed asks in clear, and the other one answers compressed. */
+  negotiate(now: Millis): void {
+    const { session } = this;
+    const info = this.#checkedInfo();
+    if (info === null) return;
+    const { compression } = session.options;
+    const agreed = session.agreeOn(compression.mode, info.compression);
+    if (agreed === null) return;
+    if (agreed === "off") return this.on("Plain", now);
+    if (session.solicited !== null) this.#sendInfo(agreed);
+    session.compress(compression, agreed, now);
+    // The other server may send all its interest in one block with its next INFO.
+    session.allowLargeBlocks();
+    if (session.solicited === null) this.#sendInfo(agreed);
+    this.on("Compressed", now);
+  }
+
+  identify(now: Millis): void {
+    const { session } = this;
+    const info = this.#checkedInfo();
+    if (info === null || !this.#joinPool(info)) return;
+    if (session.solicited !== null) this.#sendInfo(session.compression);
+    session.serverId = info.serverId;
+    session.serverName = info.serverName;
+    session.version = info.version;
+    session.proto = info.proto;
+    session.headers = info.headers;
+    session.origins = info.origins;
+    session.isIsthmus = info.isIsthmus;
+    session.bridgeSince = info.bridgeSince;
+    session.addresses = info.addresses;
+    session.hash = bytesOf(hash6(info.serverId));
+    if (!info.origins.removes) session.reader.verbs = OLD_ROUTE;
+    session.host.bridge?.routeOpens(session, now);
+    if (session.closing === null) this.#register(info, now);
+  }
+
+  /** Returns the INFO in the frame; null if the connection is closed for it. */
+  #checkedInfo(): RouteInfo | null {
+    const { session } = this;
+    const { options, solicited, host } = session;
+    const fields = session.readDocument();
+    if (fields === null) return null;
+    const info = routeInfo(fields);
+    const refusal = serverRefusal(info, fields.has("client_id"), options, solicited?.url ?? null);
+    if (refusal !== null) session.refuse(...refusal);
+    else if (info.serverId === options.identity.serverId) this.closeDuplicate();
+    else if (solicited !== null && host.hasRoute(info.serverId)) {
+      // The other server does not get our INFO, after which it might close the route that is in use.
+      session.serverId = info.serverId;
+      this.closeDuplicate();
+    }
+    return session.closing === null ? info : null;
+  }
+
+  /** Agrees with the other server on the accounts of this connection. Returns false if there are none. */
+  #joinPool(info: RouteInfo): boolean {
+    const { session } = this;
+    const { options, solicited, share } = session;
+    // Isthmus servers find each other by one connection, and have one core.
+    share.size = options.poolSize === 0 || info.isIsthmus ? 0 : info.poolSize;
+    const { slot } = solicited ?? info;
+    if (share.size === 0) {
+      if (typeof slot === "number") return true;
+      // nats-server opens such a connection before it knows that this server has none of them. It learns that
+      // from our INFO, but only after compression is negotiated.
+      const text = `Not possible to have a dedicated route for account "${slot}" between those servers`;
+      session.close("Protocol Violation", text);
+      return false;
+    }
+    const refusal = slotRefusal(info, options);
+    if (refusal !== null) session.refuse(...refusal);
+    share.slot = slot;
+    if (typeof slot === "string") {
+      session.reader.verbs = DEDICATED_ROUTE;
+      session.reader.bind(session.interest.bind(slot));
+    }
+    return refusal === null;
+  }
+
+  #register(info: RouteInfo, now: Millis): void {
+    const { session } = this;
+    const answer = session.host.routeReady(session, info, now);
+    if (answer === "ready") this.on("Registered", now);
+    else if (answer === "duplicate") this.closeDuplicate();
+    else session.postpone((later) => this.#register(info, later), ROUTE_WAITING_BYTES_MAX);
+  }
+
+  begin(now: Millis): void {
+    const { session } = this;
+    session.ready = true;
+    session.reader.messageFault = null;
+    session.reader.lineMax = SERVER_LINE_BYTES;
+    if (session.solicited !== null) session.heartbeat.start(now, 0);
+    session.interestSender.list(session.core.ownAccounts);
+  }
+
+  closeDuplicate(): void {
+    this.session.close("Duplicate Route");
+  }
+
+  #sendInfo(compression: string): void {
+    const { session } = this;
+    const gossipMode = session.solicited?.gossipMode;
+    const { identity, bridge } = session.options;
+    const bridgeSince = session.host.bridge?.since;
+    const { size: poolSize, slot } = session.share;
+    session.egress.text(
+      routeInfoLine(identity, { compression, bridge, bridgeSince, gossipMode, poolSize, slot }),
+    );
+  }
+}
