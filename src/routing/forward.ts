@@ -128,8 +128,9 @@ export class Forwarder {
 
   /** @hot Delivers on this side first, then to regions, then to other accounts. */
   #deliver(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
-    const client = from.kind === Kind.Client ? from : null;
-    const leaf = from.kind === Kind.Leaf ? from : null;
+    const { kind } = from;
+    const client = kind === Kind.Client ? from : null;
+    const leaf = kind === Kind.Leaf ? from : null;
     // Not in fromClient(), because a client may trace its response.
     if (client !== null && client.prefixed.count > 0 && this.#returnResponse(client, frame, now)) return;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
@@ -138,14 +139,17 @@ export class Forwarder {
     set.messages++;
     // Before any delivery, because a member may be removed by the message that it gets.
     const local = client ?? leaf;
-    const gateways = local === null ? set.gateways : this.#resolver.gatewaysFor(frame, set, local);
+    const gateways =
+      local === null || set.queues.length === 0
+        ? set.gateways
+        : this.#resolver.gatewaysFor(frame, set, local);
 
     // A request does not wait for links that are away: it would arrive after the client has given up.
     const wantsStatus = client?.noResponders === true && frame.replyTo > frame.replyFrom;
     const isAway = wantsStatus && set.imports === null && gateways.every(isUnreachable);
     if (isAway && hasOnlyAwayLeafs(set)) return sendNoResponders(this.#resolver, frame, client);
 
-    const sender = from.kind === Kind.GatewayInbound ? null : from;
+    const sender = kind === Kind.GatewayInbound ? null : from;
     let reached = this.delivery.fanOut(frame, set, views, sender, listed, now);
     if (gateways.length > 0 && (!isAway || reached > 0)) {
       // During a hand-over the hub names only the hand-over's group, which stands for all groups of regions.
@@ -157,7 +161,7 @@ export class Forwarder {
     if (set.imports !== null) reached += this.importRouter.toImports(frame, views, set.imports, from, now);
 
     if (wantsStatus && reached === 0) sendNoResponders(this.#resolver, frame, client);
-    if (from.kind === Kind.GatewayInbound) reportIfUnwanted(frame, set, from);
+    if (kind === Kind.GatewayInbound) reportIfUnwanted(frame, set, from);
   }
 
   /** Delivers the message and records each target in its trace. */

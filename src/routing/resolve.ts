@@ -85,7 +85,7 @@ export class Resolver {
    *  the sender or its cluster has all members of a queue group on this side, a region serves that group. */
   gatewaysFor(frame: Frame, set: TargetSet, from: ClientSession | LeafSession): readonly GatewayTarget[] {
     const { queues, gateways, imports } = set;
-    if (queues.length === 0 || (from.kind === Kind.Client && from.echo)) return gateways;
+    if (from.kind === Kind.Client && from.echo) return gateways;
     const listed = from.kind === Kind.Leaf;
     const long = listed ? longListOf(frame) : null;
     const isOnlyOwn = (queue: QueueTarget): boolean => {

@@ -17,6 +17,8 @@ export class SubscriberCount {
   /** Both by holder. */
   readonly #weights = new Float64Array(ROUTED_LEAF + 1);
   readonly #byOrigin = Array.from(this.#weights, () => new Map<string, number>());
+  /** The holders that were counted; usually one. */
+  #present: Holders = 0;
   #account = 0;
   #queue = 0;
   #isLoopSubject = false;
@@ -30,11 +32,13 @@ export class SubscriberCount {
     this.#queue = queue;
     this.#isLoopSubject = isLoopSubject;
     this.#weights.fill(0);
-    for (const holder of LEAFS) if (this.#byOrigin[holder]!.size > 0) this.#byOrigin[holder]!.clear();
+    if ((this.#present & WITH_ORIGIN) !== 0) for (const holder of LEAFS) this.#byOrigin[holder]!.clear();
+    this.#present = 0;
     const mayReflect = isLoopSubject || choices.has(this.#account);
     for (const kind of STORED) {
       const group = store.groupOf(node, queue, kind);
       if (group === 0) continue;
+      this.#present |= 1 << kind;
       // Each client and each region counts once.
       const isRegion = kind === InterestKind.Gateway;
       if (kind === InterestKind.Client || (isRegion && !mayReflect))
@@ -51,6 +55,7 @@ export class SubscriberCount {
     if (kind === InterestKind.Gateway && this.#isReflected(owner)) return;
     const origin = this.originOf(kind, owner);
     const holder = holderOf(kind, origin);
+    this.#present |= 1 << holder;
     this.#weights[holder]! += weight;
     const origins = this.#byOrigin[holder]!;
     if (hasHolder(WITH_ORIGIN, holder)) origins.set(origin, (origins.get(origin) ?? 0) + weight);
@@ -63,16 +68,16 @@ export class SubscriberCount {
   }
 
   sum(holders: Holders): number {
-    const weights = this.#weights;
     let sum = 0;
-    for (let holder = 0; holder < weights.length; holder++)
-      if (hasHolder(holders, holder)) sum += weights[holder]!;
+    for (let rest = holders & this.#present, holder = 0; rest !== 0; rest >>= 1, holder++)
+      if ((rest & 1) !== 0) sum += this.#weights[holder]!;
     return sum;
   }
 
   /** A leaf node does not get the interest of its own cluster back. */
   sumForLeaf(holders: Holders, origin: string): number {
     let sum = this.sum(holders);
+    if ((this.#present & WITH_ORIGIN) === 0) return sum;
     for (const holder of LEAFS)
       if (hasHolder(holders, holder)) sum -= this.#byOrigin[holder]!.get(origin) ?? 0;
     return sum;
