@@ -249,7 +249,7 @@ describe("behind a slow link", () => {
     }
     while (link.egress.sentBytes < OFFERED_BYTES_MAX + 500_000) link.take(10_000);
     const sent = { ...offered };
-    for (const { sender, messages } of link.lanes.lanes[0]!.flows)
+    for (const { sender, messages } of link.lanes.lanes[0]!.backlogs)
       sent[sender.account as keyof typeof sent] -= messages.bytes;
     expect(sent.TWO / sent.ONE).toBeCloseTo(3, 0);
     expect(sent.SIX / sent.ONE).toBeCloseTo(1, 0);
@@ -260,7 +260,8 @@ describe("behind a slow link", () => {
     const offered = { ONE: 0, TWO: 0 };
     for (let i = 0; i < 4_000; i++) offered.TWO += link.send("TWO", "a", i, 1_000);
     const waiting = (account: string): number =>
-      [...link.lanes.lanes[0]!.flows].find(({ sender }) => sender.account === account)?.messages.bytes ?? 0;
+      [...link.lanes.lanes[0]!.backlogs].find(({ sender }) => sender.account === account)?.messages.bytes ??
+      0;
     for (let i = 0; link.egress.sentBytes < OFFERED_BYTES_MAX + 3_000_000; i++) {
       if (waiting("ONE") === 0) offered.ONE += link.send("ONE", "a", i, 50_000);
       link.take(100_000);

@@ -7,11 +7,10 @@ import type { NameTable } from "../../../lib/intern.ts";
 import { mappedPrefixBytes } from "../../../protocol/subject/reserved.ts";
 import { Count, makeCounters } from "../counters.ts";
 import { Lane } from "./lane.ts";
-import { LossPeriod } from "./loss-period.ts";
-import { type LossCause, Losses } from "./losses.ts";
+import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
 import { Stalls } from "./stalls.ts";
-import { type Flow, Sender, Turns } from "./turns.ts";
+import { type Backlog, Sender, Turns } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
@@ -34,7 +33,7 @@ interface Account {
   readonly name: string;
   /** The lanes that its messages may belong to, in the order of the configuration. */
   readonly lanes: readonly Lane[];
-  readonly flows: Map<Lane, Flow>;
+  readonly backlogs: Map<Lane, Backlog>;
   readonly senders: Map<Turns, Sender>;
 }
 
@@ -92,14 +91,14 @@ export class LaneQueue {
 
   /** Applies other lanes and weights, also to what waits already. */
   configure({ lanes, weights }: LinkOptions): void {
-    const flows = this.#lanes.flatMap((lane) => [...lane.flows]);
+    const backlogs = this.#lanes.flatMap((lane) => [...lane.backlogs]);
     this.#lanes = lanes.map((lane) => new Lane(lane));
     const priorities = new Set(lanes.map(({ priority }) => priority));
     this.#turns = [...priorities].sort((a, b) => b - a).map((priority) => new Turns(priority));
     this.#weights = weights;
     const held = [...this.#accounts.keys()];
     this.#accounts.clear();
-    for (const { messages } of flows) this.#addAgain(messages);
+    for (const { messages } of backlogs) this.#addAgain(messages);
     for (const account of held) this.#release(account);
   }
 
@@ -110,7 +109,7 @@ export class LaneQueue {
       messages.take(buf, 0);
       this.bytes -= nextBytes;
       this.#line.read(buf, 0, this.namesAccounts);
-      this.#flowFor(buf, nextBytes).messages.add(buf, 0, nextBytes, nextSince);
+      this.#backlogFor(buf, nextBytes).messages.add(buf, 0, nextBytes, nextSince);
       this.bytes += nextBytes;
     }
   }
@@ -126,7 +125,7 @@ export class LaneQueue {
     for (let at = from; at < to; at = line.end) {
       line.read(buf, at, this.namesAccounts);
       const size = line.end - at;
-      const next = line.isMessage ? this.#flowFor(buf, size).messages : this.#lines;
+      const next = line.isMessage ? this.#backlogFor(buf, size).messages : this.#lines;
       if (next !== into) {
         if (at > first) into.copy(buf, first, at);
         first = at;
@@ -147,19 +146,19 @@ export class LaneQueue {
   }
 
   /** Returns where the message belongs that `#line` describes, and counts it there. */
-  #flowFor(buf: Uint8Array, size: number): Flow {
+  #backlogFor(buf: Uint8Array, size: number): Backlog {
     const { accountFrom, accountTo } = this.#line;
     const id = this.namesAccounts ? this.names.find(buf, accountFrom, accountTo) : this.account;
     const account = this.#accounts.get(id) ?? this.#newAccount(id);
     const lane = this.#laneOf(account, buf);
-    const flow = account.flows.get(lane) ?? this.#newFlow(account, lane);
-    if (flow.messages.count === 0) {
-      flow.sender.begin(flow);
-      lane.flows.add(flow);
+    const backlog = account.backlogs.get(lane) ?? this.#newBacklog(account, lane);
+    if (backlog.messages.count === 0) {
+      backlog.sender.begin(backlog);
+      lane.backlogs.add(backlog);
     }
     lane.messages++;
     lane.bytes += size;
-    return flow;
+    return backlog;
   }
 
   /** Replies are recognised by their own subject, without the prefix that routes them. */
@@ -175,18 +174,18 @@ export class LaneQueue {
     if (id > 0) this.names.hold(id);
     const name = this.names.text(id);
     const lanes = this.#lanes.filter((lane) => lane.takesAccount(name));
-    const account = { name, lanes, flows: new Map(), senders: new Map() };
+    const account = { name, lanes, backlogs: new Map(), senders: new Map() };
     this.#accounts.set(id, account);
     return account;
   }
 
-  #newFlow({ name, flows, senders }: Account, lane: Lane): Flow {
+  #newBacklog({ name, backlogs, senders }: Account, lane: Lane): Backlog {
     const turns = this.#turns.find(({ priority }) => priority === lane.options.priority)!;
     const sender = senders.get(turns) ?? new Sender(name, this.#weights.get(name) ?? 1, turns);
     senders.set(turns, sender);
-    const flow = { lane, sender, messages: new WaitingMessages(), isOverloaded: false, loss: null };
-    flows.set(lane, flow);
-    return flow;
+    const backlog = { lane, sender, messages: new WaitingMessages(), isOverloaded: false, loss: null };
+    backlogs.set(lane, backlog);
+    return backlog;
   }
 
   /** The transport takes bytes, of what waits here or before. */
@@ -235,20 +234,20 @@ export class LaneQueue {
     for (const turns of this.#turns) {
       while (!turns.isEmpty) {
         const sender = turns.current;
-        const flow = sender.next;
-        const { messages, lane } = flow;
+        const backlog = sender.next;
+        const { messages, lane } = backlog;
         const { nextBytes, nextSince } = messages;
         const { maxAgeMillis } = lane.options;
-        const most = flow.isOverloaded ? maxAgeMillis * OVERLOADED : maxAgeMillis;
+        const most = backlog.isOverloaded ? maxAgeMillis * OVERLOADED : maxAgeMillis;
         if (maxAgeMillis > 0 && this.#stalls.ageOf(nextSince, now) > most) {
-          flow.isOverloaded = true;
-          this.#drop(flow, "oldest", "max_age");
+          backlog.isOverloaded = true;
+          this.#drop(backlog, "oldest", "max_age");
           continue;
         }
         if (!this.#hasRoom(to, nextBytes)) return to;
         to = messages.take(this.#batch, to);
         sender.sent(nextBytes);
-        this.#removed(flow, nextBytes);
+        this.#removed(backlog, nextBytes);
       }
     }
     return to;
@@ -275,40 +274,41 @@ export class LaneQueue {
 
   #shorten(lane: Lane, bytesMax: number): void {
     while (lane.bytes > Math.max(0, bytesMax)) {
-      const { flow, downTo } = lane.longest();
-      do this.#drop(flow, lane.options.drops, "max_pending");
-      while (lane.bytes > bytesMax && flow.messages.count > 0 && flow.messages.bytes >= downTo);
+      const { backlog, downTo } = lane.longest();
+      do this.#drop(backlog, lane.options.drops, "max_pending");
+      while (lane.bytes > bytesMax && backlog.messages.count > 0 && backlog.messages.bytes >= downTo);
     }
   }
 
-  #drop(flow: Flow, which: "oldest" | "newest", cause: LossCause): void {
-    const { messages, lane, sender } = flow;
+  #drop(backlog: Backlog, which: "oldest" | "newest", cause: LossCause): void {
+    const { messages, lane, sender } = backlog;
     const before = messages.bytes;
     if (which === "oldest") messages.dropOldest();
     else messages.dropNewest();
     const bytes = before - messages.bytes;
-    if (flow.loss?.cause !== cause) flow.loss = this.losses.of(lane.options.name, sender.account, cause);
-    this.losses.add(flow.loss, 1, bytes);
+    if (backlog.loss?.cause !== cause)
+      backlog.loss = this.losses.of(lane.options.name, sender.account, cause);
+    this.losses.add(backlog.loss, 1, bytes);
     this.counters[Count.Dropped]!++;
-    this.#removed(flow, bytes);
+    this.#removed(backlog, bytes);
   }
 
-  /** A message was taken from the flow. */
-  #removed(flow: Flow, bytes: number): void {
-    const { lane, sender, messages } = flow;
+  /** A message was taken from the backlog. */
+  #removed(backlog: Backlog, bytes: number): void {
+    const { lane, sender, messages } = backlog;
     lane.messages--;
     lane.bytes -= bytes;
     this.bytes -= bytes;
     if (messages.count > 0) return;
-    flow.isOverloaded = false;
-    lane.flows.delete(flow);
-    sender.end(flow);
+    backlog.isOverloaded = false;
+    lane.backlogs.delete(backlog);
+    sender.end(backlog);
   }
 
   /** The connection is closed: everything that waits is lost. */
   close(): void {
-    for (const { options, flows } of this.#lanes) {
-      for (const { messages, sender } of flows) {
+    for (const { options, backlogs } of this.#lanes) {
+      for (const { messages, sender } of backlogs) {
         const loss = this.losses.of(options.name, sender.account, "closed");
         this.losses.add(loss, messages.count, messages.bytes);
         this.counters[Count.Dropped]! += messages.count;

@@ -3,13 +3,13 @@
 import { SubjectList } from "../../../accounts/subject-list.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import type { LaneOptions } from "./options.ts";
-import type { Flow } from "./turns.ts";
+import type { Backlog } from "./turns.ts";
 
 export class Lane {
   bytes = 0;
   messages = 0;
-  /** The flows in which messages wait. */
-  readonly flows = new Set<Flow>();
+  /** The backlogs in which messages wait. */
+  readonly backlogs = new Set<Backlog>();
   readonly #subjects: SubjectList | null;
 
   constructor(readonly options: LaneOptions) {
@@ -28,21 +28,21 @@ export class Lane {
   /** Since when the oldest message waits; `now` if none does. */
   oldestSince(now: Millis): Millis {
     let since = now;
-    for (const { messages } of this.flows) since = Math.min(since, messages.nextSince);
+    for (const { messages } of this.backlogs) since = Math.min(since, messages.nextSince);
     return since;
   }
 
-  /** Returns the flow that uses most of the lane for its weight, and the size at which another one does. */
-  longest(): { flow: Flow; downTo: number } {
-    let [longest, most, second]: [Flow | null, number, number] = [null, -1, 0];
-    for (const flow of this.flows) {
-      const size = flow.messages.bytes / flow.sender.weight;
+  /** Returns the backlog that uses most of the lane for its weight, and the size at which another one does. */
+  longest(): { backlog: Backlog; downTo: number } {
+    let [longest, most, second]: [Backlog | null, number, number] = [null, -1, 0];
+    for (const backlog of this.backlogs) {
+      const size = backlog.messages.bytes / backlog.sender.weight;
       if (size > most) {
         second = Math.max(0, most);
         most = size;
-        longest = flow;
+        longest = backlog;
       } else second = Math.max(second, size);
     }
-    return { flow: longest!, downTo: second * longest!.sender.weight };
+    return { backlog: longest!, downTo: second * longest!.sender.weight };
   }
 }

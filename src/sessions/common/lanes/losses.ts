@@ -1,5 +1,7 @@
 // Counts the messages that were dropped while they waited for a slow link, by lane, account and cause.
 
+import type { Millis } from "../../../lib/clock.ts";
+
 /** max_age: waited too long. max_pending: too many bytes waited. closed: still waited when the connection
  *  ended. */
 export type LossCause = "max_age" | "max_pending" | "closed";
@@ -53,5 +55,44 @@ export class Losses {
     const count = { lane, account, cause, messages: 0, bytes: 0 };
     this.#counts.set(key, count);
     return count;
+  }
+}
+
+/** The period ends after this time without a loss. */
+const OVER_MILLIS: Millis = 10_000;
+
+/** Notices when a link begins to drop messages, and when it keeps up again. */
+export class LossPeriod {
+  /** When the current period began; null: nothing is being lost. */
+  since: Millis | null = null;
+  /** Messages lost before this period, and until the last call of update(). */
+  #before = 0;
+  #seen = 0;
+  #lastAt: Millis = 0;
+
+  constructor(private readonly losses: Losses) {}
+
+  /** Messages lost in this period. */
+  get messages(): number {
+    return this.since === null ? 0 : this.losses.messages - this.#before;
+  }
+
+  /** Must be called several times a second. Returns a log line when a period begins or ends, else null. */
+  update(now: Millis): string | null {
+    const { messages } = this.losses;
+    if (messages > this.#seen) {
+      const before = this.#seen;
+      this.#seen = messages;
+      this.#lastAt = now;
+      if (this.since !== null) return null;
+      this.since = now;
+      this.#before = before;
+      return "The link is slower than messages come: some are dropped";
+    }
+    if (this.since === null || now - this.#lastAt < OVER_MILLIS) return null;
+    const seconds = Math.round((this.#lastAt - this.since) / 1_000);
+    const text = `The link keeps up again: ${this.messages} messages were dropped in ${seconds} s`;
+    this.since = null;
+    return text;
   }
 }

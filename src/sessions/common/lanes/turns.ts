@@ -9,11 +9,11 @@ import type { WaitingMessages } from "./waiting-messages.ts";
 const TURN_BYTES = 4 * 1024;
 
 /** The messages of one account in one lane. */
-export interface Flow {
+export interface Backlog {
   readonly lane: Lane;
   readonly sender: Sender;
   readonly messages: WaitingMessages;
-  /** A message waited for too long, and since then the flow was never empty. */
+  /** A message waited for too long, and since then the backlog was never empty. */
   isOverloaded: boolean;
   /** The last count to which dropped messages were added. */
   loss: Loss | null;
@@ -26,7 +26,7 @@ export class Sender {
   /** The round in which its last message was sent. */
   leftIn = 0;
   /** Its lanes in which messages wait. They take turns message by message. */
-  readonly #flows: Flow[] = [];
+  readonly #backlogs: Backlog[] = [];
 
   constructor(
     readonly account: string,
@@ -34,26 +34,26 @@ export class Sender {
     readonly turns: Turns,
   ) {}
 
-  get next(): Flow {
-    return this.#flows[0]!;
+  get next(): Backlog {
+    return this.#backlogs[0]!;
   }
 
-  /** The first message of the flow begins to wait. */
-  begin(flow: Flow): void {
-    if (this.#flows.length === 0) this.turns.join(this);
-    this.#flows.push(flow);
+  /** The first message of the backlog begins to wait. */
+  begin(backlog: Backlog): void {
+    if (this.#backlogs.length === 0) this.turns.join(this);
+    this.#backlogs.push(backlog);
   }
 
-  /** A message of the next flow was sent. */
+  /** A message of the next backlog was sent. */
   sent(bytes: number): void {
     this.allowance -= bytes;
-    if (this.#flows.length > 1) this.#flows.push(this.#flows.shift()!);
+    if (this.#backlogs.length > 1) this.#backlogs.push(this.#backlogs.shift()!);
   }
 
-  /** No message of the flow waits any more. */
-  end(flow: Flow): void {
-    this.#flows.splice(this.#flows.indexOf(flow), 1);
-    if (this.#flows.length === 0) this.turns.leave(this);
+  /** No message of the backlog waits any more. */
+  end(backlog: Backlog): void {
+    this.#backlogs.splice(this.#backlogs.indexOf(backlog), 1);
+    if (this.#backlogs.length === 0) this.turns.leave(this);
   }
 }
 
