@@ -12,7 +12,7 @@ import type { Session } from "../sessions/common/session.ts";
 import { LINE_BYTES, writeClient, writeLeaf, writeOrigin, writeRemote } from "./encode.ts";
 import type { MessageView } from "./message-view.ts";
 import { isWanted } from "./origin.ts";
-import { countFlow, type GatewayTarget, type LeafTarget, type RouteTarget } from "./targets.ts";
+import { addVolume, type GatewayTarget, type LeafTarget, type RouteTarget } from "./targets.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -49,7 +49,7 @@ export class MessageWriter {
     else writeOrigin(frame, view, target, cluster, chosenBy, named);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
-    countFlow(target.sent, 1, bytesFor(session, frame));
+    addVolume(target.sent, 1, bytesFor(session, frame));
   }
 
   toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {

@@ -194,7 +194,7 @@ export class Resolver {
     }
     const target = upsert(work.routes, session, () => {
       const account = session.share.fieldOf(work.account);
-      const { sent } = routes.flowsOf(work.account);
+      const { sent } = routes.volumesOf(work.account);
       return { session, account, sent, origins: [], chosenBy: NO_NAMES, chosenBytes: 0 };
     });
     if (queue === 0) target.origins.push(origin);

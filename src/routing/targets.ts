@@ -15,21 +15,21 @@ import type { Handler } from "./system-subscriptions.ts";
 export type Sender = ClientSession | GatewayInbound | LeafSession | RouteSession;
 
 /** Messages and bytes of their payloads. */
-export interface Flow {
+export interface Volume {
   msgs: number;
   bytes: number;
 }
 
 /** @hot */
-export function countFlow(flow: Flow, msgs: number, bytes: number): void {
-  flow.msgs += msgs;
-  flow.bytes += bytes;
+export function addVolume(volume: Volume, msgs: number, bytes: number): void {
+  volume.msgs += msgs;
+  volume.bytes += bytes;
 }
 
-/** What one account received and sent over routes. */
-export interface RouteFlows {
-  readonly received: Flow;
-  readonly sent: Flow;
+/** What one account received and sent over one kind of connection. */
+export interface Volumes {
+  readonly received: Volume;
+  readonly sent: Volume;
 }
 
 /** The other servers of this cluster. */
@@ -38,7 +38,7 @@ export interface RouteTable {
   readonly isActiveBridge: boolean;
   /** Connections whose handshake is done. */
   readonly ready: readonly RouteSession[];
-  flowsOf(account: number): RouteFlows;
+  volumesOf(account: number): Volumes;
   /** The owner of interest rows; undefined if it has none any more. */
   source(owner: number): InterestSource | undefined;
 }
@@ -78,7 +78,7 @@ export interface RouteTarget {
   /** `account ` as it is in the line; empty if the connection is for this account alone. */
   readonly account: Uint8Array;
   /** Counts the messages of the account over all routes. */
-  readonly sent: Flow;
+  readonly sent: Volume;
   /** Who has plain interest there: "" for clients, else clusters of leaf nodes. */
   readonly origins: string[];
   /** As for a leaf node. */

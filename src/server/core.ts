@@ -34,6 +34,7 @@ import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import { AccountConnections } from "./account-connections.ts";
+import type { CountedKind } from "./account-volumes.ts";
 import { Clients } from "./clients.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
 import { deadlineOf, tickAll } from "./deadlines.ts";
@@ -48,7 +49,7 @@ import { PasswordChecks } from "./password-checks.ts";
 import { reviewLogins } from "./review-users.ts";
 import { Routes } from "./routes.ts";
 import { System } from "./system.ts";
-import { type CountedKind, PastTraffic, type Totals, totalsOf } from "./totals.ts";
+import { PastTraffic, type Totals, totalsOf } from "./totals.ts";
 
 /** What the network code knows of a new connection. */
 export type OpenSocket = Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport };

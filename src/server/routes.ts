@@ -5,7 +5,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import type { LineReader } from "../protocol/line-reader.ts";
 import type { RouteInfo } from "../protocol/route-documents.ts";
 import { routeMovedLine } from "../protocol/route-writer.ts";
-import { countFlow, type RouteFlows, type RouteTable } from "../routing/targets.ts";
+import { addVolume, type RouteTable, type Volumes } from "../routing/targets.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { Count } from "../sessions/common/counters.ts";
 import { ONE_LANE } from "../sessions/common/lanes/options.ts";
@@ -24,8 +24,6 @@ import type { AskPassword } from "./password-checks.ts";
 export class Routes implements RouteHost, RouteTable {
   /** Until they have ended. */
   readonly all = new Set<RouteSession>();
-  /** Messages over all routes, by account. */
-  readonly flows = new Map<number, RouteFlows>();
   /** One for each other server; several for a nats-server with a pool. */
   ready: readonly RouteSession[] = [];
   readonly remotes: RouteRemotes;
@@ -115,13 +113,8 @@ export class Routes implements RouteHost, RouteTable {
     return this.#sources.get(owner);
   }
 
-  flowsOf(account: number): RouteFlows {
-    let flows = this.flows.get(account);
-    if (flows === undefined) {
-      flows = { received: { msgs: 0, bytes: 0 }, sent: { msgs: 0, bytes: 0 } };
-      this.flows.set(account, flows);
-    }
-    return flows;
+  volumesOf(account: number): Volumes {
+    return this.core.removedRemotes.volumes.of(account).routes;
   }
 
   // ---- called by sessions ----
@@ -231,7 +224,7 @@ export class Routes implements RouteHost, RouteTable {
 
   routeMessage(session: RouteSession, now: Millis): void {
     const { account, size } = this.core.frame;
-    if (this.core.hasAccount(account)) countFlow(this.flowsOf(account).received, 1, size);
+    if (this.core.hasAccount(account)) addVolume(this.volumesOf(account).received, 1, size);
     this.core.forwarder.fromRoute(session, now);
   }
 
@@ -240,7 +233,7 @@ export class Routes implements RouteHost, RouteTable {
     const { counters } = session;
     const before = counters[Count.InBytes]!;
     const taken = this.core.fastPath?.fromRoute(session, account, input, now) ?? 0;
-    if (taken > 0) countFlow(this.flowsOf(account).received, taken, counters[Count.InBytes]! - before);
+    if (taken > 0) addVolume(this.volumesOf(account).received, taken, counters[Count.InBytes]! - before);
     return taken;
   }
 

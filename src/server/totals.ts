@@ -2,9 +2,9 @@
 // Closed connections stay counted, so that totals continue after a reconnect.
 
 import type { Millis } from "../lib/clock.ts";
-import type { CompressibleSession } from "../sessions/common/compressible-session.ts";
-import { addCounters, Count, makeCounters } from "../sessions/common/counters.ts";
-import { Kind } from "../sessions/common/kind.ts";
+import { CompressibleSession } from "../sessions/common/compressible-session.ts";
+import { addCounters, makeCounters } from "../sessions/common/counters.ts";
+import { KIND_WORDS, Kind } from "../sessions/common/kind.ts";
 import { Losses } from "../sessions/common/lanes/losses.ts";
 import type { Session } from "../sessions/common/session.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -14,9 +14,7 @@ import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../sessions/gateway/outbound-account.ts";
 import { LeafSession } from "../sessions/leaf/session.ts";
 import { RouteSession } from "../sessions/route/session.ts";
-import { Flows } from "./flows.ts";
-
-export type CountedKind = "clients" | "gateways" | "leafs" | "routes";
+import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
 
 /** Counters by kind of connection, and of all kinds. */
 export type Totals = Readonly<Record<CountedKind | "all", Float64Array>>;
@@ -61,27 +59,42 @@ export interface AccountTotals {
   transitionMillis: Millis;
 }
 
-export interface LinkTotals {
-  inMessages: number;
-  outMessages: number;
-  inBytes: number;
-  outBytes: number;
-  dropped: number;
-  tooLarge: number;
-  refused: number;
-  wireBytes: number;
-  /** Bytes before and after compression; 0 without compression. */
-  plainIn: number;
-  wireIn: number;
-  plainOut: number;
-  wireOut: number;
-}
-
-export interface PastLink {
-  readonly totals: LinkTotals;
-  readonly closed: Map<string, number>;
+/** The sum over the connections of one link: to a region in one direction, a leaf node or another server. */
+export class LinkTotals {
+  readonly counters = makeCounters();
   /** What was dropped while it waited for the link. */
-  readonly losses: Losses;
+  readonly losses = new Losses();
+  /** Bytes that were written to sockets. */
+  wireBytes = 0;
+  /** Bytes before and after S2; 0 without it. */
+  readonly s2 = { plainIn: 0, wireIn: 0, plainOut: 0, wireOut: 0 };
+  /** Closed connections by reason. */
+  readonly closed = new Map<string, number>();
+
+  /** Starts with the totals of closed connections, and adds open ones. */
+  constructor(past?: LinkTotals, open: Iterable<Session> = []) {
+    if (past !== undefined) {
+      this.counters.set(past.counters);
+      this.losses.addAll(past.losses);
+      this.wireBytes = past.wireBytes;
+      this.s2 = { ...past.s2 };
+      this.closed = new Map(past.closed);
+    }
+    for (const session of open) this.add(session);
+  }
+
+  add(session: Session): void {
+    const { counters, egress } = session;
+    addCounters(this.counters, counters);
+    this.wireBytes += egress.wireBytes;
+    if (egress.lanes !== null) this.losses.addAll(egress.lanes.losses);
+    if (!(session instanceof CompressibleSession)) return;
+    const { encoder, decoder } = session;
+    this.s2.plainOut += encoder?.inBytes ?? 0;
+    this.s2.wireOut += encoder?.outBytes ?? 0;
+    this.s2.plainIn += decoder?.outBytes ?? 0;
+    this.s2.wireIn += decoder?.inBytes ?? 0;
+  }
 }
 
 export type GatewaySession = GatewayInbound | GatewayOutbound;
@@ -105,11 +118,11 @@ export function leafKey({ account, remoteName, isHub }: LeafSession): string {
 }
 
 export class PastTraffic {
-  readonly gateways = new Map<string, PastLink>();
+  readonly gateways = new Map<string, LinkTotals>();
   readonly accounts = new Map<string, AccountTotals>();
-  readonly leafs = new Map<string, PastLink>();
+  readonly leafs = new Map<string, LinkTotals>();
   /** By name of the other server. */
-  readonly routes = new Map<string, PastLink>();
+  readonly routes = new Map<string, LinkTotals>();
   /** Closed connections by kind and reason, as `kind\nreason`. */
   readonly closed = new Map<string, number>();
   readonly counters = {
@@ -118,32 +131,27 @@ export class PastTraffic {
     leafs: makeCounters(),
     routes: makeCounters(),
   };
-  readonly flows = new Flows();
+  /** Includes open routes, which have no counters of their own for each account. */
+  readonly volumes = new AccountVolumes();
 
   /** Adds the counters of a closed connection. `own`: the local accounts. */
   add(kind: CountedKind, session: Session, reason: string, own: Iterable<number>): void {
     addCounters(this.counters[kind], session.counters);
-    this.flows.add(session);
-    add(this.closed, keyOf(kindName(session), reason), 1);
+    this.volumes.add(session);
+    add(this.closed, keyOf(KIND_WORDS[session.kind], reason), 1);
     if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
       if (session.ready) this.#addGateway(session, reason, own);
     } else if (session instanceof LeafSession && session.ready) {
-      const link = pastLink(this.leafs, leafKey(session));
-      if (link === null) return;
-      addClosed(link, session, reason);
-      addCompression(link.totals, session);
+      addClosed(this.leafs, leafKey(session), session, reason);
     } else if (session instanceof RouteSession && session.ready) {
-      const link = pastLink(this.routes, session.serverName);
-      if (link !== null) addCompression(link.totals, session);
+      addClosed(this.routes, session.serverName, session, reason);
     }
   }
 
   /** Counts local accounts only: nothing crosses for accounts that only the remote has. */
   #addGateway(session: GatewaySession, reason: string, own: Iterable<number>): void {
     const direction = directionOf(session);
-    const link = pastLink(this.gateways, gatewayKey(session.gateway, direction));
-    if (link === null) return;
-    addClosed(link, session, reason);
+    if (!addClosed(this.gateways, gatewayKey(session.gateway, direction), session, reason)) return;
     for (const account of own) {
       const state = session.accounts.get(account);
       if (state === undefined) continue;
@@ -159,21 +167,9 @@ export class PastTraffic {
   }
 }
 
-function kindName({ kind }: Session): "client" | "gateway" | "leaf" | "route" {
-  if (kind === Kind.Leaf) return "leaf";
-  if (kind === Kind.Route) return "route";
-  return kind === Kind.Client ? "client" : "gateway";
-}
-
 export function emptyAccountTotals(): AccountTotals {
   const plain = { messages: 0, bytes: 0, wireBytes: 0, suppressed: 0, refusedInterest: 0 };
   return { ...plain, refused: new Map(), transitions: new Map(), transitionMillis: 0 };
-}
-
-export function emptyLinkTotals(): LinkTotals {
-  const wire = { wireBytes: 0, plainIn: 0, wireIn: 0, plainOut: 0, wireOut: 0 };
-  const dropped = { dropped: 0, tooLarge: 0, refused: 0 };
-  return { inMessages: 0, outMessages: 0, inBytes: 0, outBytes: 0, ...dropped, ...wire };
 }
 
 /** Adds what one connection counted for an account. */
@@ -193,49 +189,16 @@ export function copyOf(totals: AccountTotals): AccountTotals {
   return { ...totals, refused: new Map(totals.refused), transitions: new Map(totals.transitions) };
 }
 
-function addClosed({ totals, closed, losses }: PastLink, session: Session, reason: string): void {
-  addLink(totals, session);
-  add(closed, reason, 1);
-  if (session.egress.lanes !== null) losses.addAll(session.egress.lanes.losses);
-}
-
-/** What was dropped while it waited for a link, over open and closed connections. */
-export function lossesOf(before: PastLink | undefined, open: Iterable<Session>): Losses {
-  const losses = new Losses();
-  if (before !== undefined) losses.addAll(before.losses);
-  for (const { egress } of open) if (egress.lanes !== null) losses.addAll(egress.lanes.losses);
-  return losses;
-}
-
 export type GatewayAccount = InboundAccount | OutboundAccount;
 
-export function addLink(to: LinkTotals, { counters, egress }: Session): void {
-  to.inMessages += counters[Count.InMessages]!;
-  to.outMessages += counters[Count.OutMessages]!;
-  to.inBytes += counters[Count.InBytes]!;
-  to.outBytes += counters[Count.OutBytes]!;
-  to.dropped += counters[Count.Dropped]!;
-  to.tooLarge += counters[Count.TooLarge]!;
-  to.refused += counters[Count.Refused]!;
-  to.wireBytes += egress.wireBytes;
-}
-
-/** Adds what S2 saved on a leaf node connection or a route. */
-export function addCompression(to: LinkTotals, { encoder, decoder }: CompressibleSession): void {
-  to.plainOut += encoder?.inBytes ?? 0;
-  to.wireOut += encoder?.outBytes ?? 0;
-  to.plainIn += decoder?.outBytes ?? 0;
-  to.wireIn += decoder?.inBytes ?? 0;
-}
-
-/** null: too many links are remembered already, or the name is too long. */
-function pastLink(links: Map<string, PastLink>, key: string): PastLink | null {
-  const known = links.get(key);
-  if (known !== undefined) return known;
-  if (links.size >= LINKS_MAX || key.length > KEY_LENGTH_MAX) return null;
-  const link = { totals: emptyLinkTotals(), closed: new Map<string, number>(), losses: new Losses() };
+/** Returns false if too many links are remembered already, or the name is too long. */
+function addClosed(links: Map<string, LinkTotals>, key: string, session: Session, reason: string): boolean {
+  if (!links.has(key) && (links.size >= LINKS_MAX || key.length > KEY_LENGTH_MAX)) return false;
+  const link = links.get(key) ?? new LinkTotals();
   links.set(key, link);
-  return link;
+  link.add(session);
+  add(link.closed, reason, 1);
+  return true;
 }
 
 function add<K>(counts: Map<K, number>, name: K, more: number): void {

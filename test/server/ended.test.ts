@@ -56,7 +56,7 @@ test("messages stay counted however many connections have closed since", () => {
     client.send("PUB foo 2\r\nhi");
     client.disconnect();
   }
-  const { received } = server.core.removedRemotes.flows.accounts.get(server.account("ACC"))!;
-  expect(received.all).toEqual({ msgs: 10_050, bytes: 20_100 });
+  const received = server.core.removedRemotes.volumes.sum(server.account("ACC"), "received");
+  expect(received).toEqual({ msgs: 10_050, bytes: 20_100 });
   expect(server.core.closed.length).toBe(10_000);
 });

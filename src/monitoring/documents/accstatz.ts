@@ -1,8 +1,8 @@
 // /accstatz: connections, subscriptions and traffic of each account. Source: monitoring.md.
 
 import type { AccountStat, Accstatz, DataStatsByKind } from "../../documents/shapes/clients.ts";
+import type { AccountVolumes } from "../../server/account-volumes.ts";
 import type { Core } from "../../server/core.ts";
-import { type AccountFlows, type Direction, Flows, noFlows } from "../../server/flows.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { declared, flag, type OptionValue, texts } from "../options.ts";
@@ -55,7 +55,7 @@ export function* accstatz(
     leafnodes: leafs,
     total_conns: clients + leafs,
     num_subscriptions: subscriptions,
-    ...trafficFields(traffic.get(id) ?? noFlows()),
+    ...trafficFields(traffic, id),
   }));
   return { ...head(source), account_statz, ...(items.length < total || isPaged(listing) ? { total } : {}) };
 }
@@ -88,28 +88,28 @@ function* connectedByAccount(core: Core): Sliced<ReadonlyMap<number, Connected>>
 /** Traffic of open and closed connections. Both are taken at the same moment: one that closes between two
  *  slices is neither missing nor counted twice, so that the sums never decrease. Gateways are added in the
  *  first step, because they forget their accounts when they close. */
-function* trafficByAccount(core: Core): Sliced<ReadonlyMap<number, AccountFlows>> {
+function* trafficByAccount(core: Core): Sliced<AccountVolumes> {
   core.forwarder.flushCounters();
-  const flows = new Flows();
-  flows.addAll(core.removedRemotes.flows);
-  flows.addRoutes(core.routes.flows);
+  const volumes = core.removedRemotes.volumes.copy();
   const others: Session[] = [];
   for (const session of core.sessions.values()) {
     if (session.kind === Kind.Client || session.kind === Kind.Leaf) others.push(session);
-    else flows.add(session);
+    else volumes.add(session);
   }
-  yield* forEachInSlices(others, (session) => flows.add(session));
-  return flows.accounts;
+  yield* forEachInSlices(others, (session) => volumes.add(session));
+  return volumes;
 }
 
-function trafficFields({
-  sent,
-  received,
-  slowConsumers,
-}: AccountFlows): Pick<AccountStat, "sent" | "received" | "slow_consumers"> {
-  return { sent: flows(sent), received: flows(received), slow_consumers: slowConsumers };
-}
-
-function flows({ all, gateways, routes, leafs }: Direction): DataStatsByKind {
-  return { ...all, gateways, routes, leafs };
+function trafficFields(
+  volumes: AccountVolumes,
+  account: number,
+): Pick<AccountStat, "sent" | "received" | "slow_consumers"> {
+  const { gateways, routes, leafs, slowConsumers } = volumes.of(account);
+  const stats = (way: "sent" | "received"): DataStatsByKind => ({
+    ...volumes.sum(account, way),
+    gateways: gateways[way],
+    routes: routes[way],
+    leafs: leafs[way],
+  });
+  return { sent: stats("sent"), received: stats("received"), slow_consumers: slowConsumers };
 }

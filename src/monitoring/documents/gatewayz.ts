@@ -12,7 +12,7 @@ import type {
 import type { LaneFields } from "../../documents/shapes/parts.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
-import { gatewayKey, lossesOf } from "../../server/totals.ts";
+import { gatewayKey, LinkTotals } from "../../server/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -147,7 +147,7 @@ class GatewayView {
 
   #lanesOf(session: GatewayOutbound): LaneFields {
     const before = this.#core.removedRemotes.gateways.get(gatewayKey(session.gateway, "outbound"));
-    return laneFields(session, lossesOf(before, [session]));
+    return laneFields(session, new LinkTotals(before, [session]).losses);
   }
 
   *#accountsOf(session: GatewayOutbound | GatewayInbound | null): Sliced<GatewayAccounts> {

@@ -4,7 +4,7 @@
 import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../documents/shapes/leafz.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
-import { leafKey, lossesOf } from "../../server/totals.ts";
+import { LinkTotals, leafKey } from "../../server/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
@@ -157,7 +157,7 @@ function leafRow(
     dropped_too_large: link.counters[Count.TooLarge]!,
     refused: link.counters[Count.Refused]!,
     loops,
-    ...laneFields(link, lossesOf(core.removedRemotes.leafs.get(leafKey(link)), [link])),
+    ...laneFields(link, new LinkTotals(core.removedRemotes.leafs.get(leafKey(link)), [link]).losses),
     ...wireFields(link),
     ...omitEmpty({ last_error: link.lastError }),
   };

@@ -4,14 +4,13 @@
 import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import {
-  addLink,
   type Direction,
-  emptyLinkTotals,
   type GatewaySession,
   gatewayKey,
-  lossesOf,
+  LinkTotals,
   type PastTraffic,
 } from "../../server/totals.ts";
+import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
@@ -116,13 +115,11 @@ function scrapeDirection(
 ): void {
   const now = core.now();
   const link = labelsOf({ gateway: name, direction });
-  const before = past.gateways.get(gatewayKey(name, direction));
-  const totals = before === undefined ? emptyLinkTotals() : { ...before.totals };
   const open = stillOpen(core, sessions[direction]);
-  for (const session of open) addLink(totals, session);
+  const totals = new LinkTotals(past.gateways.get(gatewayKey(name, direction)), open);
   const out = direction === "outbound";
   scrape.add("isthmus_gateway_connections", link, open.length);
-  for (const [reason, count] of before?.closed ?? []) {
+  for (const [reason, count] of totals.closed) {
     scrape.add("isthmus_gateway_closed_total", withLabels(link, { reason }), count);
   }
   scrape.add("isthmus_gateway_rtt_seconds", link, rttSeconds(open));
@@ -130,16 +127,23 @@ function scrapeDirection(
   scrape.add("isthmus_gateway_pending_age_seconds", link, pendingAgeSeconds(open, now));
   scrape.add("isthmus_gateway_blocked_seconds", link, blockedSeconds(open, now));
   scrape.add("isthmus_gateway_sent_wire_bytes_total", link, totals.wireBytes);
-  scrape.add("isthmus_gateway_messages_total", link, out ? totals.outMessages : totals.inMessages);
-  scrape.add("isthmus_gateway_payload_bytes_total", link, out ? totals.outBytes : totals.inBytes);
-  const losses = lossesOf(before, open);
-  const drops = { ...dropsOf(totals, losses), line_too_long: totals.tooLarge };
+  scrape.add(
+    "isthmus_gateway_messages_total",
+    link,
+    out ? totals.counters[Count.OutMessages]! : totals.counters[Count.InMessages]!,
+  );
+  scrape.add(
+    "isthmus_gateway_payload_bytes_total",
+    link,
+    out ? totals.counters[Count.OutBytes]! : totals.counters[Count.InBytes]!,
+  );
+  const drops = { ...dropsOf(totals), line_too_long: totals.counters[Count.TooLarge]! };
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
   }
   const { links = null } = core.options.gateway ?? {};
   if (!out || links === null) return;
-  scrapeLanes(scrape, "gateway", labelsOf({ gateway: name }), optionsOf(links, name), open, losses);
+  scrapeLanes(scrape, "gateway", labelsOf({ gateway: name }), optionsOf(links, name), open, totals.losses);
 }
 
 /** Those whose counters are not yet part of the closed connections' counters. */

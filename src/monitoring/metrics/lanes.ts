@@ -2,6 +2,7 @@
 // dropped.
 
 import type { LinkTotals } from "../../server/totals.ts";
+import { Count } from "../../sessions/common/counters.ts";
 import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { LinkOptions } from "../../sessions/common/lanes/options.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -9,9 +10,10 @@ import type { OwnMetricsWriter } from "./catalogue.ts";
 import { type Labels, withLabels } from "./text.ts";
 
 /** Dropped messages by cause, except those that were too large. */
-export function dropsOf({ dropped, tooLarge }: LinkTotals, losses: Losses): Record<string, number> {
+export function dropsOf({ counters, losses }: LinkTotals): Record<string, number> {
   const { max_age, max_pending, closed } = losses.byCause();
-  return { egress_full: dropped - tooLarge - max_age - max_pending, max_age, max_pending, closed };
+  const dropped = counters[Count.Dropped]! - counters[Count.TooLarge]!;
+  return { egress_full: dropped - max_age - max_pending, max_age, max_pending, closed };
 }
 
 /** Configured lanes have series whether the link is connected or not. */

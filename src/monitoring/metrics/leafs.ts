@@ -3,16 +3,8 @@
 
 import { NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
-import {
-  addCompression,
-  addLink,
-  emptyLinkTotals,
-  type LinkTotals,
-  leafKey,
-  lossesOf,
-  type PastTraffic,
-} from "../../server/totals.ts";
-import type { Losses } from "../../sessions/common/lanes/losses.ts";
+import { LinkTotals, leafKey, type PastTraffic } from "../../server/totals.ts";
+import { Count } from "../../sessions/common/counters.ts";
 import { ONE_LANE } from "../../sessions/common/lanes/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
@@ -59,12 +51,7 @@ function scrapeLink(
 ): void {
   const [role = "", account = "", ...name] = key.split("\n");
   const of = labelsOf({ leaf: name.join("\n"), account: core.accounts.text(Number(account)), role });
-  const before = past.leafs.get(key);
-  const totals = before === undefined ? emptyLinkTotals() : { ...before.totals };
-  for (const session of sessions) {
-    addLink(totals, session);
-    addCompression(totals, session);
-  }
+  const totals = new LinkTotals(past.leafs.get(key), sessions);
   const open = sessions.filter(({ closing }) => closing === null);
   scrape.add("isthmus_leaf_links", of, open.filter(({ awaySince }) => awaySince === NEVER).length);
   scrape.add("isthmus_leaf_rtt_seconds", of, rttSeconds(open));
@@ -74,28 +61,27 @@ function scrapeLink(
   let interest = 0;
   for (const { rows } of open) interest += rows.count;
   scrape.add("isthmus_leaf_interest", of, interest);
-  for (const [reason, count] of before?.closed ?? []) {
+  for (const [reason, count] of totals.closed) {
     scrape.add("isthmus_leaf_closed_total", withLabels(of, { reason }), count);
   }
-  const losses = lossesOf(before, sessions);
-  scrapeTraffic(scrape, of, totals, losses);
+  scrapeTraffic(scrape, of, totals);
   const link = core.options.leaf?.limits.link ?? ONE_LANE;
-  scrapeLanes(scrape, "leaf", of, link, open, losses);
+  scrapeLanes(scrape, "leaf", of, link, open, totals.losses);
 }
 
-function scrapeTraffic(scrape: OwnMetricsWriter, of: Labels, totals: LinkTotals, losses: Losses): void {
+function scrapeTraffic(scrape: OwnMetricsWriter, of: Labels, totals: LinkTotals): void {
   const [incoming, outgoing] = [withLabels(of, { direction: "in" }), withLabels(of, { direction: "out" })];
-  scrape.add("isthmus_leaf_messages_total", incoming, totals.inMessages);
-  scrape.add("isthmus_leaf_messages_total", outgoing, totals.outMessages);
-  scrape.add("isthmus_leaf_payload_bytes_total", incoming, totals.inBytes);
-  scrape.add("isthmus_leaf_payload_bytes_total", outgoing, totals.outBytes);
+  scrape.add("isthmus_leaf_messages_total", incoming, totals.counters[Count.InMessages]!);
+  scrape.add("isthmus_leaf_messages_total", outgoing, totals.counters[Count.OutMessages]!);
+  scrape.add("isthmus_leaf_payload_bytes_total", incoming, totals.counters[Count.InBytes]!);
+  scrape.add("isthmus_leaf_payload_bytes_total", outgoing, totals.counters[Count.OutBytes]!);
   scrape.add("isthmus_leaf_sent_wire_bytes_total", of, totals.wireBytes);
   scrapeCompression(scrape, "isthmus_leaf_compression_bytes_total", of, totals);
-  const drops = { ...dropsOf(totals, losses), payload_too_large: totals.tooLarge };
+  const drops = { ...dropsOf(totals), payload_too_large: totals.counters[Count.TooLarge]! };
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_leaf_dropped_messages_total", withLabels(of, { cause }), messages);
   }
-  scrape.add("isthmus_leaf_refused_messages_total", of, totals.refused);
+  scrape.add("isthmus_leaf_refused_messages_total", of, totals.counters[Count.Refused]!);
 }
 
 export function scrapeCompression(
@@ -105,10 +91,10 @@ export function scrapeCompression(
   totals: LinkTotals,
 ): void {
   const sides = [
-    ["in", "plain", totals.plainIn],
-    ["in", "wire", totals.wireIn],
-    ["out", "plain", totals.plainOut],
-    ["out", "wire", totals.wireOut],
+    ["in", "plain", totals.s2.plainIn],
+    ["in", "wire", totals.s2.wireIn],
+    ["out", "plain", totals.s2.plainOut],
+    ["out", "wire", totals.s2.wireOut],
   ] as const;
   for (const [direction, side, bytes] of sides) scrape.add(name, withLabels(of, { direction, side }), bytes);
 }

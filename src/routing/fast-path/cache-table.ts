@@ -7,7 +7,7 @@ import { bytesOf, copyBytes } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Source } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { countFlow, type TargetSet } from "../targets.ts";
+import { addVolume, type TargetSet } from "../targets.ts";
 import { type EntryContent, entryBytes, MARK_BYTES, writeEntry } from "./entry.ts";
 import type { FastPathMemory, Layout } from "./memory.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
@@ -175,7 +175,7 @@ export class CacheTable {
     set.flushCounters();
     for (const { subscription, state, sent, prefix, names } of plan.targets) {
       if (subscription !== null) subscription.delivered += hits;
-      if (sent !== null) countFlow(sent, hits, payload);
+      if (sent !== null) addVolume(sent, hits, payload);
       if (state === null) continue;
       state.messages += hits;
       state.bytes += payload;
@@ -195,7 +195,7 @@ export class CacheTable {
         const chosen = (at + TARGET_MESSAGES) >> DOUBLE;
         const hits = floats[chosen]!;
         if (subscription !== null) subscription.delivered += hits;
-        if (sent !== null) countFlow(sent, hits, Math.round(hits * meanBytes));
+        if (sent !== null) addVolume(sent, hits, Math.round(hits * meanBytes));
         floats[chosen] = 0;
         at += TARGET_SIZE;
       }

@@ -15,7 +15,7 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { isFrom, isOfOrigin, isWanted } from "../origin.ts";
 import { isListed, longListOf, type QueueList } from "../queue-list.ts";
-import type { Flow, GatewayTarget, LeafTarget, RouteTarget, ServerMember, TargetSet } from "../targets.ts";
+import type { GatewayTarget, LeafTarget, RouteTarget, ServerMember, TargetSet, Volume } from "../targets.ts";
 
 export interface FastPathTarget {
   readonly session: ClientSession | LeafSession | RouteSession | GatewayOutbound;
@@ -35,7 +35,7 @@ export interface FastPathTarget {
   readonly subscription: Subscription | null;
   readonly state: OutboundAccount | null;
   /** Counts the messages of the account over all routes; null for other targets. */
-  readonly sent: Flow | null;
+  readonly sent: Volume | null;
 }
 
 /** The part of a frame that decides who receives it. */

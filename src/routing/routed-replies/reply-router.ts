@@ -107,7 +107,7 @@ export class ReplyRouter {
     if (session === undefined) return HERE;
     if (!session.out.allows(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo)) return DENIED;
     const name = session.share.fieldOf(account);
-    const { sent } = routes.flowsOf(account);
+    const { sent } = routes.volumesOf(account);
     const target = { session, account: name, sent, origins: [""], chosenBy: NO_QUEUE, chosenBytes: 0 };
     return { to: "route", target };
   }
