@@ -28,6 +28,9 @@ import { isUnreachable, type Sender, TargetSet } from "./targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { Tracer } from "./trace/tracer.ts";
 
+/** A connection to another server that sends messages. */
+type PeerSender = Exclude<Sender, ClientSession>;
+
 export class Forwarder {
   readonly importRouter: ImportRouter;
   readonly fastPath: FastPath | null;
@@ -78,7 +81,9 @@ export class Forwarder {
   /** @hot */
   fromClient(from: ClientSession, now: Millis): void {
     const frame = this.#mapper.apply(this.host.frame);
-    if (!from.refuses(frame)) this.#forward(from, Source.Local, frame, false, now);
+    if (from.refuses(frame)) return;
+    if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, Source.Local, frame, false, now);
+    else this.#publish(from, frame, now);
   }
 
   /** @hot Source: gateway.md §7.3, §4.4, §4.5. */
@@ -120,48 +125,53 @@ export class Forwarder {
 
   // ---- messages that follow interest ----
 
+  /** @hot Delivers a client's message: on this side, then to regions, then to other accounts. The regions
+   *  are chosen first, because a delivery may end a subscription. Other accounts come last, because they
+   *  may publish further messages. */
+  #publish(from: ClientSession, frame: Frame, now: Millis): void {
+    if (from.prefixed.count > 0 && this.#returnResponse(from, frame, now)) return;
+    const views = viewsOf(this.#views, frame, frame.subjectFrom);
+    const set = this.#targets(from, Source.Local, frame);
+    set.messages++;
+    const gateways = set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from);
+    // A request does not wait for links that are away: it would arrive after the client has given up.
+    const wantsStatus = from.noResponders && frame.replyTo > frame.replyFrom;
+    const isAway = wantsStatus && set.imports === null && gateways.every(isUnreachable);
+    if (isAway && hasOnlyAwayLeafs(set)) return sendNoResponders(this.#resolver, frame, from);
+    let reached = this.delivery.fanOut(frame, set, views, from, false, now);
+    if (gateways.length > 0 && (!isAway || reached > 0)) {
+      const prefixes = this.replyRouter.prefixesFor(frame, now);
+      reached += this.delivery.toGateways(frame, views.forServers, gateways, prefixes, false);
+    }
+    if (set.imports !== null) reached += this.importRouter.toImports(frame, views, set.imports, from, now);
+    if (wantsStatus && reached === 0) sendNoResponders(this.#resolver, frame, from);
+  }
+
   /** @hot With `listed`, the message is only for the queue groups that its line names. */
-  #forward(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+  #forward(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, source, frame, listed, now);
     else this.#deliver(from, source, frame, listed, now);
   }
 
-  /** @hot Delivers on this side first, then to regions, then to other accounts. */
-  #deliver(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+  /** @hot Delivers the message of a region, leaf node or route, in the same order as #publish(). */
+  #deliver(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     const { kind } = from;
-    const client = kind === Kind.Client ? from : null;
-    const leaf = kind === Kind.Leaf ? from : null;
-    // Not in fromClient(), because a client may trace its response.
-    if (client !== null && client.prefixed.count > 0 && this.#returnResponse(client, frame, now)) return;
+    const isLeaf = kind === Kind.Leaf;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
-    if (client === null) stripReply(views, frame, leaf?.id ?? 0, this.host.seed, now);
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host.seed, now);
     const set = this.#targets(from, source, frame);
     set.messages++;
-    // Before any delivery, because a member may be removed by the message that it gets.
-    const local = client ?? leaf;
     const gateways =
-      local === null || set.queues.length === 0
-        ? set.gateways
-        : this.#resolver.gatewaysFor(frame, set, local);
-
-    // A request does not wait for links that are away: it would arrive after the client has given up.
-    const wantsStatus = client?.noResponders === true && frame.replyTo > frame.replyFrom;
-    const isAway = wantsStatus && set.imports === null && gateways.every(isUnreachable);
-    if (isAway && hasOnlyAwayLeafs(set)) return sendNoResponders(this.#resolver, frame, client);
-
-    const sender = kind === Kind.GatewayInbound ? null : from;
-    let reached = this.delivery.fanOut(frame, set, views, sender, listed, now);
-    if (gateways.length > 0 && (!isAway || reached > 0)) {
+      isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from) : set.gateways;
+    this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
+    if (gateways.length > 0) {
       // During a hand-over the hub names only the hand-over's group, which stands for all groups of regions.
-      const isForAllGroups = client !== null || (leaf !== null && this.#namesHandOverGroup(frame));
+      const isForAllGroups = isLeaf && this.#namesHandOverGroup(frame);
       const prefixes = this.replyRouter.prefixesFor(frame, now);
-      reached += this.delivery.toGateways(frame, views.forServers, gateways, prefixes, !isForAllGroups);
+      this.delivery.toGateways(frame, views.forServers, gateways, prefixes, !isForAllGroups);
     }
-    // Last, because imports and internal subscriptions may publish other messages.
-    if (set.imports !== null) reached += this.importRouter.toImports(frame, views, set.imports, from, now);
-
-    if (wantsStatus && reached === 0) sendNoResponders(this.#resolver, frame, client);
-    if (kind === Kind.GatewayInbound) reportIfUnwanted(frame, set, from);
+    if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, from, now);
+    if (kind === Kind.GatewayInbound && set.plain.length === 0) reportIfUnwanted(frame, set, from);
   }
 
   /** Delivers the message and records each target in its trace. */
@@ -170,7 +180,8 @@ export class Forwarder {
     this.#tracer.run(this.host.frame, frame, from, now, (by) => {
       this.delivery = by ?? usual;
       try {
-        this.#deliver(from, source, frame, listed, now);
+        if (from.kind === Kind.Client) this.#publish(from, frame, now);
+        else this.#deliver(from, source, frame, listed, now);
       } finally {
         this.delivery = usual;
       }
@@ -262,7 +273,7 @@ export class Forwarder {
     const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
     const set = this.lookup(account, Source.MappedReply, hash, buf, start, subjectTo);
     const views = viewsOf(this.#views, frame, start);
-    stripReply(views, frame, 0, this.host.seed, now);
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host.seed, now);
     this.delivery.fanOut(frame, set, views, null, false, now);
     if (!isServiceReply(buf, start, subjectTo))
       this.delivery.toGateways(frame, views.forServers, set.gateways, null, false);

@@ -70,7 +70,6 @@ export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number):
  *  WayBack, and `seed` that of the subject hashes. */
 export function stripReply(views: MessageViews, frame: Frame, leaf: number, seed: number, now: Millis): void {
   const { buf, account, replyFrom, replyTo } = frame;
-  if (replyTo === replyFrom) return;
   const view = views.forClients;
   const prefixBytes = mappedPrefixBytes(buf, replyFrom, replyTo);
   view.replyFrom += prefixBytes;

@@ -31,10 +31,10 @@ export function hasOnlyAwayLeafs({ plain, queues, leafs, routes }: TargetSet): b
   return !isElsewhere && leafs.length > 0 && leafs.every(isUnreachable);
 }
 
-/** Reports a region's message to its session if the subject has no plain interest here. Source: gateway.md
- *  §7.3. */
+/** No client has a plain subscription to a region's message. Reports that to the session, unless other
+ *  receivers have one. Source: gateway.md §7.3. */
 export function reportIfUnwanted(frame: Frame, set: TargetSet, from: GatewayInbound): void {
-  if (set.plain.length > 0 || set.imports !== null) return;
+  if (set.imports !== null) return;
   for (const { plain } of set.leafs) if (plain) return;
   for (const { origins } of set.routes) if (origins.length > 0) return;
   const { account, buf, subjectFrom, subjectTo } = frame;
