@@ -27,11 +27,10 @@ import type {
   TargetSet,
 } from "./targets.ts";
 
-/** The receivers in this cluster. `imports` are those of the queue groups' members that are in other
- *  accounts. */
+/** The receivers on this side of the gateways. Of `imports`, only the members of queue groups are used. */
 export type LocalTargets = Pick<TargetSet, "plain" | "queues" | "leafs" | "routes" | "imports">;
 
-/** A connection that does not get its own messages back. */
+/** A sender on this side of the gateways. */
 export type LocalSender = ClientSession | LeafSession | RouteSession;
 
 /** Initial size for the names of groups on one line; most lines have few. */
@@ -114,7 +113,7 @@ export class Delivery {
     return weight > 0 && this.#chooseServer(queue.name, queue.leafs, weight, except);
   }
 
-  /** Chooses another server among those that can take the message, whose weights have this sum. */
+  /** Chooses a route or leaf node at random, by weight. `sum` is the result of weightOf(). */
   #chooseServer(
     name: Uint8Array,
     members: readonly ServerMember[],
@@ -142,13 +141,13 @@ export class Delivery {
     now: Millis,
     wayBack: WayBack | null = null,
   ): number {
-    const hasIt = from === null && isEcho(frame, view, routes[0]!.session, now);
+    const isDelivered = from === null && isEcho(frame, view, routes[0]!.session, now);
     const origin = from === null ? "" : from.originKey;
     let count = 0;
     for (let i = 0; i < routes.length; i++) {
       const target = routes[i]!;
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
-      if (isChosen && !hasIt && target.session !== from) {
+      if (isChosen && !isDelivered && target.session !== from) {
         const isUnprefixed = wayBack !== null && (target.session.isBridge || wayBack.leaf !== 0);
         if (isUnprefixed) this.#withoutPrefix(frame, view, target, origin, wayBack);
         else this.writer.toRoute(frame, view, target, origin);
@@ -159,8 +158,8 @@ export class Delivery {
     return count;
   }
 
-  /** Sends another server the reply without its routing prefix, after interest in the response: it has no
-   *  gateways, or the prefix names a cluster that only our leaf node knows. */
+  /** Subscribes to the reply on the route, then sends the request without the prefix. The other server could
+   *  not follow the prefix: it has no gateways, or only our leaf node reaches that cluster. */
   #withoutPrefix(
     frame: Frame,
     view: MessageView,
@@ -204,8 +203,7 @@ export class Delivery {
     return count;
   }
 
-  /** Sends a hub the reply without its routing prefix, which the hub would remove for its clients anyway, and
-   *  subscribes there to the response. */
+  /** Subscribes to the reply at the hub, then sends the request without the prefix, which it would drop. */
   #toHub(
     frame: Frame,
     view: MessageView,

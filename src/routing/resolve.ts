@@ -39,7 +39,7 @@ interface Work extends SubjectMatch {
   readonly routes: Map<RouteSession, RouteTarget>;
   /** The holders that may get the message. */
   readonly receivers: Holders;
-  /** Sessions of the same origin as this one are not members of any group. */
+  /** Queue groups leave out this session and all others of its origin. */
   readonly except: Session | null;
 }
 

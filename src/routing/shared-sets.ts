@@ -40,7 +40,7 @@ export class SharedSets {
 
   #setsOf(account: number, source: number): SourceSets {
     const name = (account << SOURCE_BITS) | source;
-    // A set may belong to a literal subject.
+    // A change of any subject outdates the sets, because they may include literal subscriptions.
     const version = this.generations.ofAllSubjects(account);
     let shelf = this.#bySource.get(name);
     if (shelf === undefined) {

@@ -79,7 +79,7 @@ export interface RouteTarget {
   readonly account: Uint8Array;
   /** Counts the messages of the account over all routes. */
   readonly sent: Volume;
-  /** Who has plain interest there: "" for clients, else clusters of leaf nodes. */
+  /** The origins with plain interest there: "" for clients, else clusters of leaf nodes. */
   readonly origins: string[];
   /** As for a leaf node. */
   chosenBy: Uint8Array;
@@ -150,7 +150,8 @@ export class TargetSet {
   readonly suppressed: OutboundAccount[] = [];
   /** Gateways to which a rule denies the subject, with the index of the rule. */
   readonly refused: { readonly state: OutboundAccount; readonly rule: number }[] = [];
-  /** Regions know of a plain subscription that matches, even if its holder may not get the message. */
+  /** Regions have received plain interest that matches, so they must not get "no interest" for the subject.
+   *  Also true if the subscriber may not get this message. */
   isTold = false;
   messages = 0;
   /** The fast path has asked for this set: next time, it gets a shared entry. */

@@ -58,7 +58,7 @@ export class FastPath {
   readonly #table: CacheTable;
   readonly #sharedScopes = new WeakMap<object, SourceScope>();
   #nextScope = SENDER_SCOPE_MIN;
-  /** Whose line prefix is in the memory: an account of gateways and routes, or one of the values above. */
+  /** The line prefix in the memory is for this account of a gateway or route, or for a value above. */
   #prefixOf = NOBODY;
   /** The cluster of leaf nodes that the prefix names; "" if it names none. */
   #prefixOrigin = "";
@@ -125,7 +125,7 @@ export class FastPath {
     return this.#run(from, window, this.#prefixBytes, scope, 0, isQuiet, headers);
   }
 
-  /** Leaf nodes do not get messages of their own cluster, which the cache does not know. */
+  /** The cache ignores origins, so it could send a leaf node the messages of its own cluster. */
   #mayHaveLeafOf(account: number, originKey: string): boolean {
     const leafs = this.host.leafsOf(account);
     return leafs.length > LEAFS_MAX || leafs.some((leaf) => leaf.originKey === originKey);
@@ -274,7 +274,7 @@ export class FastPath {
     return scope;
   }
 
-  /** A gateway that has not received all interest may have to be informed that there is no plain interest. */
+  /** A region without our whole interest gets its own scope: its messages may need a "no interest". */
   #scopeIn(state: InboundAccount, account: number): number {
     const isUsual = state.in.isOpen && state.mode === "InterestOnly";
     return isUsual ? sharedScope(account, Source.Gateway) : this.#scopeOf(state, state.in, account);
@@ -309,7 +309,7 @@ function sharedScope(account: number, source: Source): number {
   return (account << SOURCE_BITS) | source;
 }
 
-/** Requests to a server that cannot be reached must fail, and each message is looked at for that. */
+/** Only the slow path answers "no responders" for a server that cannot be reached. */
 function mayInsert({ imports, gateways, leafs }: TargetSet): boolean {
   return imports === null && !gateways.some(isUnreachable) && !leafs.some(isUnreachable);
 }

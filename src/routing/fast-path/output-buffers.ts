@@ -44,7 +44,7 @@ export class OutputBuffers {
     this.#retired.push(number);
   }
 
-  /** Many numbers wait for reuseClosed(). */
+  /** Whether so many sessions have closed that reuseClosed() is due. */
   get isWorn(): boolean {
     return this.#retired.length > this.memory.layout.OUTPUT_COUNT / 4;
   }

@@ -104,7 +104,7 @@ export function fastPathPlan(
         elsewhere.length > 0
           ? elsewhere
           : behind.filter((member) => from.kind !== Kind.Leaf || !isFrom(member, from));
-      // Another cluster may have members.
+      // A region may have members; the slow path looks for them.
       if (able.length === 0) return null;
       if (able.length + clients.length > 1) {
         choices.push({ name, clients, able });
@@ -143,7 +143,7 @@ export function fastPathPlan(
 /** Returns the plan, and marks its subscriptions; null if the fast path cannot serve its targets. */
 function usable(plan: FastPathPlan, source: Source): FastPathPlan | null {
   const all = [...plan.targets, ...plan.groups.flat()];
-  // The remote cluster must be informed that there is no interest.
+  // The slow path answers the region with "no interest".
   if (source === Source.Gateway && all.length === 0) return null;
   if (all.length > TARGETS_MAX || all.some(isUnusual)) return null;
   for (const { subscription } of all) if (subscription !== null) subscription.onFastPath = true;

@@ -1,5 +1,5 @@
-// Routed replies that a client or hub received without their prefix. Its responses must go back the way the
-// request came. Source: gateway.md §4.4.
+// Routed replies that a client, hub or route received without their prefix. Its responses must go back the
+// way the request came. Source: gateway.md §4.4.
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import { rangeEquals } from "../../lib/bytes.ts";

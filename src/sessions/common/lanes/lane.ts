@@ -32,7 +32,7 @@ export class Lane {
     return since;
   }
 
-  /** Returns the backlog that uses most of the lane for its weight, and the size at which another one does. */
+  /** Returns the largest backlog for its weight, and the size below which another one is larger. */
   longest(): { backlog: Backlog; downTo: number } {
     let [longest, most, second]: [Backlog | null, number, number] = [null, -1, 0];
     for (const backlog of this.backlogs) {
