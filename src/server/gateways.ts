@@ -67,6 +67,8 @@ export class Gateways implements GatewayHost {
     const known = remotes.all.get(name);
     if (known?.state === "dialing" && known.next === null) remotes.opened(known, session);
     else session.close("Duplicate Remote Gateway");
+    // The bridge began to wait during the dial.
+    if (core.routes.bridge?.isActive === false) session.close("Bridge Waits");
     return session;
   }
 

@@ -4,13 +4,14 @@ import { expect, test } from "bun:test";
 import { hash6 } from "../../src/lib/digest.ts";
 import type { RouteSession } from "../../src/sessions/route/session.ts";
 import type { Peer } from "../support/peer.ts";
-import { complete, SERVER_ID, start, TestServer } from "../support/test-server.ts";
+import { complete, SERVER_ID, start, TestServer, url } from "../support/test-server.ts";
 
 const OWN = `_GR_.${hash6("A")}.${hash6(SERVER_ID)}.`;
 const THEIRS = `_GR_.${hash6("B")}.zzzzzz.`;
+const BRIDGE = { route: { bridge: "A-1" }, gateway: { remotes: [{ name: "B", urls: [url("b", 7222)] }] } };
 
 function world(fastPath = false) {
-  const server = new TestServer({ route: { bridge: "A-1" }, fastPath });
+  const server = new TestServer({ ...BRIDGE, fastPath });
   const member = server.route("M");
   server.core.start(server.now);
   // Until then, the bridge waits.
@@ -125,4 +126,13 @@ test("a bridge that loses the cluster has no regions until it is the oldest brid
 
 test("the log says what to do if no server answers in the system account", () => {
   expect(world().server.logged("write the cluster's system_account")).toHaveLength(1);
+});
+
+test("a dial that succeeds after the bridge began to wait is closed", () => {
+  const server = new TestServer(BRIDGE);
+  const member = server.route("M");
+  server.core.start(server.now);
+  server.wait(5_000);
+  member.disconnect();
+  expect(server.outbound("B").ended).toBe("Bridge Waits");
 });
