@@ -6,10 +6,9 @@ import { cpSync, linkSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import type { BunPlugin } from "bun";
 import { PRODUCT_VERSION } from "../src/lib/version.ts";
-import { buildDashboard } from "../src/monitoring/ui-build.ts";
 import { componentList } from "./components.ts";
+import { compileExecutable } from "./executable.ts";
 
 const ROOT = join(import.meta.dir, "..");
 const COMPONENTS = "isthmus.cdx.json";
@@ -25,38 +24,6 @@ const PLATFORMS = {
 type Platform = keyof typeof PLATFORMS;
 
 const HERE = `${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
-
-/** The settings of bunfig.toml for `bun src/main.ts`: an executable reads neither that file nor a .env file
- *  in the working directory. */
-const EXEC_ARGV = ["--smol"];
-
-/** Embeds the dashboard in the executable as built files. */
-const dashboard: BunPlugin = {
-  name: "dashboard",
-  async setup(build) {
-    const files = JSON.stringify(await buildDashboard());
-    build.onLoad({ filter: /[\\/]ui-build\.ts$/ }, () => ({
-      loader: "js",
-      contents: `export const buildDashboard = async () => (${files});`,
-    }));
-  },
-};
-
-async function compile(platform: Platform, outfile: string): Promise<void> {
-  const built = await Bun.build({
-    entrypoints: [join(ROOT, "src/main.ts")],
-    compile: {
-      target: PLATFORMS[platform],
-      outfile,
-      execArgv: EXEC_ARGV,
-      autoloadBunfig: false,
-      autoloadDotenv: false,
-    },
-    plugins: [dashboard],
-    throw: false,
-  });
-  if (!built.success) throw new Error(`${platform}: ${built.logs.map(String).join("\n")}`);
-}
 
 function run(cwd: string, ...command: string[]): string {
   const child = Bun.spawnSync(command, { cwd, stdout: "pipe", stderr: "pipe" });
@@ -109,7 +76,7 @@ async function main(): Promise<void> {
   const files: string[] = [];
   for (const platform of platforms) {
     const name = `isthmus-${platform}`;
-    await compile(platform, join(folder, name));
+    await compileExecutable({ target: PLATFORMS[platform], outfile: join(folder, name) });
     files.push(name);
     if (platform !== HERE) continue;
     // The documents call the executable for this machine dist/isthmus.

@@ -2,9 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { ISTHMUS_COMMAND } from "./member.ts";
 import { ServerProcess } from "./process.ts";
-
-const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;
 
 export interface Ports {
   readonly nats: readonly string[];
@@ -30,7 +29,7 @@ export class IsthmusProcess {
     await Bun.write(file, JSON.stringify({ ...common, ...settings }));
     const started = await ServerProcess.start({
       name: "isthmus",
-      command: [process.execPath, MAIN, "-c", file],
+      command: [...ISTHMUS_COMMAND, "-c", file],
       cwd: dir,
       ready: /Server is ready/,
     });
@@ -61,7 +60,7 @@ export class IsthmusProcess {
 export async function isthmus(
   ...words: readonly string[]
 ): Promise<{ code: number; out: string; err: string }> {
-  const child = Bun.spawn([process.execPath, MAIN, ...words], {
+  const child = Bun.spawn([...ISTHMUS_COMMAND, ...words], {
     stdout: "pipe",
     stderr: "pipe",
     stdin: "ignore",

@@ -20,6 +20,12 @@ const STAND_IN: string | undefined = process.env["ISTHMUS_STAND_IN"] || undefine
 /** True if a nats-server runs in place of the appliance; it lacks the appliance's additional features. */
 export const HAS_STAND_IN = STAND_IN !== undefined;
 
+const EXECUTABLE = process.env["ISTHMUS_TEST_EXECUTABLE"];
+
+/** The command that runs Isthmus: the executable that test/run.ts has compiled, or else the sources. */
+export const ISTHMUS_COMMAND: readonly string[] =
+  EXECUTABLE === undefined ? [process.execPath, join(REPO_ROOT, "src", "main.ts")] : [EXECUTABLE];
+
 export interface MemberPorts {
   readonly client: number;
   readonly monitor: number;
@@ -131,7 +137,7 @@ export function describeKind(kind: Kind): string {
 
 export function commandFor(kind: Kind): string[] {
   if (kind === "isthmus") {
-    return STAND_IN === undefined ? [process.execPath, join("src", "main.ts")] : [STAND_IN];
+    return STAND_IN === undefined ? [...ISTHMUS_COMMAND] : [STAND_IN];
   }
   const found = findNatsServer(kind);
   if (found === undefined) throw new Error(whyMissing(kind));

@@ -17,6 +17,12 @@ export const NATS_LINES = {
 
 export type NatsLine = keyof typeof NATS_LINES;
 
+/** All release lines but the newest. */
+export const OLD_LINES = Object.keys(NATS_LINES).slice(1) as readonly NatsLine[];
+
+/** Ends the title of each suite with an old release line; `bun run test:old` selects by it. */
+export const OLD_MARK = "#old";
+
 export interface Found {
   readonly path: string;
   readonly version: string;

@@ -21,6 +21,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
+import { ISTHMUS_COMMAND } from "./member.ts";
 import { findNatsCli } from "./nats-cli.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "./nats-server.ts";
 import { freePort } from "./ports.ts";
@@ -77,7 +78,7 @@ export class Stage {
     mkdirSync(programs);
     for (const [name, script] of Object.entries({
       bun: `exec ${process.execPath} "$@"`,
-      isthmus: `exec ${process.execPath} ${join(REPO_ROOT, "src/main.ts")} "$@"`,
+      isthmus: `exec ${ISTHMUS_COMMAND.join(" ")} "$@"`,
       nats: `exec ${findNatsCli()} --no-context "$@"`,
       "nats-server": `exec ${findNatsServer("2.15")?.path} "$@"`,
       scp: `exec cp "$@"`,

@@ -2,6 +2,7 @@
 
 import { describe } from "bun:test";
 import { describeKind, type Kind, whyAbsent } from "./member.ts";
+import { OLD_LINES, OLD_MARK } from "./nats-server.ts";
 
 export interface PeerSpec {
   readonly title: string;
@@ -38,8 +39,15 @@ export function againstPeers(
   }
 }
 
-/** A describe block that needs servers of these kinds. */
+/** A describe block that needs servers of these kinds. If one is an old nats-server, the block exists only in
+ *  `bun run test:old`. */
 export function describeWith(title: string, kinds: readonly Kind[], cases: () => void): void {
+  if (!OLD_LINES.some((line) => kinds.includes(line))) describeIfInstalled(title, kinds, cases);
+  else if (process.env["ISTHMUS_TEST_OLD"]) describeIfInstalled(`${title} ${OLD_MARK}`, kinds, cases);
+}
+
+/** A describe block that is skipped with a message if a server is not installed. */
+export function describeIfInstalled(title: string, kinds: readonly Kind[], cases: () => void): void {
   const why = kinds.map(whyAbsent).find((reason) => reason !== undefined);
   if (why === undefined) return void describe(title, cases);
   console.error(`SKIPPED ${title}: ${why}`);

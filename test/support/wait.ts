@@ -1,7 +1,10 @@
 // Waits for conditions and promises with a timeout, used by tests with real processes instead of fixed
 // sleeps.
 
-const POLL_MILLIS = 10;
+/** The pause between two probes is a tenth of the time waited so far, within these bounds. Many probes are
+ *  HTTP requests, and a hundred of them a second cost more than the rest of a test. */
+const POLL_MILLIS_MIN = 5;
+const POLL_MILLIS_MAX = 50;
 
 /** Calls `probe` until it returns something other than undefined or false, and returns that. After
  *  `withinMillis`, throws an error with `what` and the last error of the probe. A probe that throws is called
@@ -11,7 +14,7 @@ export async function until<T>(
   probe: () => T | undefined | false | Promise<T | undefined | false>,
   withinMillis = 10_000,
 ): Promise<T> {
-  const end = performance.now() + withinMillis;
+  const from = performance.now();
   let last: unknown;
   for (;;) {
     try {
@@ -20,11 +23,12 @@ export async function until<T>(
     } catch (error) {
       last = error;
     }
-    if (performance.now() >= end) {
+    const waited = performance.now() - from;
+    if (waited >= withinMillis) {
       const why = last === undefined ? "" : `; last: ${last instanceof Error ? last.message : String(last)}`;
       throw new Error(`waited ${withinMillis} ms in vain until ${what}${why}`);
     }
-    await Bun.sleep(POLL_MILLIS);
+    await Bun.sleep(Math.min(POLL_MILLIS_MAX, Math.max(POLL_MILLIS_MIN, waited / 10)));
   }
 }
 

@@ -1,0 +1,97 @@
+// The jobs of each part of the tests, in the order in which they start.
+
+import { existsSync } from "node:fs";
+import { Glob } from "bun";
+import { OLD_MARK } from "../support/nats-server.ts";
+import type { Job } from "./job.ts";
+
+export interface Part {
+  /** Jobs that only compute. */
+  readonly unit: readonly Job[];
+  /** Jobs with real processes or real time. */
+  readonly real: readonly Job[];
+  /** Arguments of support/fetch.ts; none fetches all tools. */
+  readonly tools: readonly string[];
+}
+
+/** Default timeout of a test. Some take seconds of processor time, and a busy machine takes longer for it. */
+const TEST_MILLIS = 60_000;
+
+/** Each file of these folders is a job. Each other folder is one job, so that its files share compiled code. */
+const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
+
+/** These start first, because a long job at the end would run alone. From the summary of a run. */
+const SLOWEST = [
+  "test/simulation/",
+  "test/routing/",
+  "test/protocol/",
+  "test/config/",
+  "test/monitoring/",
+  "test/sessions/",
+];
+
+const UNIT_ENGINE = {
+  // Each server has a WebAssembly memory. With thousands of servers in one process, the engine would run a
+  // full garbage collection for each, to reserve address space that tests don't need: ten times slower.
+  BUN_JSC_useWasmFastMemory: "0",
+};
+
+const PARTS: Readonly<Record<string, () => Part>> = {
+  unit: () => ({ unit: unitJobs(), real: [], tools: [] }),
+  quick: () => ({
+    unit: unitJobs(),
+    real: [
+      testJob("test/interop/delivery.test.ts", "--test-name-pattern=^(gateway|leaf node):"),
+      testJob("test/dashboard/live.test.ts"),
+    ],
+    tools: ["2.15", "chromium"],
+  }),
+  real: () => ({ unit: [], real: realJobs(), tools: [] }),
+  all: () => ({ unit: unitJobs(), real: realJobs(), tools: [] }),
+  old: () => ({ unit: [], real: filesIn("test/interop").map(oldJob), tools: [] }),
+};
+
+/** `words`: the name of a part, or paths of test files and folders. Throws the usage for anything else. */
+export function partOf(words: readonly string[]): Part {
+  const named = PARTS[words[0] ?? "quick"];
+  if (named !== undefined) return named();
+  if (!words.every((path) => path.startsWith("test/") && existsSync(path)))
+    throw new Error(`usage: bun test/run.ts ${Object.keys(PARTS).join(" | ")} | test/FILE…`);
+  const jobs = (isReal: boolean) => words.filter((path) => REAL.test(path) === isReal).map((path) => testJob(path));
+  return { unit: jobs(false), real: jobs(true), tools: [] };
+}
+
+function unitJobs(): Job[] {
+  const folders = new Set(filesIn("test").map((file) => `test/${file.split("/")[1]}/`));
+  const tests = slowestFirst([...folders].filter((folder) => !REAL.test(folder)));
+  return [scriptJob("typecheck"), scriptJob("lint"), ...tests];
+}
+
+function realJobs(): Job[] {
+  return slowestFirst(filesIn("test").filter((file) => REAL.test(file)));
+}
+
+function slowestFirst(paths: readonly string[]): Job[] {
+  const ordered = new Set([...SLOWEST.filter((path) => paths.includes(path)), ...paths]);
+  return [...ordered].map((path) => testJob(path));
+}
+
+/** Largest first, as a guess at their time. */
+function filesIn(folder: string): string[] {
+  const files = [...new Glob(`${folder}/**/*.test.ts`).scanSync()];
+  return files.sort((a, b) => Bun.file(b).size - Bun.file(a).size);
+}
+
+function scriptJob(name: string): Job {
+  return { title: name, command: [process.execPath, "run", name], env: {}, isTest: false };
+}
+
+function testJob(path: string, ...flags: string[]): Job {
+  const command = [process.execPath, "test", "--only-failures", `--timeout=${TEST_MILLIS}`, ...flags, path];
+  return { title: path, command, env: REAL.test(path) ? {} : UNIT_ENGINE, isTest: true };
+}
+
+function oldJob(file: string): Job {
+  const job = testJob(file, `--test-name-pattern=${OLD_MARK}`, "--pass-with-no-tests");
+  return { ...job, env: { ISTHMUS_TEST_OLD: "1" } };
+}
