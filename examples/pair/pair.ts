@@ -83,7 +83,7 @@ export class Pair {
 
   /** The same with a pair beside the region's cluster too, two accounts, and a JetStream domain in each
    *  cluster. */
-  static async startFacing(): Promise<Pair> {
+  static async startFacing(regionKind: Kind = "2.10"): Promise<Pair> {
     const cluster = (name: string, kind: Kind): LeafClusterSpec => {
       return { name, kind, servers: 2, accounts: ACCOUNTS, jetstream: true, domain: name };
     };
@@ -92,7 +92,7 @@ export class Pair {
     const world = await LeafWorld.start({
       clusters: [
         cluster(CLUSTER, "2.15"),
-        cluster(REGION, "2.10"),
+        cluster(REGION, regionKind),
         ...SERVERS.map((name) => ({ ...isthmus(name, FACING), accounts: ACCOUNTS })),
         ...FACING.map((name) => ({ ...isthmus(name, SERVERS), accounts: ACCOUNTS })),
       ],

@@ -19,23 +19,29 @@ const refusals = ({ world }: Pair): string[] =>
       ({ log }) => log.match(/.*(Loop detected|Subscription Violation|Permissions Violation).*/g) ?? [],
     );
 
-describeWith("two pairs that face each other", ["isthmus", "2.15", "2.10"], () => {
-  let pair: Pair;
-  beforeAll(async () => {
-    pair = await Pair.startFacing();
-  });
-  afterAll(() => pair?.close());
+for (const kind of ["2.15", "2.10"] as const) {
+  describeWith(
+    `two pairs that face each other, one beside a cluster of ${kind}`,
+    ["isthmus", "2.15", kind],
+    () => {
+      let pair: Pair;
+      beforeAll(async () => {
+        pair = await Pair.startFacing(kind);
+      });
+      afterAll(() => pair?.close());
 
-  test.each(FACING_STEPS)(
-    "$name: nothing arrives twice, and no cluster refuses a connection",
-    async (step) => {
-      const before = refusals(pair);
-      const deliveries = await pair.run(step);
-      expect(refusals(pair).filter((line) => !before.includes(line))).toEqual([]);
-      for (const { doubled, lost } of deliveries) {
-        expect(doubled).toBe(0);
-        if (step.isLossless) expect(lost).toBeLessThanOrEqual(LOST_MAX);
-      }
+      test.each(FACING_STEPS)(
+        "$name: nothing arrives twice, and no cluster refuses a connection",
+        async (step) => {
+          const before = refusals(pair);
+          const deliveries = await pair.run(step);
+          expect(refusals(pair).filter((line) => !before.includes(line))).toEqual([]);
+          for (const { doubled, lost } of deliveries) {
+            expect(doubled).toBe(0);
+            if (step.isLossless) expect(lost).toBeLessThanOrEqual(LOST_MAX);
+          }
+        },
+      );
     },
   );
-});
+}

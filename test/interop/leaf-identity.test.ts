@@ -22,20 +22,24 @@ afterEach(async () => {
   world = undefined;
 });
 
-const LOOPS: readonly (readonly [Kind, Kind, Kind])[] = [
+type Loop = readonly [Kind, Kind, Kind];
+
+const LOOPS: readonly Loop[] = [
   ["isthmus", "2.15", "2.15"],
-  ["isthmus", "2.10", "2.9"],
   ["isthmus", "isthmus", "2.15"],
   ["isthmus", "isthmus", "isthmus"],
 ];
 const CORNERS = ["ONE", "TWO", "THREE"] as const;
 
-describeWith("a loop", ["isthmus", "2.15", "2.10", "2.9"], () => {
+describeWith("a loop", ["isthmus", "2.15"], () => loopsOf(LOOPS));
+describeWith("a loop", ["isthmus", "2.10", "2.9"], () => loopsOf([["isthmus", "2.10", "2.9"]]));
+
+function loopsOf(all: readonly Loop[]): void {
   const loops: LeafWorld[] = [];
   /** The time at which all loops had been reported and closed. */
   let told = 0;
   beforeAll(async () => {
-    for (const kinds of LOOPS) {
+    for (const kinds of all) {
       const clusters = CORNERS.map((name, i) => ({ name, kind: kinds[i]!, tapped: true }));
       const links = CORNERS.map((from, i) => ({ from, to: CORNERS[(i + 1) % 3]! }));
       loops.push(await LeafWorld.start({ clusters, links }));
@@ -47,7 +51,7 @@ describeWith("a loop", ["isthmus", "2.15", "2.10", "2.9"], () => {
     for (const loop of loops) await loop.close();
   });
 
-  for (const [i, kinds] of LOOPS.entries()) {
+  for (const [i, kinds] of all.entries()) {
     test(`of ${kinds.join(", ")} is detected and closed, and not dialed again soon`, async () => {
       const tap = loops[i]!.tap(await cutCorner(loops[i]!));
       const dials = tap.connections.length;
@@ -74,7 +78,7 @@ describeWith("a loop", ["isthmus", "2.15", "2.10", "2.9"], () => {
       }),
     );
   });
-});
+}
 
 /** Waits until a loop is reported on the link to one of the corners and that link is closed; returns the
  *  corner. */

@@ -56,9 +56,8 @@ acrossLeafs(
   (pair) => pair.hub !== pair.spoke,
 );
 
-// The first path of each kind: two appliances, one of them at a cluster of three. The single server at B has
-// JetStream.
-alongPaths([HUB_PATHS[0]!, SIDECAR_PATHS[0]!, SIDECAR_PATHS[1]!], (path) => {
+// The single server at B has JetStream.
+alongPaths([HUB_PATHS[0]!, ...SIDECAR_PATHS.slice(0, 3)], (path) => {
   let world: LeafWorld;
   beforeAll(async () => {
     world = await startPath(path, { B: { top: domain("home") } });

@@ -114,6 +114,7 @@ acrossLeafs(
 );
 
 for (const [hub, spoke, least] of [
+  ["isthmus", "2.15", "2.99.0"],
   ["isthmus", "2.10", "2.11.0"],
   ["2.15", "2.10", "2.11.0"],
   ["2.15", "isthmus", "2.99.0"],

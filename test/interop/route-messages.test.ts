@@ -1,7 +1,7 @@
-// A cluster of two appliances and a nats-server: messages, requests and queue groups between their clients.
+// A cluster of two Isthmus servers and a nats-server: the shares of queue members, and a server that returns.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { headers, type NatsConnection } from "@nats-io/transport-node";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { allReach, collect, publishNumbers, unique } from "../support/messages.ts";
 import { SuperCluster } from "../support/peers.ts";
 import { guardProcesses } from "../support/process.ts";
@@ -24,23 +24,6 @@ describeWith("a cluster of three servers", ["isthmus", "2.15"], () => {
   const clients = (account = "ONE", at = [0, 1, 2]): Promise<NatsConnection[]> =>
     Promise.all(at.map((index) => world.client("M", { index, account })));
 
-  test("each client gets each message once, with its headers", async () => {
-    const all = await clients();
-    await allReach(...all);
-    const subject = unique("plain");
-    const heard = await Promise.all(all.map((client) => collect(client, `${subject}.*`)));
-    await allReach(...all);
-    const h = headers();
-    h.set("Color", "blue");
-    for (const [i, client] of all.entries()) client.publish(`${subject}.${i}`, `from ${i}`, { headers: h });
-    for (const client of all) await client.flush();
-    await allReach(...all);
-    for (const { messages } of heard) {
-      expect(messages.map((message) => message.string()).sort()).toEqual(["from 0", "from 1", "from 2"]);
-      for (const message of messages) expect(message.headers?.get("Color")).toBe("blue");
-    }
-  });
-
   test("one member of a group gets each message, and a server with more members gets more", async () => {
     const [one, two, three] = await clients();
     const more = await Promise.all([0, 0, 0].map((index) => world.client("M", { index, account: "ONE" })));
@@ -55,23 +38,6 @@ describeWith("a cluster of three servers", ["isthmus", "2.15"], () => {
     expect(counts.reduce((sum, count) => sum + count)).toBe(3 * COUNT);
     // Each of the six members has the same chance: 150 of 900 messages, give or take five deviations.
     for (const count of counts) expect(Math.abs(count - COUNT / 2)).toBeLessThan(60);
-  });
-
-  test("requests are answered across servers, and fail at once without a responder", async () => {
-    const all = await clients();
-    const subject = unique("ask");
-    for (const [i, client] of all.entries()) {
-      client.subscribe(`${subject}.${i}`, { callback: (_, message) => void message.respond(`by ${i}`) });
-      await client.flush();
-    }
-    await allReach(...all);
-    for (const client of all) {
-      for (const i of [0, 1, 2]) {
-        const answer = await client.request(`${subject}.${i}`, "", { timeout: 5_000 });
-        expect(answer.string()).toBe(`by ${i}`);
-      }
-      expect(client.request(`${subject}.x`, "", { timeout: 5_000 })).rejects.toThrow(/no responders/i);
-    }
   });
 
   test("a server that was away hears of all interest again", async () => {

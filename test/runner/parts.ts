@@ -57,7 +57,8 @@ export function partOf(words: readonly string[]): Part {
   if (named !== undefined) return named();
   if (!words.every((path) => path.startsWith("test/") && existsSync(path)))
     throw new Error(`usage: bun test/run.ts ${Object.keys(PARTS).join(" | ")} | test/FILE…`);
-  const jobs = (isReal: boolean) => words.filter((path) => REAL.test(path) === isReal).map((path) => testJob(path));
+  const jobs = (isReal: boolean) =>
+    words.filter((path) => REAL.test(path) === isReal).map((path) => testJob(path));
   return { unit: jobs(false), real: jobs(true), tools: [] };
 }
 

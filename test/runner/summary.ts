@@ -19,7 +19,9 @@ export function summaryLines(results: readonly JobResult[], passedAloneFile: str
   return [
     "",
     `The run took ${process.uptime().toFixed(0)} s, CPU ${sum("cpuSeconds")} s. The slowest:`,
-    ...slowest.map(({ job, seconds, cpuSeconds }) => `${column(seconds)}, CPU${column(cpuSeconds)}  ${job.title}`),
+    ...slowest.map(
+      ({ job, seconds, cpuSeconds }) => `${column(seconds)}, CPU${column(cpuSeconds)}  ${job.title}`,
+    ),
     "",
     ...Object.entries(readPassedAlone(passedAloneFile)).map(
       ([title, days]) => `Passed only alone in this clone: ${title}, ${days.length} × (${days.join(", ")})`,

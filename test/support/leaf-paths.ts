@@ -4,6 +4,7 @@
 import { type LeafClusterSpec, type LeafLink, LeafWorld } from "./leaf-world.ts";
 import { HAS_STAND_IN, type Kind } from "./member.ts";
 import { describeWith } from "./sides.ts";
+import type { ServerWorld } from "./world.ts";
 
 export interface Size {
   readonly kind: Kind;
@@ -38,7 +39,7 @@ export const HUB_PATHS: readonly Path[] = [
   {
     title: "a cluster of three 2.15 with gateways, and Isthmus as hub",
     left: { outer: { kind: "2.15" }, inner: three("2.15") },
-    right: { outer: { kind: "2.10" }, inner: { kind: "isthmus" } },
+    right: { outer: { kind: "2.15" }, inner: { kind: "isthmus" } },
   },
   {
     title: "Isthmus as hub of a 2.9, and a 2.10 with gateways",
@@ -51,12 +52,17 @@ export const SIDECAR_PATHS: readonly Path[] = [
   {
     title: "two Isthmus servers as sidecars, one of a cluster of three",
     left: { outer: three("2.15"), inner: { kind: "isthmus" }, sidecar: true },
-    right: { outer: { kind: "2.10" }, inner: { kind: "isthmus" }, sidecar: true },
+    right: { outer: { kind: "2.15" }, inner: { kind: "isthmus" }, sidecar: true },
   },
   {
     title: "Isthmus as sidecar of a 2.15, and a cluster of three 2.15 with gateways",
     left: { outer: { kind: "2.15" }, inner: { kind: "isthmus" }, sidecar: true },
     right: { outer: { kind: "2.15" }, inner: three("2.15") },
+  },
+  {
+    title: "Isthmus as sidecar of a 2.10, and Isthmus as hub of a 2.10",
+    left: { outer: { kind: "2.10" }, inner: { kind: "isthmus" }, sidecar: true },
+    right: { outer: { kind: "2.10" }, inner: { kind: "isthmus" } },
   },
   {
     title: "Isthmus as sidecar of a 2.9, and Isthmus as hub of a 2.15",
@@ -77,9 +83,13 @@ export function alongPaths(paths: readonly Path[], cases: (path: Path) => void):
       console.error(`SKIPPED ${path.title}: ${NO_SIDECAR}`);
       continue;
     }
-    const kinds = [path.left, path.right].flatMap(({ outer, inner }) => [outer.kind, inner.kind]);
-    describeWith(path.title, kinds, () => cases(path));
+    describeWith(path.title, kindsOnPath(path), () => cases(path));
   }
+}
+
+/** What runs at each of PLACES. */
+export function kindsOnPath({ left, right }: Path): Kind[] {
+  return [left.outer, left.inner, right.inner, right.outer].map(({ kind }) => kind);
 }
 
 /** Starts a path and waits until all its links are up. The leaf link of each arm has a tap before the server
@@ -110,7 +120,7 @@ export function startPath(
 }
 
 /** All lines on the leaf links of an arm, out of the inner cluster or into it. */
-export function armFrames(world: LeafWorld, path: Path, outer: "A" | "B", way: "in" | "out") {
+export function armFrames(world: ServerWorld, path: Path, outer: "A" | "B", way: "in" | "out") {
   const arm = outer === "A" ? path.left : path.right;
   const inner = outer === "A" ? "L" : "R";
   const dialed = arm.sidecar === true ? outer : inner;

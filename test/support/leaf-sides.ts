@@ -13,7 +13,7 @@ export interface LeafPair {
 
 const PEERS = ["2.15", "2.10", "2.9"] as const;
 
-const PAIRS: readonly LeafPair[] = [
+export const LEAF_PAIRS: readonly LeafPair[] = [
   ...PEERS.map((peer) => ({ hub: "isthmus" as Kind, spoke: peer as Kind })),
   ...PEERS.map((peer) => ({ hub: peer as Kind, spoke: "isthmus" as Kind })),
   { hub: "isthmus", spoke: "isthmus" },
@@ -32,8 +32,8 @@ export function acrossLeafs(
   cases: (pair: LeafPair) => void,
   chosen: (pair: LeafPair) => boolean = () => true,
 ): void {
-  for (const pair of PAIRS.filter(chosen)) {
-    describeWith(titleOf(pair), [pair.hub, pair.spoke], () => cases(pair));
+  for (const pair of LEAF_PAIRS.filter(chosen)) {
+    describeWith(titleOfPair(pair), [pair.hub, pair.spoke], () => cases(pair));
   }
 }
 
@@ -66,7 +66,7 @@ export function startPair(
   });
 }
 
-function titleOf({ hub, spoke }: LeafPair): string {
+export function titleOfPair({ hub, spoke }: LeafPair): string {
   const isthmus = describeKind("isthmus");
   if (hub === spoke) return `${isthmus} as spoke of another ${isthmus}`;
   if (hub === "isthmus") return `${isthmus} as hub of ${describeKind(spoke)}`;

@@ -102,3 +102,34 @@ export async function publishNumbers(from: NatsConnection, subject: string, coun
   }
   await from.flush();
 }
+
+/** The texts that `publishNumbers` sends. */
+export function numbers(count: number): string[] {
+  return Array.from({ length: count }, (_, i) => String(i));
+}
+
+/** The numbered messages of all collectors, in ascending order. */
+export function sortedNumbers(collectors: readonly Collector[]): string[] {
+  return collectors.flatMap(({ texts }) => texts).sort((a, b) => Number(a) - Number(b));
+}
+
+/** Waits until all collectors together have at least `count` messages. */
+export async function haveTogether(collectors: readonly Collector[], count: number): Promise<void> {
+  await until(
+    `${count} messages come to a group`,
+    () => collectors.reduce((sum, each) => sum + each.count, 0) >= count,
+  );
+}
+
+/** Answers each request with `<prefix>answer to <its text>`. The returned list collects the reply subjects. */
+export async function serve(client: NatsConnection, subject: string, prefix = ""): Promise<string[]> {
+  const replies: string[] = [];
+  client.subscribe(subject, {
+    callback: (_, message) => {
+      replies.push(message.reply ?? "");
+      message.respond(`${prefix}answer to ${message.string()}`);
+    },
+  });
+  await subscribed(client);
+  return replies;
+}

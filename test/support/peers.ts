@@ -39,6 +39,18 @@ export class SuperCluster extends ServerWorld {
     return world;
   }
 
+  /** Starts every server and waits until all gateways are up. */
+  static async up(...specs: readonly ClusterSpec[]): Promise<SuperCluster> {
+    const world = await SuperCluster.start(...specs);
+    try {
+      await world.meshed();
+    } catch (error) {
+      await world.close();
+      throw error;
+    }
+    return world;
+  }
+
   private constructor(specs: readonly ClusterSpec[]) {
     super();
     const ports = new Map<string, MemberPorts[]>();

@@ -12,7 +12,7 @@ export interface PeerSpec {
   readonly optimistic: boolean;
 }
 
-const PEERS: readonly PeerSpec[] = [
+export const PEERS: readonly PeerSpec[] = [
   peer("2.15", 1),
   peer("2.15", 3),
   peer("2.10", 1),

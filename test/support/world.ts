@@ -74,6 +74,15 @@ export class ServerWorld {
     return client;
   }
 
+  /** A client at each server. */
+  clientsEverywhere(): Promise<NatsConnection[]> {
+    return Promise.all(
+      [...this.grown].flatMap(([name, { members }]) =>
+        members.map((_, index) => this.client(name, { index })),
+      ),
+    );
+  }
+
   async closeClients(): Promise<void> {
     for (const client of this.#clients.splice(0))
       await within("a client closes", client.close(), 2_000).catch(() => {});

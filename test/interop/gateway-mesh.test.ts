@@ -1,10 +1,10 @@
-// Three regions. Each message reaches every region with interest once, directly from where it was published
-// and never through a third region. Regions that are not configured are learned by gossip.
+// Three regions. They learn of each other by gossip, no message passes through a third one, and the nearest
+// one serves a queue group.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { inbound, outbound } from "../support/gatewayz.ts";
+import { inbound, outbound, rttMillis } from "../support/gatewayz.ts";
 import type { Kind } from "../support/member.ts";
-import { allReach, type Collector, collect, publishNumbers, reaches, unique } from "../support/messages.ts";
+import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../support/messages.ts";
 import { SuperCluster } from "../support/peers.ts";
 import { guardProcesses } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
@@ -13,91 +13,9 @@ import { until } from "../support/wait.ts";
 setDefaultTimeout(40_000);
 guardProcesses();
 
-const MESHES: readonly (readonly [string, readonly Kind[], 1 | 3])[] = [
-  ["one Isthmus and two nats-servers 2.15", ["isthmus", "2.15", "2.15"], 1],
-  ["one Isthmus, a cluster of three servers 2.15, and a 2.8", ["isthmus", "2.15", "2.8"], 3],
-  ["two Isthmus servers and a nats-server 2.15", ["isthmus", "isthmus", "2.15"], 1],
-  ["two Isthmus servers and a nats-server 2.9", ["isthmus", "isthmus", "2.9"], 1],
-];
-
-for (const [title, kinds, servers] of MESHES) {
-  describeWith(`mesh of ${title}`, kinds, () => {
-    let world: SuperCluster;
-    beforeAll(async () => {
-      const size = (kind: Kind) => (kind === "2.15" ? servers : 1);
-      world = await SuperCluster.start(
-        ...kinds.map((kind, i) => ({ name: NAMES[i]!, kind, servers: size(kind) })),
-      );
-      await world.meshed();
-    });
-    afterEach(() => world?.closeClients());
-    afterAll(() => world?.close());
-    meshCases(() => world);
-  });
-}
-
 const NAMES = ["A", "B", "C"] as const;
-
-function meshCases(world: () => SuperCluster): void {
-  const everywhere = () => Promise.all(NAMES.map((name) => world().client(name, { index: 2 })));
-
-  test("messages published in any place arrive in all others, once and in order", async () => {
-    const clients = await everywhere();
-    const stem = unique("mesh");
-    const exact: Collector[] = [];
-    const wild: Collector[] = [];
-    for (const client of clients) {
-      exact.push(await collect(client, `${stem}.x`));
-      wild.push(await collect(client, `${stem}.>`));
-    }
-    await allReach(...clients);
-    for (const client of clients) {
-      const before = exact.map(({ count }) => count);
-      await publishNumbers(client, `${stem}.x`, 500);
-      for (const [i, collector] of exact.entries()) await collector.has(before[i]! + 500);
-      await allReach(...clients);
-    }
-    const thrice = [...numbers(500), ...numbers(500), ...numbers(500)];
-    for (const collector of [...exact, ...wild]) expect(collector.texts).toEqual(thrice);
-  });
-
-  test("a request is answered by any region with the service, once for a queue group", async () => {
-    const clients = await everywhere();
-    for (const [i, service] of clients.entries()) {
-      const subject = unique("svc");
-      service.subscribe(subject, { callback: (_, message) => void message.respond(NAMES[i]!) });
-      await allReach(...clients);
-      for (const asker of clients) {
-        expect((await asker.request(subject, "", { timeout: 3_000 })).string()).toBe(NAMES[i]!);
-      }
-    }
-    const [asker, second, third] = [clients[0]!, clients[1]!, clients[2]!];
-    const subject = unique("group");
-    const served = [await collect(second, subject, "crew"), await collect(third, subject, "crew")];
-    await allReach(...clients);
-    await publishNumbers(asker, subject, 100);
-    await until("the group has 100", () => served[0]!.count + served[1]!.count >= 100);
-    await allReach(...clients);
-    expect(served[0]!.count + served[1]!.count).toBe(100);
-  });
-
-  test("all regions publish at the same time without lost or duplicate messages", async () => {
-    const clients = await everywhere();
-    const stem = unique("cross");
-    const collectors = await Promise.all(clients.map((client) => collect(client, `${stem}.*`)));
-    await allReach(...clients);
-    await Promise.all(clients.map((client, i) => publishNumbers(client, `${stem}.${NAMES[i]}`, 2_000)));
-    for (const collector of collectors) await collector.has(6_000);
-    await allReach(...clients);
-    for (const collector of collectors) {
-      expect(collector.count).toBe(6_000);
-      for (const name of NAMES) {
-        const of = collector.messages.filter(({ subject }) => subject === `${stem}.${name}`);
-        expect(of.map((message) => message.string())).toEqual(numbers(2_000));
-      }
-    }
-  });
-}
+const COUNT = 200;
+const NUMBERS = numbers(COUNT);
 
 describe("gossip", () => {
   let world: SuperCluster | undefined;
@@ -159,8 +77,7 @@ describe("gossip", () => {
   });
 });
 
-// With reject_unknown at both ends the two outer regions can't connect, so only the appliance could join
-// them.
+// With reject_unknown at both ends the two outer regions can't connect, so only Isthmus could join them.
 describeWith("two regions that are connected only to Isthmus", ["isthmus", "2.15"], () => {
   let world: SuperCluster;
   beforeAll(async () => {
@@ -196,6 +113,65 @@ describeWith("two regions that are connected only to Isthmus", ["isthmus", "2.15
   });
 });
 
-function numbers(count: number): string[] {
-  return Array.from({ length: count }, (_, i) => String(i));
-}
+// The publisher's own server chooses the nearest region, so Isthmus publishes here.
+describeWith("three regions", ["isthmus", "2.15"], () => {
+  let world: SuperCluster;
+  beforeAll(async () => {
+    world = await SuperCluster.start(
+      { name: "ISTHMUS", kind: "isthmus" },
+      { name: "NEAR", kind: "2.15", tapped: true },
+      { name: "FAR", kind: "2.15", tapped: { delayMillis: 150, bytesPerSecond: Number.POSITIVE_INFINITY } },
+    );
+    await world.meshed();
+    await until("the round-trip times are known", async () => {
+      const [near, far] = [
+        await outbound(world.member("ISTHMUS"), "NEAR"),
+        await outbound(world.member("ISTHMUS"), "FAR"),
+      ];
+      const [nearMillis, farMillis] = [rttMillis(near?.rtt), rttMillis(far?.rtt)];
+      return nearMillis !== undefined && farMillis !== undefined && farMillis > 150 && nearMillis < farMillis;
+    });
+  });
+  afterEach(() => world?.closeClients());
+  afterAll(() => world?.close());
+
+  test("a queue group in two regions is served by the nearer region, and by the other one if that fails", async () => {
+    const [publisher, near, far] = [
+      await world.client("ISTHMUS"),
+      await world.client("NEAR"),
+      await world.client("FAR"),
+    ];
+    const subject = unique("near");
+    const atNear = await collect(near, subject, "crew");
+    const atFar = await collect(far, subject, "crew");
+    await allReach(publisher, near, far);
+    await publishNumbers(publisher, subject, COUNT);
+    await atNear.has(COUNT);
+    await reaches(publisher, far);
+    expect([atNear.count, atFar.count]).toEqual([COUNT, 0]);
+
+    atNear.unsubscribe();
+    await near.flush();
+    await reaches(publisher, near);
+    await publishNumbers(publisher, subject, COUNT);
+    await atFar.has(COUNT);
+    expect([atNear.count, atFar.count]).toEqual([COUNT, COUNT]);
+  });
+
+  test("two queue groups in different regions both receive the message", async () => {
+    const [publisher, near, far] = [
+      await world.client("ISTHMUS"),
+      await world.client("NEAR"),
+      await world.client("FAR"),
+    ];
+    const subject = unique("two");
+    const atNear = await collect(near, subject, "red");
+    const atFar = await collect(far, subject, "blue");
+    await allReach(publisher, near, far);
+    await publishNumbers(publisher, subject, COUNT);
+    await atNear.has(COUNT);
+    await atFar.has(COUNT);
+    await allReach(publisher, near, far);
+    expect([atNear.texts, atFar.texts]).toEqual([NUMBERS, NUMBERS]);
+  });
+});

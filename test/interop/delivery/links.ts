@@ -1,0 +1,186 @@
+// The links that must keep the contract of delivery. A new kind of connection gets an entry here.
+
+import { expect } from "bun:test";
+import type { Frame } from "../../support/gateway-frames.ts";
+import { gatewayz } from "../../support/gatewayz.ts";
+import {
+  armFrames,
+  HUB_PATHS,
+  kindsOnPath,
+  type Path,
+  PLACES,
+  SIDECAR_PATHS,
+  startPath,
+} from "../../support/leaf-paths.ts";
+import { LEAF_PAIRS, type LeafPair, newest, startPair, titleOfPair } from "../../support/leaf-sides.ts";
+import { leafs } from "../../support/leafz.ts";
+import { describeKind, HAS_STAND_IN, type Kind } from "../../support/member.ts";
+import { SuperCluster } from "../../support/peers.ts";
+import { PEERS, type PeerSpec } from "../../support/sides.ts";
+import { until } from "../../support/wait.ts";
+import type { ServerWorld } from "../../support/world.ts";
+
+export interface TestedLink {
+  readonly title: string;
+  readonly kinds: readonly Kind[];
+  /** Names of clusters. The first and the last one are the ends of the link. */
+  readonly places: readonly string[];
+  /** line: each place is connected with the next one. mesh: each one with all others. cluster: the places are
+   *  the servers of the one cluster ROUTED. */
+  readonly shape: "line" | "mesh" | "cluster";
+  /** The clients' account; absent: $G. */
+  readonly account?: string;
+  /** Absent if no tap can read the link. */
+  readonly wire?: TappedWire;
+  start(): Promise<ServerWorld>;
+}
+
+interface TappedWire {
+  readonly protocol: "gateway" | "leaf";
+  /** The lines of the connections that take messages away from this end: those that it sent, or received. */
+  frames(world: ServerWorld, end: string, way: "sent" | "received"): Frame[];
+  /** The number of these connections; absent: one for each server of the end. */
+  connections?(end: string): number | undefined;
+}
+
+export const ROUTED = "M";
+
+const STREAM = { link: { compression: 3, resume: true } };
+const TWO_ISTHMUS = { hub: "isthmus", spoke: "isthmus" } as const;
+
+export const LINKS: readonly TestedLink[] = [
+  ...PEERS.map(gateway),
+  ...LEAF_PAIRS.map(leafNode),
+  ...LEAF_PAIRS.filter(newest).map(webSocket),
+  ...(["2.15", "2.10", "2.9", "isthmus"] as const).map(route),
+  mesh(["isthmus", "2.15", "2.15"]),
+  mesh(["isthmus", "2.15", "isthmus"]),
+  mesh(["isthmus", "2.8", "2.15"]),
+  mesh(["isthmus", "isthmus", "2.9"]),
+  ...HUB_PATHS.map(path),
+  // A nats-server in place of Isthmus has neither.
+  ...(HAS_STAND_IN ? [] : [...SIDECAR_PATHS.map(path), gatewayStream(), leafStream()]),
+];
+
+function gateway({ title, kind, servers }: PeerSpec): TestedLink {
+  return {
+    title: `gateway: Isthmus and ${title}`,
+    kinds: ["isthmus", kind],
+    places: ["ISTHMUS", "PEER"],
+    shape: "line",
+    wire: {
+      protocol: "gateway",
+      frames(world, end, way) {
+        const other = end === "PEER" ? "ISTHMUS" : "PEER";
+        return world
+          .members(other)
+          .flatMap((_, i) => world.tap(other, i).frames(way === "sent" ? "forth" : "back", end));
+      },
+    },
+    start: () =>
+      SuperCluster.up(
+        { name: "ISTHMUS", kind: "isthmus", tapped: true },
+        { name: "PEER", kind, servers, tapped: true },
+      ),
+  };
+}
+
+function leafNode(pair: LeafPair): TestedLink {
+  return {
+    ...hubAndSpoke("leaf node", pair),
+    wire: {
+      protocol: "leaf",
+      frames: (world, end, way) =>
+        world.tap("HUB").frames((end === "SPOKE") === (way === "sent") ? "forth" : "back"),
+    },
+    start: () => startPair(pair, { hub: { tapped: true } }),
+  };
+}
+
+function webSocket(pair: LeafPair): TestedLink {
+  return {
+    ...hubAndSpoke("WebSocket", pair),
+    start: () => startPair(pair, { hub: { websocket: { no_tls: true } }, link: { scheme: "ws" } }),
+  };
+}
+
+function route(peer: Kind): TestedLink {
+  const kinds = ["isthmus", peer === "isthmus" ? "2.15" : "isthmus", peer] as const;
+  return {
+    title: `route: Isthmus and ${describeKind(peer)} in a cluster of three`,
+    kinds,
+    places: kinds.map((_, i) => `${ROUTED}${i + 1}`),
+    shape: "cluster",
+    account: "ACC",
+    start: () => SuperCluster.up({ name: ROUTED, kind: kinds, accounts: ["ACC"] }),
+  };
+}
+
+function mesh(kinds: readonly [Kind, Kind, Kind]): TestedLink {
+  const places = ["A", "B", "C"];
+  return {
+    title: `three regions: ${kinds.map(describeKind).join(", ")}`,
+    kinds,
+    places,
+    shape: "mesh",
+    start: () => SuperCluster.up(...places.map((name, i) => ({ name, kind: kinds[i]! }))),
+  };
+}
+
+function path(spec: Path): TestedLink {
+  return {
+    title: `leaf node, gateway, leaf node: ${spec.title}`,
+    kinds: kindsOnPath(spec),
+    places: PLACES,
+    shape: "line",
+    account: "ACC",
+    wire: {
+      protocol: "leaf",
+      frames: (world, end, way) => armFrames(world, spec, end as "A" | "B", way === "sent" ? "in" : "out"),
+      connections: (end) => (spec[end === "A" ? "left" : "right"].sidecar ? 1 : undefined),
+    },
+    start: () => startPath(spec, {}, "ACC"),
+  };
+}
+
+function gatewayStream(): TestedLink {
+  const places = ["EAST", "WEST"];
+  return {
+    title: "stream: a gateway",
+    kinds: ["isthmus"],
+    places,
+    shape: "line",
+    async start() {
+      const world = await SuperCluster.up(
+        ...places.map((name) => ({ name, kind: "isthmus" as const, gateway: STREAM })),
+      );
+      await until("the gateway compresses, as only a stream does", async () =>
+        /"saved_bytes":[1-9]/.test(JSON.stringify(await gatewayz(world.member("EAST")))),
+      );
+      return world;
+    },
+  };
+}
+
+function leafStream(): TestedLink {
+  return {
+    ...hubAndSpoke("stream", TWO_ISTHMUS),
+    async start() {
+      const world = await startPair(TWO_ISTHMUS, {
+        hub: { leafnodes: STREAM },
+        spoke: { leafnodes: STREAM },
+      });
+      expect(await leafs(world.member("SPOKE"))).toMatchObject([{ compression: "zstd_3" }]);
+      return world;
+    },
+  };
+}
+
+function hubAndSpoke(what: string, pair: LeafPair): Omit<TestedLink, "start"> {
+  return {
+    title: `${what}: ${titleOfPair(pair)}`,
+    kinds: [pair.hub, pair.spoke],
+    places: ["HUB", "SPOKE"],
+    shape: "line",
+  };
+}
