@@ -5,7 +5,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { HAS_STAND_IN } from "../support/member.ts";
+import { commandFor, HAS_STAND_IN, ISTHMUS_COMMAND } from "../support/member.ts";
 import { REPO_ROOT } from "../support/nats-server.ts";
 import {
   listensOn,
@@ -18,7 +18,6 @@ import {
   topPort,
   withPorts,
 } from "../support/pattern-files.ts";
-import { commandOf } from "../support/pattern-world.ts";
 import { freePort } from "../support/ports.ts";
 import { guardProcesses, ServerProcess } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
@@ -38,7 +37,7 @@ describeWith("every file of every pattern", HAS_STAND_IN ? ["2.15"] : ["isthmus"
     const verdicts = await Promise.all(
       kinds.map(async ({ kind, path }) => {
         const { variables } = patterns.find(({ files }) => files.some((file) => file.path === path))!;
-        const check = Bun.spawn([...commandOf(kind), "-c", path, "-t"], {
+        const check = Bun.spawn([...commandFor(kind), "-c", path, "-t"], {
           env: { ...process.env, ...variables },
           stdout: "ignore",
           stderr: "pipe",
@@ -47,7 +46,7 @@ describeWith("every file of every pattern", HAS_STAND_IN ? ["2.15"] : ["isthmus"
         return { path, exitCode: await check.exited, said: said.trim().split("\n") };
       }),
     );
-    expect(verdicts.length).toBeGreaterThan(10);
+    expect(verdicts.length).toBe(HAS_STAND_IN ? 6 : 10);
     for (const { path, exitCode, said } of verdicts) {
       expect({ path, exitCode, said }).toEqual({
         path,
@@ -111,23 +110,23 @@ test("every pattern is in the index, and its README has its files and only its o
 
 describeWith("the script that starts a pattern", HAS_STAND_IN ? ["2.15"] : ["isthmus", "2.15"], () => {
   test("starts all servers, and stops them when it is stopped", async () => {
-    const pattern = patterns.find(({ name }) => name === "laptop")!;
+    const pattern = patterns.find(({ name }) => name === "hybrid")!;
     const dir = mkdtempSync(join(tmpdir(), "isthmus-pattern-"));
     const { monitors } = await movedTo(pattern, join(dir, pattern.name));
     const script = await ServerProcess.start({
       name: "start.sh",
       command: [
-        ...["env", `TMPDIR=${dir}`, `NATS_SERVER=${commandOf("2.15").join(" ")}`],
-        ...[`ISTHMUS=${commandOf("isthmus").join(" ")}`, "sh", join(PATTERNS_DIR, "start.sh")],
+        ...["env", `TMPDIR=${dir}`, `NATS_SERVER=${commandFor("2.15").join(" ")}`],
+        ...[`ISTHMUS=${ISTHMUS_COMMAND.join(" ")}`, "sh", join(PATTERNS_DIR, "start.sh")],
         join(dir, pattern.name),
       ],
       cwd: REPO_ROOT,
       ready: /running, until Ctrl-C/,
     });
     try {
-      await until("both links are up", async () => {
+      await until("both ends list the three leaf node connections", async () => {
         const counts = await Promise.all(monitors.map(leafCount));
-        return counts.reduce((sum, count) => sum + count, 0) === 4;
+        return counts.reduce((sum, count) => sum + count, 0) === 6;
       });
     } finally {
       // The servers stop when the script exits, so it must always be stopped.

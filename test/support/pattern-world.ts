@@ -1,16 +1,12 @@
 // One pattern of examples/patterns as running servers: a process for each configuration file, on free ports.
 
 import { join } from "node:path";
-import type { NatsConnection } from "@nats-io/transport-node";
 import { gatewaysLinked } from "./gatewayz.ts";
 import { leafsLinked } from "./leafz.ts";
-import { LinkTap } from "./link-tap.ts";
-import { type Kind, Member, type MemberPorts } from "./member.ts";
-import { unique } from "./messages.ts";
-import { findNatsServer, REPO_ROOT, whyMissing } from "./nats-server.ts";
+import { commandFor, type Kind, Member, type MemberPorts } from "./member.ts";
+import { REPO_ROOT } from "./nats-server.ts";
 import {
   type Pattern,
-  type PatternFile,
   PORT_OF,
   portsIn,
   readPattern,
@@ -20,28 +16,14 @@ import {
 } from "./pattern-files.ts";
 import { freePort } from "./ports.ts";
 import { ServerProcess } from "./process.ts";
-import { until } from "./wait.ts";
 import { ServerWorld } from "./world.ts";
 
 /** The connections between the servers of a pattern, by file name. */
 export interface Links {
-  /** The dialing server, the servers it may connect to (one is enough), and the account at the dialing server
-   *  if it is not $G. */
-  readonly leafs?: readonly (readonly [from: string, to: readonly string[], account?: string])[];
+  /** The dialing server, and the servers it may connect to (one is enough). */
+  readonly leafs?: readonly (readonly [from: string, to: readonly string[]])[];
   /** Pairs that dial each other. */
   readonly gateways?: readonly (readonly [string, string])[];
-  /** The server whose leaf node connections pass a tap. */
-  readonly tapped?: string;
-  /** Changes the text of a file, to show what a part of it does. */
-  readonly edit?: (file: PatternFile) => string;
-}
-
-/** The command that starts a server of this kind; the file name follows. */
-export function commandOf(kind: Kind): string[] {
-  if (kind === "isthmus") return [process.execPath, join(REPO_ROOT, "src", "main.ts")];
-  const found = findNatsServer(kind);
-  if (found === undefined) throw new Error(whyMissing(kind));
-  return [found.path];
 }
 
 /** A server whose configuration is a given text. */
@@ -76,7 +58,7 @@ class PatternMember extends Member {
     const variables = Object.entries(this.#variables).map(([name, value]) => `${name}=${value}`);
     this.#running = await ServerProcess.start({
       name: this.name,
-      command: ["env", ...variables, ...commandOf(this.kind), "-c", this.#file],
+      command: ["env", ...variables, ...commandFor(this.kind), "-c", this.#file],
       cwd: REPO_ROOT,
       ready: /Server is ready/,
     });
@@ -116,26 +98,29 @@ export class PatternWorld extends ServerWorld {
     this.#links = links;
     const texts = [...pattern.files.map(({ text }) => text), ...Object.values(pattern.variables)];
     for (const port of texts.flatMap(portsIn)) this.#free.set(port, freePort());
-    const tap = this.#tapOf(links.tapped);
-    const door = (port: number) => (tap?.before === port ? tap.tap.port : this.#port(port));
+    const moved = (text: string) => withPorts(text, (port) => this.#free.get(port)!);
     this.#variables = Object.fromEntries(
-      Object.entries(pattern.variables).map(([key, value]) => [key, withPorts(value, door)]),
+      Object.entries(pattern.variables).map(([key, value]) => [key, moved(value)]),
     );
-    for (const file of pattern.files) {
-      const { name, kind } = file;
-      const text = links.edit?.(file) ?? file.text;
-      const own = withPorts(text, (port) => (name === links.tapped ? this.#port(port) : door(port)));
-      const member = new PatternMember(name, kind, this.#portsOf(text), own, this.#variables, this.dir);
-      this.grown.set(name, { members: [member], taps: name === links.tapped ? [tap!.tap] : [] });
+    for (const { name, kind, text } of pattern.files) {
+      const member = new PatternMember(
+        name,
+        kind,
+        this.#portsOf(text),
+        moved(text),
+        this.#variables,
+        this.dir,
+      );
+      this.grown.set(name, { members: [member], taps: [] });
     }
   }
 
   /** Waits until both ends list every link between running servers as connected. */
   async linked(): Promise<void> {
-    for (const [from, to, account = "$G"] of this.#links.leafs ?? []) {
+    for (const [from, to] of this.#links.leafs ?? []) {
       const acceptors = to.flatMap((name) => this.members(name));
       if (!acceptors.some(({ running }) => running)) continue;
-      await leafsLinked({ solicitors: this.members(from), acceptors, links: 1, account });
+      await leafsLinked({ solicitors: this.members(from), acceptors, links: 1, account: "$G" });
     }
     for (const [one, other] of this.#links.gateways ?? []) {
       if (!this.member(one).running || !this.member(other).running) continue;
@@ -149,17 +134,6 @@ export class PatternWorld extends ServerWorld {
     const value = this.#variables[name];
     if (value === undefined) throw new Error(`${this.#pattern.name} has no ${name}`);
     return value;
-  }
-
-  #port(port: number): number {
-    return this.#free.get(port)!;
-  }
-
-  #tapOf(name: string | undefined): { readonly before: number; readonly tap: LinkTap } | undefined {
-    const file = this.#pattern.files.find((one) => one.name === name);
-    if (file === undefined) return undefined;
-    const before = PORT_OF.leaf * 100 + (topPort(file.text, "listen") % 100);
-    return { before, tap: new LinkTap(this.#port(before)) };
   }
 
   #portsOf(text: string): MemberPorts {
@@ -180,24 +154,4 @@ export class PatternWorld extends ServerWorld {
     for (const [name, round] of depths) rounds[round]!.push(this.member(name));
     return rounds;
   }
-}
-
-/** Waits until what `from` publishes below `stem` reaches `by`: like `reaches`, but for links that forward
- *  only some subjects. Everything that `from` published before has then arrived or never will. */
-export async function reaches(from: NatsConnection, by: NatsConnection, stem: string): Promise<void> {
-  const subject = unique(`${stem}.probe`);
-  let arrived = false;
-  const subscription = by.subscribe(subject, {
-    callback: () => {
-      arrived = true;
-    },
-  });
-  await by.flush();
-  await until(`${by.getServer()} hears ${stem} of ${from.getServer()}`, async () => {
-    from.publish(subject);
-    await from.flush();
-    if (!arrived) await Bun.sleep(5);
-    return arrived;
-  });
-  subscription.unsubscribe();
 }
