@@ -220,7 +220,7 @@ describe.each([...CODECS])("%s", (_name, codec) => {
   test("a callback that stops the decoder gets no more output, not even of the same chunk", () => {
     const decoder = whole();
     let handed = 0;
-    const stream = joined([S2, ...Array.from({ length: 1_000 }, () => zeros(1_000_000))]);
+    const stream = joined([S2, ...new Array<Uint8Array>(1_000).fill(zeros(1_000_000))]);
     const reason = decoder.feed(stream, () => {
       if (++handed === 2) decoder.stop();
     });

@@ -30,7 +30,12 @@ const SLOWEST = [
   "test/sessions/",
 ];
 
+/** Tests are too short for the engine's last optimizer to pay: without it they take a third less processor
+ *  time. The servers that they start keep it, see support/process.ts. */
+const ENGINE = { BUN_JSC_useFTLJIT: "0" };
+
 const UNIT_ENGINE = {
+  ...ENGINE,
   // Each server has a WebAssembly memory. With thousands of servers in one process, the engine would run a
   // full garbage collection for each, to reserve address space that tests don't need: ten times slower.
   BUN_JSC_useWasmFastMemory: "0",
@@ -89,10 +94,10 @@ function scriptJob(name: string): Job {
 
 function testJob(path: string, ...flags: string[]): Job {
   const command = [process.execPath, "test", "--only-failures", `--timeout=${TEST_MILLIS}`, ...flags, path];
-  return { title: path, command, env: REAL.test(path) ? {} : UNIT_ENGINE, isTest: true };
+  return { title: path, command, env: REAL.test(path) ? ENGINE : UNIT_ENGINE, isTest: true };
 }
 
 function oldJob(file: string): Job {
   const job = testJob(file, `--test-name-pattern=${OLD_MARK}`, "--pass-with-no-tests");
-  return { ...job, env: { ISTHMUS_TEST_OLD: "1" } };
+  return { ...job, env: { ...job.env, ISTHMUS_TEST_OLD: "1" } };
 }
