@@ -17,7 +17,7 @@ export interface Part {
 /** Default timeout of a test. Some take seconds of processor time, and a busy machine takes longer for it. */
 const TEST_MILLIS = 60_000;
 
-/** Each file of these folders is a job. Each other folder is one job, so that its files share compiled code. */
+/** Each file of these folders is a job. Each other folder is one job: its files share compiled code. */
 const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
 
 /** These start first, because a long job at the end would run alone. From the summary of a run. */

@@ -121,7 +121,7 @@ export async function haveTogether(collectors: readonly Collector[], count: numb
   );
 }
 
-/** Answers each request with `<prefix>answer to <its text>`. The returned list collects the reply subjects. */
+/** Answers each request with `<prefix>answer to <its text>`. The result collects the reply subjects. */
 export async function serve(client: NatsConnection, subject: string, prefix = ""): Promise<string[]> {
   const replies: string[] = [];
   client.subscribe(subject, {

@@ -74,7 +74,7 @@ function groupInterest(way: Crossing): void {
   });
 }
 
-/** If the link has a tap: messages to this subject stay at the near end, once it knows the far end's interest. */
+/** If the link has a tap: once the far end's interest is known, no message to this subject crosses. */
 async function expectNoneCrosses(
   way: Crossing,
   near: NatsConnection,

@@ -1,4 +1,4 @@
-// The contract of delivery for queue groups: one member gets each message, in the nearest cluster that has one.
+// The contract of delivery for queue groups: one member gets each message, in the nearest cluster.
 
 import { expect, test } from "bun:test";
 import {
