@@ -5,7 +5,7 @@ import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFil
 import { dirname } from "node:path";
 import { ConfigurationError } from "./finding.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
-import { parseNatsConf } from "./nats-conf/reader.ts";
+import { parseNatsConf } from "./nats-conf/parser.ts";
 import { planSidecar, type SidecarPlan } from "./nats-conf/sidecar.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./overrides.ts";

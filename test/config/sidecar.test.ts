@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { parse } from "yaml";
-import { parseNatsConf } from "../../src/config/nats-conf/reader.ts";
+import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
 import { planSidecar } from "../../src/config/nats-conf/sidecar.ts";
 
 function plan(text: string) {

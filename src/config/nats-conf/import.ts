@@ -17,7 +17,7 @@ import { alternative, type Block, type Kind, readScalar, scalar } from "../schem
 import type { Environment } from "../schema/written.ts";
 import { valueOfVariable } from "../schema/yaml.ts";
 import { restrictsAccess } from "./guards.ts";
-import { parseNatsConf } from "./reader.ts";
+import { parseNatsConf } from "./parser.ts";
 import type { Commented, ConfEntry, ConfList, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
 import { entriesOf, plainOf, writtenConf } from "./written.ts";
 

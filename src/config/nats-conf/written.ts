@@ -6,7 +6,7 @@ import { type Loaded, readWritten, type Source } from "../read.ts";
 import { knownKey } from "../schema/key-names.ts";
 import { accepts, alternative, type Block, type Kind } from "../schema/schema.ts";
 import type { WrittenValue } from "../schema/written.ts";
-import { parseNatsConf } from "./reader.ts";
+import { parseNatsConf } from "./parser.ts";
 import type { ConfEntry, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
 
 /** Reads a nats-server configuration. Throws ConfigurationError with all findings if one is an error. */

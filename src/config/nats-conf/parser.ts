@@ -3,7 +3,22 @@
 // without a value, which nats-server misinterprets.
 
 import { ConfigurationError } from "../finding.ts";
-import { Cursor, END, isNewLine, isSpace, Remarks } from "./cursor.ts";
+import { Cursor, END, isSpace, Remarks } from "./cursor.ts";
+import {
+  APOSTROPHE,
+  BRACE,
+  BRACE_END,
+  BRACKET,
+  BRACKET_END,
+  bareKey,
+  COLON,
+  COMMA,
+  EQUALS,
+  endEntry,
+  endItem,
+  isStrayEnd,
+  QUOTE,
+} from "./punctuation.ts";
 import { fileBeside, readBetweenQuotes, readIncludeName, readScalar } from "./scalars.ts";
 import {
   type ConfEntry,
@@ -29,12 +44,12 @@ import {
 export function parseNatsConf(text: string, source: ConfSource): ConfFile {
   const session = new ConfSession(source);
   const cursor = new Cursor(text, source.file);
-  const reader = new ConfReader(cursor, session);
+  const parser = new ConfParser(cursor, session);
   try {
-    const { entries } = reader.read();
+    const { entries } = parser.read();
     if (session.findings.length > 0) throw new ConfigurationError(session.findings);
     const place = { file: source.file, line: 1, column: 1 };
-    return { root: { is: "map", entries, place, variable: null }, head: reader.head };
+    return { root: { is: "map", entries, place, variable: null }, head: parser.head };
   } catch (error) {
     if (!(error instanceof ConfFault)) throw error;
     const fault = { ...error.place, path: "", message: error.message, severity: "error" } as const;
@@ -48,12 +63,6 @@ interface Sized {
   readonly values: number;
   readonly height: number;
 }
-
-const [BRACE, BRACE_END, BRACKET, BRACKET_END] = [0x7b, 0x7d, 0x5b, 0x5d];
-
-const [QUOTE, APOSTROPHE] = [0x22, 0x27];
-
-const [EQUALS, COLON, COMMA, SEMICOLON] = [0x3d, 0x3a, 0x2c, 0x3b];
 
 /** The key under which the value of an environment variable is parsed. */
 const VARIABLE_KEY = "pk";
@@ -69,7 +78,7 @@ interface Block {
   height: number;
 }
 
-class ConfReader {
+class ConfParser {
   /** Enclosing maps, outermost first; variables are looked up in them. */
   readonly #blocks: Block[] = [];
   /** Comments at the top of the file that belong to no key. */
@@ -110,20 +119,12 @@ class ConfReader {
         this.#readTop(block, true);
         cursor.at += 1;
       } else if (isBraced && next === BRACE_END) return;
-      else if (this.#isStrayEnd()) return;
+      else if (isStrayEnd(cursor)) return;
       else {
         this.#readEntry(block, false);
-        this.#endEntry(block, isBraced ? "braced" : "top");
+        endEntry(cursor, block.remarks, isBraced ? "braced" : "top");
       }
     }
-  }
-
-  /** Accepts one surplus closing brace at the end of a file, like nats-server. */
-  #isStrayEnd(): boolean {
-    const { cursor } = this;
-    if (cursor.peek() !== BRACE_END) return false;
-    if (cursor.text.slice(cursor.at + 1).trim() === "") return true;
-    throw cursor.fault("unmatched brace; remove it");
   }
 
   #readMap(): Sized {
@@ -143,7 +144,7 @@ class ConfReader {
       if (remark !== null) block.remarks.add(remark);
       else {
         this.#readEntry(block, true);
-        this.#endEntry(block, "map");
+        endEntry(cursor, block.remarks, "map");
       }
     }
     cursor.at += 1;
@@ -151,29 +152,6 @@ class ConfReader {
     this.#blocks.pop();
     const { entries, values, height } = block;
     return { value: { is: "map", entries, place, variable: null }, values, height: height + 1 };
-  }
-
-  /** Reads the separator between a value and the next key. */
-  #endEntry(block: Block, where: "top" | "braced" | "map"): void {
-    const { cursor } = this;
-    for (;;) {
-      cursor.skipBlanks();
-      const next = cursor.peek();
-      if (next === END && where !== "top") return;
-      const remark = cursor.comment();
-      if (remark !== null) {
-        block.remarks.add(remark);
-        continue;
-      }
-      const isEnd = next === BRACE_END && where !== "top";
-      if (next === END || isEnd) return;
-      if (!isNewLine(next) && next !== COMMA && next !== SEMICOLON && next !== BRACE_END) {
-        const hint = "write a text with spaces or brackets in quotes";
-        throw cursor.fault(`expected a new line, a comma or a comment, not ${cursor.near()}; ${hint}`);
-      }
-      cursor.at += 1;
-      return;
-    }
   }
 
   #readList(): Sized {
@@ -203,31 +181,11 @@ class ConfReader {
       values += sized.values;
       height = Math.max(height, sized.height);
       remarks.follow(item, cursor.place().line);
-      this.#endItem(remarks);
+      endItem(cursor, remarks);
     }
     cursor.at += 1;
     this.#depth -= 1;
     return { value: { is: "list", items, place, variable: null }, values, height: height + 1 };
-  }
-
-  #endItem(remarks: Remarks): void {
-    const { cursor } = this;
-    for (;;) {
-      cursor.skipBlanks();
-      const next = cursor.peek();
-      const remark = cursor.comment();
-      if (remark !== null) {
-        remarks.add(remark);
-        continue;
-      }
-      if (next === BRACKET_END || next === END) return;
-      if (next !== COMMA && !isNewLine(next)) {
-        const hint = "write a text with spaces or brackets in quotes";
-        throw cursor.fault(`expected a comma or ] after the value, not ${cursor.near()}; ${hint}`);
-      }
-      cursor.at += 1;
-      return;
-    }
   }
 
   /** Reads a key with its value, or an include. */
@@ -238,7 +196,7 @@ class ConfReader {
     const { near, far } = block.remarks.above(place.line);
     if (this.#blocks.length === 1 && block.entries.length === 0) this.head = far;
     const isQuoted = cursor.peek() === QUOTE || cursor.peek() === APOSTROPHE;
-    const key = isQuoted ? readBetweenQuotes(cursor) : this.#bareKey();
+    const key = isQuoted ? readBetweenQuotes(cursor) : bareKey(cursor);
     if (!isQuoted && key.toLowerCase() === "include" && isSpace(cursor.peek())) {
       this.#include(block, near);
       return;
@@ -255,17 +213,6 @@ class ConfReader {
     const entry = { key, place, value: sized.value, comments: near, trailing: null, isVariable: false };
     add(block, entry, sized);
     block.remarks.follow(entry, cursor.place().line);
-  }
-
-  #bareKey(): string {
-    const { cursor } = this;
-    const start = cursor.at;
-    for (let next = cursor.peek(); next !== END && !isSpace(next); next = cursor.peek()) {
-      if (next === EQUALS || next === COLON) break;
-      cursor.at += 1;
-    }
-    if (cursor.at === start) throw cursor.fault(`expected a key before ${cursor.near()}`);
-    return cursor.text.slice(start, cursor.at);
   }
 
   #readValue(inList: boolean): Sized {
@@ -313,9 +260,9 @@ class ConfReader {
       throw cursor.fault(`the environment variable ${name} refers to itself`, start);
     if (session.variables.size >= VARIABLE_DEPTH_MAX) throw cursor.fault("too many nested variables", start);
     session.variables.add(name);
-    const reader = new ConfReader(new Cursor(`${VARIABLE_KEY}=${text}`, cursor.file), session, name);
+    const parser = new ConfParser(new Cursor(`${VARIABLE_KEY}=${text}`, cursor.file), session, name);
     try {
-      const found = reader.readVariable();
+      const found = parser.readVariable();
       const place = cursor.place(start);
       return { ...found, value: { ...found.value, place, variable: name } };
     } catch (error) {
@@ -350,7 +297,7 @@ class ConfReader {
     const outcome = session.source.readFile(file);
     if ("problem" in outcome) throw cursor.fault(`the included file ${file}: ${outcome.problem}`, start);
     session.files.push(file);
-    const included = new ConfReader(new Cursor(outcome.text, file), session).read();
+    const included = new ConfParser(new Cursor(outcome.text, file), session).read();
     session.files.pop();
     if (this.#depth + included.height > DEPTH_MAX) throw cursor.fault("nested too deeply", start);
     const first = included.entries[0];
