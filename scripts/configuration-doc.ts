@@ -6,10 +6,10 @@ import {
   alternative,
   type Key,
   type Keys,
-  type Kind,
   type Range,
   type Unsupported,
   type UnsupportedKeys,
+  type ValueKind,
 } from "../src/config/schema/schema.ts";
 
 export const CONFIGURATION_PAGE = new URL("../docs/reference/configuration.md", import.meta.url).pathname;
@@ -117,7 +117,7 @@ class Page {
     return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
   }
 
-  #value(path: string, kind: Kind): string {
+  #value(path: string, kind: ValueKind): string {
     const inner = blockOf(kind, path);
     const { wants } = kind;
     if (inner !== null) {
@@ -136,7 +136,7 @@ class Page {
 }
 
 /** The block of a key, or of the entries of its list or table; null if there is none. */
-function blockOf(kind: Kind, path: string): Block | null {
+function blockOf(kind: ValueKind, path: string): Block | null {
   const map = alternative(kind, "map");
   const inner = map.is === "choice" ? alternative(kind, "list") : map;
   if (inner.is === "block") return { path, keys: inner.keys, unsupported: inner.unsupported };

@@ -44,7 +44,7 @@ export type Danger =
 export type Details = Pick<Finding, "allowed" | "nearest" | "danger">;
 
 /** A place in a file; line 0: none. */
-export interface Place {
+export interface FilePlace {
   readonly file: string;
   readonly line: number;
   readonly column: number;
@@ -89,8 +89,8 @@ export function formatPath(path: Path): string {
 /** The place and origin of one value in the text. */
 export interface Spot {
   /** The place of the key; for a list entry, of the entry. */
-  readonly key: Place;
-  readonly value: Place;
+  readonly key: FilePlace;
+  readonly value: FilePlace;
   /** The environment variable, as $NAME, or the file that the value came from; null: neither. */
   readonly origin: string | null;
 }
@@ -161,7 +161,13 @@ export class Places {
     );
   }
 
-  at(place: Place, path: Path, message: string, severity: Severity = "error", details: Details = {}): void {
+  at(
+    place: FilePlace,
+    path: Path,
+    message: string,
+    severity: Severity = "error",
+    details: Details = {},
+  ): void {
     if (this.isFull) {
       this.#leftOut += 1;
       if (severity === "error") this.#leftOutErrors += 1;
@@ -194,7 +200,7 @@ export class Places {
   }
 
   /** The place of findings about the file as a whole. */
-  get nowhere(): Place {
+  get nowhere(): FilePlace {
     return { file: this.file, line: 0, column: 0 };
   }
 

@@ -7,7 +7,7 @@ import type { Settings } from "./config.ts";
 import type { Path, Places } from "./finding.ts";
 import type { AdvertisedAddress, BoundAddress } from "./schema/address.ts";
 
-export interface Listener {
+export interface ConfiguredListener {
   readonly is: keyof typeof NAMES;
   readonly address: BoundAddress;
   /** The keys that set host and port. They may be absent. */
@@ -28,10 +28,15 @@ const NAMES = {
   secureMonitoring: "monitoring with TLS",
 };
 
-export function listenersOf(settings: Settings): Listener[] {
+export function listenersOf(settings: Settings): ConfiguredListener[] {
   const { cluster, gateway, leafnodes, websocket, http, https } = settings;
-  const all: Listener[] = [];
-  const add = (is: Listener["is"], path: Path, block: HostAndPort = {}, advertise?: AdvertisedAddress) => {
+  const all: ConfiguredListener[] = [];
+  const add = (
+    is: ConfiguredListener["is"],
+    path: Path,
+    block: HostAndPort = {},
+    advertise?: AdvertisedAddress,
+  ) => {
     const address = listenAddress(block);
     if (address === null) return;
     const pathOf = (key: string): Path => [...path, block.listen === undefined ? key : "listen"];
@@ -49,7 +54,7 @@ export function listenersOf(settings: Settings): Listener[] {
   add("leafs", ["leafnodes"], leafnodes, leafnodes?.advertise);
   add("routes", ["cluster"], cluster, cluster?.advertise);
   add("webSocket", ["websocket"], websocket, websocket?.advertise);
-  const addMonitoring = (is: Listener["is"], key: string, address: BoundAddress | null): void => {
+  const addMonitoring = (is: ConfiguredListener["is"], key: string, address: BoundAddress | null): void => {
     if (address !== null) all.push({ is, address, host: [key], port: [key], advertise: null });
   };
   addMonitoring("monitoring", http ? "http" : "http_port", monitorAddress(settings));
@@ -58,12 +63,15 @@ export function listenersOf(settings: Settings): Listener[] {
 }
 
 /** Reports whether other machines can connect. */
-export function isPublic({ address }: Listener): boolean {
+export function isPublic({ address }: ConfiguredListener): boolean {
   return !isLoopback(address.host);
 }
 
 /** Reports whether other machines can connect as such a peer. */
-export function isReachable({ listeners }: { readonly listeners: readonly Listener[] }, is: Listener["is"]) {
+export function isReachable(
+  { listeners }: { readonly listeners: readonly ConfiguredListener[] },
+  is: ConfiguredListener["is"],
+) {
   return listeners.some((one) => one.is === is && isPublic(one));
 }
 
@@ -75,7 +83,7 @@ export function isLoopback(host: string): boolean {
 }
 
 /** With `processes`, each server has a port of its own for these: the configured one and the next ones. */
-const NUMBERED: ReadonlySet<Listener["is"]> = new Set(["routes", "monitoring", "secureMonitoring"]);
+const NUMBERED: ReadonlySet<ConfiguredListener["is"]> = new Set(["routes", "monitoring", "secureMonitoring"]);
 
 const PORT_MAX = 65_535;
 
@@ -83,7 +91,8 @@ const PORT_MAX = 65_535;
 export function checkCollisions(settings: Settings, places: Places): void {
   const listeners = listenersOf(settings);
   const count = processCount(settings);
-  const lastPort = ({ is, address }: Listener): number => address.port + (NUMBERED.has(is) ? count - 1 : 0);
+  const lastPort = ({ is, address }: ConfiguredListener): number =>
+    address.port + (NUMBERED.has(is) ? count - 1 : 0);
   const numbered = `${count} processes need ${count} ports in a row for monitoring and for routes`;
   for (const [at, listener] of listeners.entries()) {
     const { is, port: path, address } = listener;

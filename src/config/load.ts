@@ -9,7 +9,7 @@ import { parseNatsConf } from "./nats-conf/parser.ts";
 import { planSidecar, type SidecarPlan } from "./nats-conf/sidecar.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./overrides.ts";
-import { type Loaded, readConfiguration, type Source } from "./read.ts";
+import { type ConfigurationSource, type Loaded, readConfiguration } from "./read.ts";
 import type { Environment, FileText } from "./schema/written.ts";
 
 /** Maximum size of a configuration file, enough for about ten thousand accounts with users. Unit: bytes. */
@@ -42,7 +42,9 @@ export function loadText(text: string, name: string, options: LoadOptions): Load
 }
 
 /** Every file that a configuration depends on is asked for by one of these two, and so is on its list. */
-function withFiles(read: (disk: Required<Pick<Source, "unreadable" | "readFile">>) => Loaded): Loaded {
+function withFiles(
+  read: (disk: Required<Pick<ConfigurationSource, "unreadable" | "readFile">>) => Loaded,
+): Loaded {
   const files = new Map<string, string>();
   const listed = <T>(file: string, answer: T): T => {
     if (!files.has(file)) files.set(file, digestOf(file));

@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Configuration, SETTINGS } from "./config.ts";
 import type { Loaded } from "./read.ts";
-import { alternativeOf, type Block, defaultOf, type Key, type Kind } from "./schema/schema.ts";
+import { alternativeOf, type BlockKind, defaultOf, type Key, type ValueKind } from "./schema/schema.ts";
 
 /** now: applied at once. later: applied to new connections. restart: cannot be changed by a reload. */
 export type Effect = "now" | "later" | "restart";
@@ -66,7 +66,7 @@ export function planLine({ key, what, effect, touches }: Change): string {
 type ComparedKey = Omit<Change, "what"> & { readonly entries?: Key["entries"] };
 
 /** An absent value is undefined. */
-function compare(expected: Kind, one: unknown, other: unknown, at: ComparedKey): Change[] {
+function compare(expected: ValueKind, one: unknown, other: unknown, at: ComparedKey): Change[] {
   if (isDeepStrictEqual(one, other)) return [];
   const whole = [changeOf(one, other, at)];
   const kind = alternativeOf(expected, one ?? other);
@@ -92,7 +92,7 @@ function compare(expected: Kind, one: unknown, other: unknown, at: ComparedKey):
 }
 
 /** The keys of an absent block have their defaults. */
-function compareKeys({ keys }: Block, one: unknown, other: unknown, around: ComparedKey): Change[] {
+function compareKeys({ keys }: BlockKind, one: unknown, other: unknown, around: ComparedKey): Change[] {
   return Object.entries(keys).flatMap(([name, key]) => {
     const path = around.key === "" ? name : `${around.key}.${name}`;
     if (key.withoutEffect !== undefined || Object.hasOwn(IN_USE, path)) return [];
@@ -110,7 +110,7 @@ function effectOf({ restart, later, touches }: Key): Pick<Change, "effect" | "to
 }
 
 /** Returns the entries of a table or list by the end of their key: `.ORDERS`, `[west]`, `[west #2]`. */
-function entriesOf(kind: Kind, value: unknown): Map<string, unknown> {
+function entriesOf(kind: ValueKind, value: unknown): Map<string, unknown> {
   if (kind.is !== "list") return new Map(Object.entries(value ?? {}).map(([name, one]) => [`.${name}`, one]));
   const named = Map.groupBy((value ?? []) as never[], kind.nameOf!);
   const entries = new Map<string, unknown>();

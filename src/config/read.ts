@@ -38,7 +38,7 @@ interface NamedFile {
   readonly file: string;
 }
 
-export interface Source {
+export interface ConfigurationSource {
   /** The file name used in findings. */
   readonly file: string;
   readonly environment: Environment;
@@ -52,12 +52,15 @@ export interface Source {
 }
 
 /** Reads YAML. Throws ConfigurationError with all findings if one of them is an error. */
-export function readConfiguration(text: string, source: Source): Loaded {
+export function readConfiguration(text: string, source: ConfigurationSource): Loaded {
   return readWritten((places) => writtenYaml(text, places, source.environment), source);
 }
 
 /** The same for any syntax. `parse` returns null after it has recorded why the text cannot be read. */
-export function readWritten(parse: (places: Places) => WrittenValue | null, source: Source): Loaded {
+export function readWritten(
+  parse: (places: Places) => WrittenValue | null,
+  source: ConfigurationSource,
+): Loaded {
   const { readFile = noFile, environment, overrides = {} } = source;
   const places = new Places(source.file);
   const written = parse(places);
@@ -86,7 +89,12 @@ export function readWritten(parse: (places: Places) => WrittenValue | null, sour
 }
 
 /** Expired credentials would be rejected by the hub at every attempt. */
-function checkExpiry(path: Path, file: string, { readFile, nowSeconds }: Source, places: Places): void {
+function checkExpiry(
+  path: Path,
+  file: string,
+  { readFile, nowSeconds }: ConfigurationSource,
+  places: Places,
+): void {
   const content = readFile?.(file);
   if (nowSeconds === undefined || content === undefined || !("text" in content)) return;
   const credentials = parseCredentials(content.text);
@@ -122,9 +130,9 @@ function namedFiles({ tls, cluster, gateway, leafnodes, websocket, resolver_tls 
 
 const FILE_KEYS = ["cert_file", "key_file", "ca_file"] as const;
 
-type TlsFiles = Readonly<Partial<Record<(typeof FILE_KEYS)[number], string | undefined>>>;
+type NamedTlsFiles = Readonly<Partial<Record<(typeof FILE_KEYS)[number], string | undefined>>>;
 
-function filesOf(path: Path, tls: TlsFiles | undefined): NamedFile[] {
+function filesOf(path: Path, tls: NamedTlsFiles | undefined): NamedFile[] {
   const files: NamedFile[] = [];
   for (const key of FILE_KEYS) {
     const file = tls?.[key];

@@ -9,7 +9,7 @@ import { formatFinding, type Path, Places } from "../../src/config/finding.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
 import { toJsonSchema } from "../../src/config/schema/json-schema.ts";
 import { SettingsReader } from "../../src/config/schema/reader.ts";
-import { alternative, type Key, type Kind } from "../../src/config/schema/schema.ts";
+import { alternative, type Key, type ValueKind } from "../../src/config/schema/schema.ts";
 import { writtenYaml } from "../../src/config/schema/yaml.ts";
 
 const FILE = `${import.meta.dir}/../../appliance.yaml`;
@@ -26,7 +26,7 @@ interface PlacedKey {
 }
 
 /** Every key of the schema; entries of lists and tables are written as *. */
-function keysOf(kind: Kind, path: readonly string[] = []): PlacedKey[] {
+function keysOf(kind: ValueKind, path: readonly string[] = []): PlacedKey[] {
   const inner = alternative(kind, "map");
   if (inner.is === "table" || inner.is === "list") return keysOf(inner.entry, [...path, "*"]);
   if (inner.is !== "block") return [];

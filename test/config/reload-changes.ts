@@ -3,12 +3,7 @@
 
 import { createUser } from "@nats-io/nkeys";
 import { SETTINGS } from "../../src/config/config.ts";
-import {
-  alternative,
-  type Key,
-  type Kind,
-  type Block as SchemaBlock,
-} from "../../src/config/schema/schema.ts";
+import { alternative, type BlockKind, type Key, type ValueKind } from "../../src/config/schema/schema.ts";
 import type { Json, JsonObject } from "../support/member.ts";
 import { Operator } from "../support/operator.ts";
 
@@ -29,7 +24,7 @@ export function leafKeys(): Map<string, Key> {
   return found;
 }
 
-function collect(block: SchemaBlock, path: readonly string[], into: Map<string, Key>): void {
+function collect(block: BlockKind, path: readonly string[], into: Map<string, Key>): void {
   for (const [name, key] of Object.entries(block.keys)) {
     const inner = blockIn(key.kind, [...path, name]);
     if (inner === null) into.set([...path, name].join("."), key);
@@ -38,12 +33,12 @@ function collect(block: SchemaBlock, path: readonly string[], into: Map<string, 
 }
 
 interface PlacedBlock {
-  readonly block: SchemaBlock;
+  readonly block: BlockKind;
   readonly path: readonly string[];
 }
 
 /** The block of a kind, or of the entries of its list or table; null if there is none. */
-function blockIn(kind: Kind, path: readonly string[]): PlacedBlock | null {
+function blockIn(kind: ValueKind, path: readonly string[]): PlacedBlock | null {
   const map = alternative(kind, "map");
   const inner = map.is === "choice" ? alternative(kind, "list") : map;
   if (inner.is === "block") return { block: inner, path };

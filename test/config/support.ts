@@ -2,23 +2,23 @@
 
 import type { Configuration } from "../../src/config/config.ts";
 import { ConfigurationError, type Finding, formatFinding } from "../../src/config/finding.ts";
-import { type Loaded, readConfiguration, type Source } from "../../src/config/read.ts";
+import { type ConfigurationSource, type Loaded, readConfiguration } from "../../src/config/read.ts";
 
-export function read(text: string, source: Partial<Source> = {}): Loaded {
+export function read(text: string, source: Partial<ConfigurationSource> = {}): Loaded {
   return readConfiguration(text, { file: "isthmus.yaml", environment: {}, ...source });
 }
 
-export function configuration(text: string, source: Partial<Source> = {}): Configuration {
+export function configuration(text: string, source: Partial<ConfigurationSource> = {}): Configuration {
   return read(text, source).configuration;
 }
 
 /** All findings as lines, including those of a valid configuration, but without warnings about dangers. */
-export function findings(text: string, source: Partial<Source> = {}): string[] {
+export function findings(text: string, source: Partial<ConfigurationSource> = {}): string[] {
   return allFindings(text, source).filter(isNoDanger).map(formatFinding);
 }
 
 /** All warnings about dangerous settings, as lines that begin with the name of the danger. */
-export function dangers(text: string, source: Partial<Source> = {}): string[] {
+export function dangers(text: string, source: Partial<ConfigurationSource> = {}): string[] {
   const told = allFindings(text, source).filter((finding) => !isNoDanger(finding));
   return told.map((finding) => `${finding.danger} ${formatFinding(finding)}`);
 }
@@ -27,7 +27,7 @@ export function isNoDanger({ danger }: Finding): boolean {
   return danger === undefined;
 }
 
-export function allFindings(text: string, source: Partial<Source> = {}): readonly Finding[] {
+export function allFindings(text: string, source: Partial<ConfigurationSource> = {}): readonly Finding[] {
   try {
     return read(text, source).warnings;
   } catch (error) {

@@ -42,12 +42,12 @@ type WrittenRules = ValueOf<typeof OF_ACCOUNT>;
 type WrittenLists = ValueOf<typeof DIRECTION>;
 
 /** The rules of one remote, or of all others. */
-interface Written extends WrittenRules {
+interface WrittenRemoteRules extends WrittenRules {
   readonly accounts?: Readonly<Record<string, WrittenRules>> | undefined;
 }
 
 /** Returns null without rules. `place` is the key, for display. */
-export function rulesOf(written: Written, place: string): RemoteRuleOptions | null {
+export function rulesOf(written: WrittenRemoteRules, place: string): RemoteRuleOptions | null {
   const { accounts } = written;
   const crossing = crossingOf(written, place);
   if (accounts === undefined && crossing.in.length + crossing.out.length === 0) return null;

@@ -265,14 +265,14 @@ function checkAuthorization(leaf: LeafSettings, accounts: ReadonlySet<string> | 
   places.onKey([...path, "account"], message, "warning");
 }
 
-interface Credentials {
+interface WrittenLogin {
   readonly user?: string | undefined;
   readonly password?: string | undefined;
 }
 
 /** A certificate may replace the password, but not the user. */
 function checkCredentials(
-  { user, password }: Credentials,
+  { user, password }: WrittenLogin,
   path: Path,
   isMapped: boolean,
   places: Places,

@@ -18,9 +18,9 @@ import {
   directoryOf,
   RESOLVER,
   RESOLVER_TLS,
-  type Resolver,
   tlsOf,
   urlOf,
+  type WrittenResolver,
 } from "./resolver.ts";
 import { isOperated, SYSTEM_ACCOUNT } from "./users.ts";
 
@@ -172,7 +172,7 @@ function sentinelOf({ default_sentinel: jwt }: Settings, places: Places): string
   return jwt;
 }
 
-type Known = Resolver | { readonly is: "directory"; readonly directory: DirectoryConfiguration };
+type Known = WrittenResolver | { readonly is: "directory"; readonly directory: DirectoryConfiguration };
 
 function whereOf(resolver: Known): { url: string | null; directory: DirectoryConfiguration | null } {
   const url = resolver.is === "url" ? resolver.url : null;

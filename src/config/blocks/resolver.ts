@@ -10,7 +10,7 @@ import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from ".
 import { callerTls, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
 
 /** Source of account JWTs: resolver_preload, or this URL followed by the account's public key. */
-export type Resolver = { readonly is: "memory" } | { readonly is: "url"; readonly url: string };
+export type WrittenResolver = { readonly is: "memory" } | { readonly is: "url"; readonly url: string };
 
 /** Values of `type` in a `resolver` block. */
 type ResolverType = "memory" | "full" | "cache";
@@ -30,7 +30,7 @@ const URL_CALL = /^url\(\s*(["']?)(.*)\1\s*\)$/i;
 
 function resolver() {
   const note = { wants: "a resolver", example: "MEMORY" };
-  return scalar(["string"], note, (value): Parsed<Resolver> => {
+  return scalar(["string"], note, (value): Parsed<WrittenResolver> => {
     const written = value.trim();
     if (/^mem(ory)?$/i.test(written)) return { value: { is: "memory" } };
     const url = urlOf(URL_CALL.exec(written)?.[2]?.trim() ?? written);

@@ -222,24 +222,24 @@ export const CLIENT_TLS = block(
 );
 
 /** TLS options for outbound HTTPS connections. */
-export function callerTls(whom: "proxy" | "resolver") {
-  const options = whom === "proxy" ? {} : ({ restart: true } as const);
+export function callerTls(peer: "proxy" | "resolver") {
+  const options = peer === "proxy" ? {} : ({ restart: true } as const);
   return {
     cert_file: key(
-      text(FILE, `${whom}-cert.pem`),
-      `PEM file with the certificate chain for a ${whom} that requires a client certificate.`,
+      text(FILE, `${peer}-cert.pem`),
+      `PEM file with the certificate chain for a ${peer} that requires a client certificate.`,
       { ...options, needs: "key_file" },
     ),
-    key_file: key(text(FILE, `${whom}-key.pem`), "PEM file with the private key of cert_file.", {
+    key_file: key(text(FILE, `${peer}-key.pem`), "PEM file with the private key of cert_file.", {
       ...options,
       needs: "cert_file",
     }),
     ca_file: key(
-      text(FILE, `${whom}-ca.pem`),
-      `PEM file with the CA certificates that verify the ${whom} (default: the system's CA certificates).`,
+      text(FILE, `${peer}-ca.pem`),
+      `PEM file with the CA certificates that verify the ${peer} (default: the system's CA certificates).`,
       options,
     ),
-    insecure: key(flag(), `Does not verify the certificate of the ${whom}. For tests only.`, {
+    insecure: key(flag(), `Does not verify the certificate of the ${peer}. For tests only.`, {
       default: false,
       ...options,
     }),
@@ -261,14 +261,14 @@ export function checkCertificate(
   }
 }
 
-interface ListenerTls extends ChosenTls {
+interface CheckedListenerTls extends ChosenTls {
   readonly verify: boolean;
   readonly verify_and_map: boolean;
   readonly pinned_certs?: readonly string[] | undefined;
 }
 
 /** Checks the tls block of a listener, where client certificates are requested only with `verify`. */
-export function checkListenerTls(tls: ListenerTls, path: Path, places: Places): void {
+export function checkListenerTls(tls: CheckedListenerTls, path: Path, places: Places): void {
   checkChoices(tls, path, places);
   if (places.isMissing([...path, "cert_file"]) && places.isMissing([...path, "key_file"])) {
     places.onValue(path, "a listener with TLS requires a certificate; write cert_file and key_file");
@@ -280,7 +280,7 @@ export function checkListenerTls(tls: ListenerTls, path: Path, places: Places): 
   );
 }
 
-interface TlsSettings extends ChosenTls {
+interface WrittenTls extends ChosenTls {
   readonly cert_file?: string | undefined;
   readonly key_file?: string | undefined;
   readonly ca_file?: string | undefined;
@@ -289,13 +289,13 @@ interface TlsSettings extends ChosenTls {
   readonly pinned_certs?: readonly string[] | undefined;
 }
 
-interface ListenerTlsSettings extends Omit<TlsSettings, "insecure"> {
+interface WrittenListenerTls extends Omit<WrittenTls, "insecure"> {
   readonly verify: boolean;
   readonly verify_and_map: boolean;
 }
 
 /** File names are as written, relative to the working directory at start. */
-export function buildTls(tls: TlsSettings) {
+export function buildTls(tls: WrittenTls) {
   return {
     certFile: tls.cert_file ?? null,
     keyFile: tls.key_file ?? null,
@@ -313,7 +313,7 @@ export function buildTls(tls: TlsSettings) {
 export type TlsConfiguration = ReturnType<typeof buildTls>;
 
 /** `verify`: a client certificate is required. */
-export function buildListenerTls(tls: ListenerTlsSettings) {
+export function buildListenerTls(tls: WrittenListenerTls) {
   const verify = tls.verify || tls.verify_and_map;
   return { ...buildTls({ ...tls, insecure: false }), verify, verifyAndMap: tls.verify_and_map };
 }

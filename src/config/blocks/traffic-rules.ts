@@ -7,10 +7,10 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import {
   destinationsOf,
+  type ExportKind,
   type ExportSettings,
   exportFor,
   type ImportSettings,
-  type Kind,
   localForm,
   type MappingsSettings,
   subjectCovers,
@@ -219,7 +219,7 @@ function checkCycles(written: readonly WrittenTraffic[], places: Places): void {
   }
 }
 
-function edgesOf(imports: readonly ImportSettings[], kind: Kind): Edge[] {
+function edgesOf(imports: readonly ImportSettings[], kind: ExportKind): Edge[] {
   return imports.flatMap((each) => {
     const { account: exporter, subject } = each[kind] ?? {};
     if (exporter === undefined || subject === undefined) return [];
@@ -228,7 +228,7 @@ function edgesOf(imports: readonly ImportSettings[], kind: Kind): Edge[] {
 }
 
 function isCycle(
-  kind: Kind,
+  kind: ExportKind,
   graph: Graph,
   exported: ReadonlyMap<string, readonly string[]>,
   account: string,

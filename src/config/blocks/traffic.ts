@@ -125,7 +125,7 @@ export type MappingsSettings = ValueOf<typeof MAPPINGS>;
 /** Default time to wait for a response. Source: nats-server 2.15, const.go. */
 const THRESHOLD_MILLIS = 120_000;
 
-export type Kind = "stream" | "service";
+export type ExportKind = "stream" | "service";
 
 /** The exports, imports and mappings of one account as written. */
 export interface WrittenTraffic {
@@ -160,7 +160,7 @@ export function writtenTraffic(settings: Settings): WrittenTraffic[] {
  */
 export function exportFor(
   exports: readonly ExportSettings[],
-  kind: Kind,
+  kind: ExportKind,
   subject: string,
   importer: string,
 ): ExportSettings | "private" | "none" {

@@ -5,7 +5,7 @@ import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { admitsGuests, calledBy, isOperated, writtenUsers } from "../blocks/users.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import { isLoopback, isPublic, isReachable, type Listener } from "../listeners.ts";
+import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../listeners.ts";
 import { formatAddress } from "../schema/address.ts";
 import { othersOf } from "./links.ts";
 import type { Linted } from "./lint.ts";
@@ -76,7 +76,9 @@ function lintNoAuthUser(linted: Linted): void {
 }
 
 /** For each listener, the text of the warning and the block whose absence disables TLS. */
-const CLEAR: Readonly<Record<Listener["is"], { who: string; block: string | null; write: string } | null>> = {
+const CLEAR: Readonly<
+  Record<ConfiguredListener["is"], { who: string; block: string | null; write: string } | null>
+> = {
   clients: { who: "clients send passwords and messages", block: null, write: "write tls" },
   gateways: { who: "gateways send passwords and messages", block: "gateway", write: "write gateway.tls" },
   leafs: { who: "leaf nodes send passwords and messages", block: "leafnodes", write: "write leafnodes.tls" },

@@ -7,7 +7,7 @@ import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remot
 import { rulesOf } from "../blocks/gateway-subjects.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import type { Path, Places } from "../finding.ts";
-import { isLoopback, isPublic, isReachable, type Listener } from "../listeners.ts";
+import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../listeners.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
 import type { Linted } from "./lint.ts";
 
@@ -126,7 +126,11 @@ export function lintSelfConnections({ settings: { gateway, leafnodes }, listener
   }
 }
 
-function lintOwnGateway(gateway: GatewaySettings, listeners: readonly Listener[], places: Places): void {
+function lintOwnGateway(
+  gateway: GatewaySettings,
+  listeners: readonly ConfiguredListener[],
+  places: Places,
+): void {
   const { name, gateways = [] } = gateway;
   if (name === undefined) return;
   const others = othersOf(gateway);
@@ -156,7 +160,7 @@ function lintOwnGateway(gateway: GatewaySettings, listeners: readonly Listener[]
 }
 
 /** Returns the addresses of our listeners in the form of `key`; listeners with a dynamic port are omitted. */
-function addressesOf(listeners: readonly Listener[], is: Listener["is"]): Set<string> {
+function addressesOf(listeners: readonly ConfiguredListener[], is: ConfiguredListener["is"]): Set<string> {
   const own = new Set<string>();
   for (const listener of listeners) {
     if (listener.is !== is) continue;

@@ -2,7 +2,7 @@
 
 import type { Settings } from "../config.ts";
 import type { Danger, Places } from "../finding.ts";
-import { type Listener, listenersOf } from "../listeners.ts";
+import { type ConfiguredListener, listenersOf } from "../listeners.ts";
 import {
   lintClearText,
   lintNoCredentials,
@@ -24,7 +24,7 @@ import {
 /** What every check is given. */
 export interface Linted {
   readonly settings: Settings;
-  readonly listeners: readonly Listener[];
+  readonly listeners: readonly ConfiguredListener[];
   readonly places: Places;
 }
 

@@ -1,13 +1,13 @@
 // A cursor over text in nats-server's configuration syntax, with line numbers and comments. Source:
 // nats-server 2.15 conf/lex.go.
 
-import type { Place } from "../finding.ts";
+import type { FilePlace } from "../finding.ts";
 import { type Commented, ConfFault } from "./tree.ts";
 
 /** Returned by `peek` at the end of the text. */
 export const END = -1;
 
-export class Cursor {
+export class ConfCursor {
   at = 0;
   #line = 1;
   #lineFrom = 0;
@@ -37,7 +37,7 @@ export class Cursor {
   /**
    * Returns the place of an offset. Fast for increasing offsets; a smaller one scans again from the start.
    */
-  place(offset = this.at): Place {
+  place(offset = this.at): FilePlace {
     if (offset < this.#lineFrom) this.#goTo(1, 0);
     while (this.#lineEnd >= 0 && this.#lineEnd < offset) this.#goTo(this.#line + 1, this.#lineEnd + 1);
     return { file: this.file, line: this.#line, column: offset - this.#lineFrom + 1 };

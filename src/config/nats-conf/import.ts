@@ -13,7 +13,7 @@ import {
 } from "../finding.ts";
 import { readWritten } from "../read.ts";
 import { knownKey, reportOtherKey, unsupportedKey } from "../schema/key-names.ts";
-import { alternative, type Block, type Kind, readScalar, scalar } from "../schema/schema.ts";
+import { alternative, type BlockKind, readScalar, scalar, type ValueKind } from "../schema/schema.ts";
 import type { Environment } from "../schema/written.ts";
 import { valueOfVariable } from "../schema/yaml.ts";
 import { restrictsAccess } from "./guards.ts";
@@ -41,7 +41,7 @@ export function importNatsConf(text: string, source: ConfSource): Imported {
   document.commentBefore = commentText(head.length > 0 ? [first, "", ...head] : [first]);
   document.comment = commentText(notes.map((note) => ` ${formatFinding(note)}`));
   const yaml = document.toString({ lineWidth: 0, flowCollectionPadding: false });
-  const converted = (_map: ConfMap, _kind: Kind, path: Path) => printer.converted.get(formatPath(path))!;
+  const converted = (_map: ConfMap, _kind: ValueKind, path: Path) => printer.converted.get(formatPath(path))!;
   try {
     const { warnings } = readWritten((places) => writtenConf(root, places, converted), source);
     return { yaml, notes, findings: warnings, isUsable: !printer.hasGuard };
@@ -82,7 +82,7 @@ class YamlPrinter {
     return map;
   }
 
-  #node(value: ConfValue, kind: Kind, path: Path): Node {
+  #node(value: ConfValue, kind: ValueKind, path: Path): Node {
     const isScalar = value.is !== "map" && value.is !== "list";
     const variable = isScalar ? variableNode(value, kind, this.environment) : null;
     if (variable !== null) return variable;
@@ -96,7 +96,7 @@ class YamlPrinter {
   }
 
   /** A block stays even if all its keys are omitted: without `tls`, a listener would accept clear text. */
-  #map(value: ConfMap, kind: Kind, path: Path): YAMLMap<Scalar, Node> {
+  #map(value: ConfMap, kind: ValueKind, path: Path): YAMLMap<Scalar, Node> {
     const map = new YAMLMap<Scalar, Node>();
     const converted: ConfEntry[] = [];
     this.converted.set(formatPath(path), converted);
@@ -115,7 +115,7 @@ class YamlPrinter {
   }
 
   /** Reports a key that the block does not have, and returns whether the YAML must keep it. */
-  #keepsOtherKey(block: Block, { key, place, value }: ConfEntry, path: Path): boolean {
+  #keepsOtherKey(block: BlockKind, { key, place, value }: ConfEntry, path: Path): boolean {
     const entry = { key, place, value: writtenConf(value, this.notes) };
     const isError = reportOtherKey(block, entry, path, this.notes);
     if (!isError || !restrictsAccess(key, path, unsupportedKey(block, key) === null)) return false;
@@ -124,7 +124,7 @@ class YamlPrinter {
     return true;
   }
 
-  #list({ items }: ConfList, kind: Kind, path: Path): YAMLSeq {
+  #list({ items }: ConfList, kind: ValueKind, path: Path): YAMLSeq {
     const list = new YAMLSeq<Node>();
     let length = 0;
     for (const [at, item] of items.entries()) {
@@ -169,7 +169,7 @@ function spread(map: YAMLMap): void {
   }
 }
 
-function scalarNode(value: ConfScalar, kind: Kind): Scalar {
+function scalarNode(value: ConfScalar, kind: ValueKind): Scalar {
   const plain = plainOf(value);
   const isSuffixed = value.is === "integer" && /[a-z]$/i.test(value.source);
   if (isSuffixed && readsAlike(kind, value.source, plain)) return bare(value.source);
@@ -179,7 +179,7 @@ function scalarNode(value: ConfScalar, kind: Kind): Scalar {
 }
 
 /** Returns `$NAME` instead of the value, or null if YAML would read the variable as another value. */
-function variableNode(value: ConfScalar, kind: Kind, environment: Environment): Scalar | null {
+function variableNode(value: ConfScalar, kind: ValueKind, environment: Environment): Scalar | null {
   const name = value.variable;
   if (name === null || !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) return null;
   const found = valueOfVariable(name, kind, environment);
@@ -187,7 +187,7 @@ function variableNode(value: ConfScalar, kind: Kind, environment: Environment): 
   return bare(`$${name}`);
 }
 
-function readsAlike(kind: Kind, one: unknown, other: unknown): boolean {
+function readsAlike(kind: ValueKind, one: unknown, other: unknown): boolean {
   const [left, right] = [readScalar(kind, one), readScalar(kind, other)];
   // Two invalid values are only compared; the reader reports them.
   if ("problem" in left && "problem" in right) return one === other;
@@ -204,6 +204,6 @@ function bare(text: string): Scalar {
 const BOOLEAN_WORD = /^(y|n|yes|no|on|off)$/i;
 
 /** Without quotes, `$NAME` would be a variable. */
-function needsQuotes(text: string, { secret }: Kind): boolean {
+function needsQuotes(text: string, { secret }: ValueKind): boolean {
   return text.startsWith("$") || BOOLEAN_WORD.test(text) || Boolean(secret);
 }

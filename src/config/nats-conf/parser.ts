@@ -3,7 +3,7 @@
 // without a value, which nats-server misinterprets.
 
 import { ConfigurationError } from "../finding.ts";
-import { Cursor, END, isSpace, Remarks } from "./cursor.ts";
+import { ConfCursor, END, isSpace, Remarks } from "./cursor.ts";
 import {
   APOSTROPHE,
   BRACE,
@@ -43,7 +43,7 @@ import {
  */
 export function parseNatsConf(text: string, source: ConfSource): ConfFile {
   const session = new ConfSession(source);
-  const cursor = new Cursor(text, source.file);
+  const cursor = new ConfCursor(text, source.file);
   const parser = new ConfParser(cursor, session);
   try {
     const { entries } = parser.read();
@@ -67,12 +67,12 @@ interface Sized {
 /** The key under which the value of an environment variable is parsed. */
 const VARIABLE_KEY = "pk";
 
-type Scope = Map<string, { readonly entry: ConfEntry; readonly sized: Sized }>;
+type VariableScope = Map<string, { readonly entry: ConfEntry; readonly sized: Sized }>;
 
 /** A map that is being parsed. */
-interface Block {
+interface OpenMap {
   readonly entries: ConfEntry[];
-  readonly scope: Scope;
+  readonly scope: VariableScope;
   readonly remarks: Remarks;
   values: number;
   height: number;
@@ -80,20 +80,20 @@ interface Block {
 
 class ConfParser {
   /** Enclosing maps, outermost first; variables are looked up in them. */
-  readonly #blocks: Block[] = [];
+  readonly #blocks: OpenMap[] = [];
   /** Comments at the top of the file that belong to no key. */
   head: readonly string[] = [];
   #depth = 0;
 
   constructor(
-    readonly cursor: Cursor,
+    readonly cursor: ConfCursor,
     readonly session: ConfSession,
     /** The environment variable whose value is parsed; null for a file. */
     readonly variable: string | null = null,
   ) {}
 
   /** Parses the whole text. Throws ConfFault. */
-  read(): Block {
+  read(): OpenMap {
     const { cursor } = this;
     const nul = cursor.text.indexOf("\0");
     if (nul >= 0) throw cursor.fault("a NUL byte; a configuration is text", nul);
@@ -103,7 +103,7 @@ class ConfParser {
   }
 
   /** Reads top-level keys; `isBraced` if braces enclose all of them, as in JSON. */
-  #readTop(block: Block, isBraced: boolean): void {
+  #readTop(block: OpenMap, isBraced: boolean): void {
     const { cursor } = this;
     const start = cursor.at - 1;
     for (;;) {
@@ -189,7 +189,7 @@ class ConfParser {
   }
 
   /** Reads a key with its value, or an include. */
-  #readEntry(block: Block, isInMap: boolean): void {
+  #readEntry(block: OpenMap, isInMap: boolean): void {
     const { cursor } = this;
     const start = cursor.at;
     const place = cursor.place();
@@ -260,7 +260,7 @@ class ConfParser {
       throw cursor.fault(`the environment variable ${name} refers to itself`, start);
     if (session.variables.size >= VARIABLE_DEPTH_MAX) throw cursor.fault("too many nested variables", start);
     session.variables.add(name);
-    const parser = new ConfParser(new Cursor(`${VARIABLE_KEY}=${text}`, cursor.file), session, name);
+    const parser = new ConfParser(new ConfCursor(`${VARIABLE_KEY}=${text}`, cursor.file), session, name);
     try {
       const found = parser.readVariable();
       const place = cursor.place(start);
@@ -285,7 +285,7 @@ class ConfParser {
   }
 
   /** Adds the keys of another file at this place. That file cannot use the variables of this one. */
-  #include(block: Block, comments: readonly string[]): void {
+  #include(block: OpenMap, comments: readonly string[]): void {
     const { cursor, session } = this;
     cursor.skipBlanks();
     const start = cursor.at;
@@ -297,7 +297,7 @@ class ConfParser {
     const outcome = session.source.readFile(file);
     if ("problem" in outcome) throw cursor.fault(`the included file ${file}: ${outcome.problem}`, start);
     session.files.push(file);
-    const included = new ConfParser(new Cursor(outcome.text, file), session).read();
+    const included = new ConfParser(new ConfCursor(outcome.text, file), session).read();
     session.files.pop();
     if (this.#depth + included.height > DEPTH_MAX) throw cursor.fault("nested too deeply", start);
     const first = included.entries[0];
@@ -308,8 +308,8 @@ class ConfParser {
     block.height = Math.max(block.height, included.height);
   }
 
-  #open(): Block {
-    const block: Block = { entries: [], scope: new Map(), remarks: new Remarks(), values: 1, height: 0 };
+  #open(): OpenMap {
+    const block: OpenMap = { entries: [], scope: new Map(), remarks: new Remarks(), values: 1, height: 0 };
     this.#blocks.push(block);
     return block;
   }
@@ -320,7 +320,7 @@ class ConfParser {
   }
 }
 
-function add(block: Block, entry: ConfEntry, sized: Sized): void {
+function add(block: OpenMap, entry: ConfEntry, sized: Sized): void {
   block.entries.push(entry);
   block.scope.set(entry.key, { entry, sized });
   block.values += sized.values;

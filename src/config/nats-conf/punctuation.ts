@@ -1,6 +1,6 @@
 // The punctuation of nats-server's configuration syntax: what ends a key, a value and a file.
 
-import { type Cursor, END, isNewLine, isSpace, type Remarks } from "./cursor.ts";
+import { type ConfCursor, END, isNewLine, isSpace, type Remarks } from "./cursor.ts";
 
 export const [BRACE, BRACE_END, BRACKET, BRACKET_END] = [0x7b, 0x7d, 0x5b, 0x5d];
 
@@ -10,7 +10,7 @@ export const [EQUALS, COLON, COMMA] = [0x3d, 0x3a, 0x2c];
 
 const SEMICOLON = 0x3b;
 
-export function bareKey(cursor: Cursor): string {
+export function bareKey(cursor: ConfCursor): string {
   const start = cursor.at;
   for (let next = cursor.peek(); next !== END && !isSpace(next); next = cursor.peek()) {
     if (next === EQUALS || next === COLON) break;
@@ -21,7 +21,7 @@ export function bareKey(cursor: Cursor): string {
 }
 
 /** Reads the separator between a value and the next key. */
-export function endEntry(cursor: Cursor, remarks: Remarks, where: "top" | "braced" | "map"): void {
+export function endEntry(cursor: ConfCursor, remarks: Remarks, where: "top" | "braced" | "map"): void {
   for (;;) {
     cursor.skipBlanks();
     const next = cursor.peek();
@@ -43,7 +43,7 @@ export function endEntry(cursor: Cursor, remarks: Remarks, where: "top" | "brace
 }
 
 /** Reads the separator after an item of a list. */
-export function endItem(cursor: Cursor, remarks: Remarks): void {
+export function endItem(cursor: ConfCursor, remarks: Remarks): void {
   for (;;) {
     cursor.skipBlanks();
     const next = cursor.peek();
@@ -63,7 +63,7 @@ export function endItem(cursor: Cursor, remarks: Remarks): void {
 }
 
 /** Accepts one surplus closing brace at the end of a file, like nats-server. */
-export function isStrayEnd(cursor: Cursor): boolean {
+export function isStrayEnd(cursor: ConfCursor): boolean {
   if (cursor.peek() !== BRACE_END) return false;
   if (cursor.text.slice(cursor.at + 1).trim() === "") return true;
   throw cursor.fault("unmatched brace; remove it");

@@ -2,11 +2,11 @@
 // of included files. Follows nats-server's sometimes surprising rules for unquoted texts and numbers. Source:
 // nats-server 2.15 conf/lex.go and conf/parse.go.
 
-import { type Cursor, END, isBlank, isDigit, isNewLine } from "./cursor.ts";
+import { type ConfCursor, END, isBlank, isDigit, isNewLine } from "./cursor.ts";
 import type { ConfScalar } from "./tree.ts";
 
 /** A value, or the name of a variable. */
-type Written = ConfScalar | { readonly is: "reference"; readonly name: string };
+type ScalarOrReference = ConfScalar | { readonly is: "reference"; readonly name: string };
 
 const [QUOTE, APOSTROPHE, BACKSLASH, OPEN] = [0x22, 0x27, 0x5c, 0x28];
 
@@ -20,7 +20,7 @@ const IN_QUOTES = "write a text in quotes";
 const BCRYPT = "$2a$";
 
 /** Reads one value that is neither a list nor a map. `inList` affects only error messages. */
-export function readScalar(cursor: Cursor, inList: boolean): Written {
+export function readScalar(cursor: ConfCursor, inList: boolean): ScalarOrReference {
   const first = cursor.peek();
   if (first === QUOTE) return readQuoted(cursor);
   if (first === APOSTROPHE) return readVerbatim(cursor);
@@ -32,22 +32,22 @@ export function readScalar(cursor: Cursor, inList: boolean): Written {
 }
 
 /** Returns the length of the digit at the cursor in UTF-16 code units; 0 if there is none. */
-function digitAt(cursor: Cursor): number {
+function digitAt(cursor: ConfCursor): number {
   const point = cursor.text.codePointAt(cursor.at);
   if (point === undefined || !isDigit(point)) return 0;
   return point > 0xffff ? 2 : 1;
 }
 
-function skipDigits(cursor: Cursor): void {
+function skipDigits(cursor: ConfCursor): void {
   for (let units = digitAt(cursor); units > 0; units = digitAt(cursor)) cursor.at += units;
 }
 
-function text(cursor: Cursor, start: number, value: string): ConfScalar {
+function text(cursor: ConfCursor, start: number, value: string): ConfScalar {
   return { is: "text", value, place: cursor.place(start), variable: null };
 }
 
 /** Single quotes: no escapes, and new lines are part of the text. */
-function readVerbatim(cursor: Cursor): ConfScalar {
+function readVerbatim(cursor: ConfCursor): ConfScalar {
   const start = cursor.at;
   const end = cursor.text.indexOf("'", start + 1);
   if (end < 0) throw cursor.fault("the text is not closed; write ' at its end", start);
@@ -55,7 +55,7 @@ function readVerbatim(cursor: Cursor): ConfScalar {
   return text(cursor, start, cursor.text.slice(start + 1, end));
 }
 
-function readQuoted(cursor: Cursor): ConfScalar {
+function readQuoted(cursor: ConfCursor): ConfScalar {
   const start = cursor.at;
   const parts = new Parts(cursor, start + 1);
   cursor.at += 1;
@@ -72,7 +72,7 @@ function readQuoted(cursor: Cursor): ConfScalar {
 }
 
 /** Reads a text in parentheses; it ends at a closing parenthesis that is alone on its line. */
-function readBlock(cursor: Cursor): ConfScalar {
+function readBlock(cursor: ConfCursor): ConfScalar {
   const start = cursor.at;
   const source = cursor.text;
   for (let from = start; ; ) {
@@ -88,7 +88,7 @@ function readBlock(cursor: Cursor): ConfScalar {
 }
 
 /** Reads an unquoted text from `start`; everything between `start` and the cursor belongs to it. */
-function readBare(cursor: Cursor, start: number): Written {
+function readBare(cursor: ConfCursor, start: number): ScalarOrReference {
   const parts = new Parts(cursor, start);
   const isFresh = cursor.at === start;
   for (;;) {
@@ -123,7 +123,7 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
   ...{ false: false, off: false, no: false },
 };
 
-function bareValue(cursor: Cursor, start: number, parts: Parts, isFresh: boolean): Written {
+function bareValue(cursor: ConfCursor, start: number, parts: Parts, isFresh: boolean): ScalarOrReference {
   const value = parts.value();
   if (parts.hasEscapes || !isFresh) return text(cursor, start, value);
   const lower = value.toLowerCase();
@@ -134,7 +134,7 @@ function bareValue(cursor: Cursor, start: number, parts: Parts, isFresh: boolean
   return { is: "reference", name: value.slice(1) };
 }
 
-function readNegative(cursor: Cursor): Written {
+function readNegative(cursor: ConfCursor): ScalarOrReference {
   const start = cursor.at;
   cursor.at += 1;
   if (digitAt(cursor) === 0) {
@@ -145,7 +145,7 @@ function readNegative(cursor: Cursor): Written {
   return isSuffix(cursor.peek()) ? readSuffixed(cursor, start) : integer(cursor, start);
 }
 
-function readNumber(cursor: Cursor, inList: boolean): Written {
+function readNumber(cursor: ConfCursor, inList: boolean): ScalarOrReference {
   const start = cursor.at;
   skipDigits(cursor);
   const next = cursor.peek();
@@ -166,7 +166,7 @@ function isSuffix(code: number): boolean {
 }
 
 /** Characters after digits and a suffix turn the whole value into a text. */
-function readSuffixed(cursor: Cursor, start: number): Written {
+function readSuffixed(cursor: ConfCursor, start: number): ScalarOrReference {
   do cursor.at += 1;
   while (/^[bi]$/i.test(cursor.text.charAt(cursor.at)));
   return endsNumber(cursor.peek()) ? integer(cursor, start) : readBare(cursor, start);
@@ -176,7 +176,7 @@ const POWERS = "kmgtpe";
 
 const INTEGER = /^(-?[0-9]+)(?:([kmgtpe])(b|i|ib)?)?$/i;
 
-function integer(cursor: Cursor, start: number): ConfScalar {
+function integer(cursor: ConfCursor, start: number): ConfScalar {
   const source = cursor.text.slice(start, cursor.at);
   const match = INTEGER.exec(source);
   if (match === null) {
@@ -193,7 +193,7 @@ function integer(cursor: Cursor, start: number): ConfScalar {
 }
 
 /** Reads the fraction after the dot; a second dot makes the value an address. */
-function readFloat(cursor: Cursor, start: number): ConfScalar {
+function readFloat(cursor: ConfCursor, start: number): ConfScalar {
   cursor.at += 1;
   if (digitAt(cursor) === 0) {
     throw cursor.fault(`expected a digit after the dot, not ${cursor.near()}; ${IN_QUOTES}`);
@@ -205,7 +205,7 @@ function readFloat(cursor: Cursor, start: number): ConfScalar {
   return text(cursor, start, cursor.text.slice(start, cursor.at));
 }
 
-function float(cursor: Cursor, start: number): ConfScalar {
+function float(cursor: ConfCursor, start: number): ConfScalar {
   const source = cursor.text.slice(start, cursor.at);
   const value = /^[-.0-9]+$/.test(source) ? Number(source) : Number.NaN;
   if (!Number.isFinite(value)) throw cursor.fault("not a number, or one that is too large", start);
@@ -215,7 +215,7 @@ function float(cursor: Cursor, start: number): ConfScalar {
 const DATE = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)Z/;
 
 /** A number that contains a minus must be a date. */
-function readDate(cursor: Cursor, start: number): ConfScalar {
+function readDate(cursor: ConfCursor, start: number): ConfScalar {
   const match = DATE.exec(cursor.text.slice(start, start + "2024-05-04T18:53:41Z".length));
   if (match === null || !isValidTime(match.slice(1).map(Number))) {
     throw cursor.fault(`not a date such as 2024-05-04T18:53:41Z; ${IN_QUOTES}`, start);
@@ -241,7 +241,7 @@ class Parts {
   #bytesFrom = 0;
 
   constructor(
-    readonly cursor: Cursor,
+    readonly cursor: ConfCursor,
     private from: number,
   ) {}
 
@@ -294,7 +294,7 @@ class Parts {
 }
 
 /** Reads the file name after `include`. */
-export function readIncludeName(cursor: Cursor): string {
+export function readIncludeName(cursor: ConfCursor): string {
   const first = cursor.peek();
   if (first === QUOTE || first === APOSTROPHE) return readBetweenQuotes(cursor);
   if (first === END || isNewLine(first) || "[{(-\\0123456789".includes(cursor.text.charAt(cursor.at))) {
@@ -311,7 +311,7 @@ export function readIncludeName(cursor: Cursor): string {
 }
 
 /** Reads a quoted text without escapes; it may contain new lines. */
-export function readBetweenQuotes(cursor: Cursor): string {
+export function readBetweenQuotes(cursor: ConfCursor): string {
   const quote = cursor.text.charAt(cursor.at);
   const end = cursor.text.indexOf(quote, cursor.at + 1);
   if (end < 0) throw cursor.fault(`the name is not closed; write ${quote} at its end`);

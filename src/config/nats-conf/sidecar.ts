@@ -33,7 +33,7 @@ interface PlainMap {
   readonly [key: string]: Plain | undefined;
 }
 
-interface Link {
+interface SidecarLogin {
   readonly account: string;
   readonly user: string;
   readonly password: string;
@@ -66,7 +66,7 @@ function accountsOf(conf: PlainMap): string[] {
   return others.length === 0 || conf["authorization"] !== undefined ? [GLOBAL_ACCOUNT, ...others] : others;
 }
 
-function yamlOf(conf: PlainMap, links: readonly Link[]): string {
+function yamlOf(conf: PlainMap, links: readonly SidecarLogin[]): string {
   const gateway = mapOf(conf["gateway"]);
   const cluster = clusterOf(conf);
   const name = `${cluster}-gw-1`;
@@ -101,7 +101,7 @@ function yamlOf(conf: PlainMap, links: readonly Link[]): string {
   return head + stringify(document, { lineWidth: 0, flowCollectionPadding: false });
 }
 
-function confOf(conf: PlainMap, links: readonly Link[]): string {
+function confOf(conf: PlainMap, links: readonly SidecarLogin[]): string {
   const users = links.map(
     ({ account, user, password }) =>
       `      { user: "${user}", password: "${password}", account: "${account}" }`,

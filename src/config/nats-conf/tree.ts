@@ -1,10 +1,10 @@
 // The parsed form of a nats-server configuration, and the limits of parsing one.
 
-import type { Finding, Place } from "../finding.ts";
+import type { FilePlace, Finding } from "../finding.ts";
 import type { Environment, FileText } from "../schema/written.ts";
 
 interface Placed {
-  readonly place: Place;
+  readonly place: FilePlace;
   /** The environment variable that the value came from; null: none. */
   readonly variable: string | null;
 }
@@ -67,7 +67,7 @@ export interface ConfItem extends Commented {
 
 export interface ConfEntry extends Commented {
   readonly key: string;
-  readonly place: Place;
+  readonly place: FilePlace;
   readonly value: ConfValue;
   /** The entry is used as a variable by a later `$NAME`, so its name may be unknown to the schema. */
   isVariable: boolean;
@@ -83,7 +83,7 @@ export interface ConfFile {
 /** A syntax error and its place; the parser throws nothing else, and `parseNatsConf` catches it. */
 export class ConfFault extends Error {
   constructor(
-    readonly place: Place,
+    readonly place: FilePlace,
     message: string,
   ) {
     super(message);

@@ -2,15 +2,15 @@
 // name counts, a key may only define a variable, 0 means the default, and listeners use all addresses.
 
 import type { Path, Places } from "../finding.ts";
-import { type Loaded, readWritten, type Source } from "../read.ts";
+import { type ConfigurationSource, type Loaded, readWritten } from "../read.ts";
 import { knownKey } from "../schema/key-names.ts";
-import { accepts, alternative, type Block, type Kind } from "../schema/schema.ts";
+import { accepts, alternative, type BlockKind, type ValueKind } from "../schema/schema.ts";
 import type { WrittenValue } from "../schema/written.ts";
 import { parseNatsConf } from "./parser.ts";
 import type { ConfEntry, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
 
 /** Reads a nats-server configuration. Throws ConfigurationError with all findings if one is an error. */
-export function readNatsConf(text: string, source: Source & ConfSource): Loaded {
+export function readNatsConf(text: string, source: ConfigurationSource & ConfSource): Loaded {
   const { root } = parseNatsConf(text, source);
   return readWritten((places) => writtenConf(root, places), source);
 }
@@ -41,7 +41,7 @@ export function plainOf(value: ConfScalar): string | number | boolean {
 }
 
 /** Returns the entries of a map as nats-server understands them, and warns of repeated keys. */
-export function entriesOf(map: ConfMap, kind: Kind, path: Path, places: Places): readonly ConfEntry[] {
+export function entriesOf(map: ConfMap, kind: ValueKind, path: Path, places: Places): readonly ConfEntry[] {
   if (kind.is !== "block") {
     // In a table such as `accounts`, a single value that is used as a variable is not an entry.
     const isEntry = ({ isVariable, value: { is } }: ConfEntry) =>
@@ -77,7 +77,7 @@ function lastOfEach(
 }
 
 /** Reports whether the value is a zero that the key does not accept, although it accepts numbers. */
-function meansDefault({ key, value }: ConfEntry, block: Block): boolean {
+function meansDefault({ key, value }: ConfEntry, block: BlockKind): boolean {
   if ((value.is !== "integer" && value.is !== "float") || Number(value.value) !== 0) return false;
   const kind = knownKey(block, key)?.kind;
   return kind !== undefined && !accepts(kind, 0) && accepts(kind, 1_000);
@@ -89,7 +89,7 @@ const EVERYWHERE = "0.0.0.0";
 const REMARK = [" nats-server listens on all addresses by default; here this must be configured."];
 
 /** Returns the entries of a block with a listener, with nats-server's default address written out. */
-function withHost({ entries, place: ofMap }: ConfMap, block: Block): readonly ConfEntry[] {
+function withHost({ entries, place: ofMap }: ConfMap, block: BlockKind): readonly ConfEntry[] {
   const indexOf = (name: string): number =>
     entries.findIndex(({ key }) => knownKey(block, key)?.name === name);
   if (indexOf("host") >= 0) return entries;

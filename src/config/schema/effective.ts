@@ -1,7 +1,7 @@
 // The effective configuration, with defaults and flags, under the keys of the file and without secrets.
 
 import { SETTINGS, type Settings } from "../config.ts";
-import { alternativeOf, type Kind } from "./schema.ts";
+import { alternativeOf, type ValueKind } from "./schema.ts";
 
 const HIDDEN = "***";
 
@@ -19,13 +19,14 @@ export function withoutSecrets(text: string): string {
   return text.replace(SECRETS, HIDDEN);
 }
 
-function shown(value: unknown, kind: Kind): unknown {
+function shown(value: unknown, kind: ValueKind): unknown {
   if (value === undefined || value === null) return value;
   const { secret, unit } = kind;
   const chosen = alternativeOf(kind, value);
   if (chosen.is === "list" && Array.isArray(value)) return value.map((entry) => shown(entry, chosen.entry));
   if (chosen.is === "table" || chosen.is === "block") {
-    const kindOf = (name: string): Kind => (chosen.is === "table" ? chosen.entry : chosen.keys[name]!.kind);
+    const kindOf = (name: string): ValueKind =>
+      chosen.is === "table" ? chosen.entry : chosen.keys[name]!.kind;
     return Object.fromEntries(
       Object.entries(value).map(([name, inner]) => [name, shown(inner, kindOf(name))]),
     );

@@ -1,7 +1,7 @@
 // The configuration schema as JSON Schema, for editors and documentation.
 
 import { SETTINGS } from "../config.ts";
-import type { Block, Key, Kind } from "./schema.ts";
+import type { BlockKind, Key, ValueKind } from "./schema.ts";
 
 type Json = Record<string, unknown>;
 
@@ -19,7 +19,7 @@ export function toJsonSchema(): Json {
 }
 
 /** `at` is the JSON pointer of the result. */
-function jsonOf(kind: Kind, at: string): Json {
+function jsonOf(kind: ValueKind, at: string): Json {
   if (kind.is === "block") return jsonOfBlock(kind, at);
   if (kind.is === "list") return { type: "array", items: jsonOf(kind.entry, `${at}/items`) };
   if (kind.is === "choice") return { anyOf: kind.of.map((one, i) => jsonOf(one, `${at}/anyOf/${i}`)) };
@@ -34,7 +34,7 @@ function jsonOf(kind: Kind, at: string): Json {
   return type === "string" ? { type } : { anyOf: [{ type }, VARIABLE] };
 }
 
-function jsonOfBlock({ keys, unsupported }: Block, at: string): Json {
+function jsonOfBlock({ keys, unsupported }: BlockKind, at: string): Json {
   const properties: Json = {};
   const patterns: Json = {};
   for (const [name, { off, isIgnored }] of Object.entries(unsupported)) {

@@ -3,7 +3,7 @@
 import type { Path, Places } from "../finding.ts";
 import { flag, text } from "./kinds.ts";
 import { nearest } from "./nearest.ts";
-import type { Block, Kind, Unsupported } from "./schema.ts";
+import type { BlockKind, Unsupported, ValueKind } from "./schema.ts";
 import type { WrittenEntry } from "./written.ts";
 
 /** The end of a key that names the file of a secret: `password_file` instead of `password`. */
@@ -15,13 +15,13 @@ export interface KnownKey {
   /** The name in the schema. */
   readonly name: string;
   /** The kind of the written value. */
-  readonly kind: Kind;
+  readonly kind: ValueKind;
   /** The written value names a file, which holds the value of the key. */
   readonly isInFile: boolean;
 }
 
 /** Accepts aliases, any case, and `_file` after the name of a secret. Null: the block has no such key. */
-export function knownKey({ keys, names }: Block, written: string): KnownKey | null {
+export function knownKey({ keys, names }: BlockKind, written: string): KnownKey | null {
   const lower = written.toLowerCase();
   const name = names.get(lower);
   if (name !== undefined) return { name, kind: keys[name]!.kind, isInFile: false };
@@ -31,7 +31,7 @@ export function knownKey({ keys, names }: Block, written: string): KnownKey | nu
 }
 
 /** Null: the name is no unsupported key of this block. */
-export function unsupportedKey({ unsupported }: Block, written: string): Unsupported | null {
+export function unsupportedKey({ unsupported }: BlockKind, written: string): Unsupported | null {
   const lower = written.toLowerCase();
   return Object.hasOwn(unsupported, lower) ? unsupported[lower]! : null;
 }
@@ -40,7 +40,7 @@ export function unsupportedKey({ unsupported }: Block, written: string): Unsuppo
  * Records the finding for an entry that is no key of the block at `path`, unless its value asks for what
  * Isthmus does anyway. Returns whether the finding is an error.
  */
-export function reportOtherKey(block: Block, entry: WrittenEntry, path: Path, places: Places): boolean {
+export function reportOtherKey(block: BlockKind, entry: WrittenEntry, path: Path, places: Places): boolean {
   const here = [...path, entry.key];
   const unsupported = unsupportedKey(block, entry.key);
   if (unsupported === null) {
@@ -65,7 +65,7 @@ function disables({ key, value }: WrittenEntry, path: Path): boolean {
   return opened?.is === "scalar" && opened.value === false;
 }
 
-function reportUnknown(block: Block, { key, place }: WrittenEntry, path: Path, places: Places): void {
+function reportUnknown(block: BlockKind, { key, place }: WrittenEntry, path: Path, places: Places): void {
   // The search for a similar key is slow, and a finding that is only counted needs none.
   if (places.isFull) return places.at(place, path, "unknown key");
   const allowed = Object.keys(block.keys);

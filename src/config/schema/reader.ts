@@ -2,17 +2,17 @@
 // gets a finding and is replaced by its default or omitted, so that the other values can still be checked.
 
 import { isDeepStrictEqual } from "node:util";
-import type { Path, Place, Places } from "../finding.ts";
+import type { FilePlace, Path, Places } from "../finding.ts";
 import { type KnownKey, knownKey, reportOtherKey } from "./key-names.ts";
 import { nameProblem } from "./kinds.ts";
 import {
   alternative,
-  type Block,
+  type BlockKind,
   defaultOf,
-  type Kind,
   OTHER_KIND,
   readScalar,
-  type Scalar,
+  type ScalarKind,
+  type ValueKind,
 } from "./schema.ts";
 import type {
   Environment,
@@ -39,24 +39,24 @@ export class SettingsReader {
   ) {}
 
   /** Returns the typed settings. If `places` has errors afterwards, they are only fit for further checks. */
-  read<T>(schema: Block<T>, root: WrittenValue): T {
+  read<T>(schema: BlockKind<T>, root: WrittenValue): T {
     return this.#member(schema, root, root.place, []) as T;
   }
 
   /** Reads the whole file or an entry of a table. These may be empty if they are blocks: `ORDERS:`. */
-  #member(kind: Kind, written: WrittenValue, key: Place, path: Path): unknown {
+  #member(kind: ValueKind, written: WrittenValue, key: FilePlace, path: Path): unknown {
     const opened = this.#open(kind, written, key, path);
     if (kind.is !== "block") return this.#value(kind, opened, path);
     const isEmpty = opened?.is === "scalar" && opened.value === null;
     return (isEmpty ? undefined : this.#value(kind, opened, path)) ?? this.#block(kind, [], path);
   }
 
-  #open(kind: Kind, written: WrittenValue, key: Place, path: Path): OpenedValue | null {
+  #open(kind: ValueKind, written: WrittenValue, key: FilePlace, path: Path): OpenedValue | null {
     this.places.set(path, { key, value: written.place, origin: null });
     return written.open(kind, path);
   }
 
-  #value(expected: Kind, opened: OpenedValue | null, path: Path): unknown {
+  #value(expected: ValueKind, opened: OpenedValue | null, path: Path): unknown {
     if (opened === null) return this.places.markBroken(path);
     const kind = alternative(expected, opened.is);
     if (kind.is === "scalar" && opened.is === "scalar") return this.#scalar(kind, opened, path);
@@ -68,7 +68,7 @@ export class SettingsReader {
     return "value" in outcome ? outcome.value : this.#refuse(kind, opened, outcome.problem, path);
   }
 
-  #block(block: Block, entries: readonly WrittenEntry[], path: Path): unknown {
+  #block(block: BlockKind, entries: readonly WrittenEntry[], path: Path): unknown {
     const seen = new Map<string, WrittenEntry>();
     const values = new Map<string, unknown>();
     for (const entry of entries) {
@@ -96,12 +96,12 @@ export class SettingsReader {
     return settings;
   }
 
-  #key({ keys }: Block, { name, kind, isInFile }: KnownKey, entry: WrittenEntry, path: Path): unknown {
+  #key({ keys }: BlockKind, { name, kind, isInFile }: KnownKey, entry: WrittenEntry, path: Path): unknown {
     const opened = this.#open(kind, entry.value, entry.place, path);
     return this.#value(keys[name]!.kind, isInFile && opened ? this.#secretIn(opened, path) : opened, path);
   }
 
-  #table(kind: Kind, entries: readonly WrittenEntry[], path: Path): unknown {
+  #table(kind: ValueKind, entries: readonly WrittenEntry[], path: Path): unknown {
     const seen = new Map<string, WrittenEntry>();
     const table: Record<string, unknown> = {};
     for (const entry of entries) {
@@ -130,7 +130,7 @@ export class SettingsReader {
   }
 
   /** Replaces invalid blocks by empty ones, so that later entries keep their index; omits invalid scalars. */
-  #list(kind: Kind, items: readonly WrittenValue[], path: Path): unknown {
+  #list(kind: ValueKind, items: readonly WrittenValue[], path: Path): unknown {
     const list: unknown[] = [];
     for (const [at, item] of items.entries()) {
       const here = [...path, at];
@@ -141,7 +141,7 @@ export class SettingsReader {
     return list;
   }
 
-  #scalar(kind: Scalar, written: OpenedScalar, path: Path): unknown {
+  #scalar(kind: ScalarKind, written: OpenedScalar, path: Path): unknown {
     const opened = kind.secret === "in URL" ? this.#withVariables(written, path) : written;
     if (opened === null) return this.places.markBroken(path);
     if (opened.origin !== null) this.places.set(path, { ...this.places.get(path)!, origin: opened.origin });
@@ -152,7 +152,7 @@ export class SettingsReader {
     return outcome.value;
   }
 
-  #refuse(kind: Kind, opened: OpenedValue, problem: string, path: Path): undefined {
+  #refuse(kind: ValueKind, opened: OpenedValue, problem: string, path: Path): undefined {
     this.places.onValue(path, wrongValue(kind, opened, problem), "error", { allowed: [kind.wants] });
     this.places.markBroken(path);
   }

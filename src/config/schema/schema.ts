@@ -42,27 +42,27 @@ interface WrittenTypes {
 type WrittenType = keyof WrittenTypes;
 
 /** A single value. `read` converts a value of one of the `types`, or returns what is wrong with it. */
-export interface Scalar<T = unknown> extends Typed<T> {
+export interface ScalarKind<T = unknown> extends Typed<T> {
   readonly is: "scalar";
   readonly types: readonly WrittenType[];
   readonly read: (value: never) => Parsed<T>;
 }
 
-interface List<T = unknown> extends Typed<T> {
+interface ListKind<T = unknown> extends Typed<T> {
   readonly is: "list";
-  readonly entry: Kind;
+  readonly entry: ValueKind;
   /** Tells entries apart in the plan of a reload, without secrets. Absent: the list changes as a whole. */
   readonly nameOf?: ((entry: never) => string) | undefined;
 }
 
 /** A map whose keys are chosen by the user, such as names of accounts. */
-interface Table<T = unknown> extends Typed<T> {
+interface TableKind<T = unknown> extends Typed<T> {
   readonly is: "table";
-  readonly entry: Kind;
+  readonly entry: ValueKind;
 }
 
 /** A map with known keys. */
-export interface Block<T = unknown, K extends Keys = Keys> extends Typed<T> {
+export interface BlockKind<T = unknown, K extends Keys = Keys> extends Typed<T> {
   readonly is: "block";
   readonly keys: K;
   readonly unsupported: UnsupportedKeys;
@@ -71,12 +71,17 @@ export interface Block<T = unknown, K extends Keys = Keys> extends Typed<T> {
 }
 
 /** A value that may be written in several forms: at most one scalar, one list and one map. */
-interface Choice<T = unknown> extends Typed<T> {
+interface ChoiceKind<T = unknown> extends Typed<T> {
   readonly is: "choice";
-  readonly of: readonly Kind[];
+  readonly of: readonly ValueKind[];
 }
 
-export type Kind<T = unknown> = Scalar<T> | List<T> | Table<T> | Block<T> | Choice<T>;
+export type ValueKind<T = unknown> =
+  | ScalarKind<T>
+  | ListKind<T>
+  | TableKind<T>
+  | BlockKind<T>
+  | ChoiceKind<T>;
 
 /** What a reload does with a changed key. A key without any of these has those of the key around it. */
 export interface ReloadRule {
@@ -108,7 +113,7 @@ interface KeyOptions extends ReloadRule {
 }
 
 export interface Key<T = unknown> extends KeyOptions {
-  readonly kind: Kind<T>;
+  readonly kind: ValueKind<T>;
   /** One line in the present tense that ends with a full stop. */
   readonly help: string;
 }
@@ -150,7 +155,7 @@ export type ValuesOf<K extends Keys> = {
 };
 
 export function key<T, const O extends KeyOptions>(
-  kind: Kind<T>,
+  kind: ValueKind<T>,
   help: string,
   options: O = {} as O,
 ): Key<T> & O {
@@ -158,7 +163,7 @@ export function key<T, const O extends KeyOptions>(
 }
 
 /** A map that accepts only these keys. */
-export function block<K extends Keys>(keys: K, unsupported: UnsupportedKeys = {}): Block<ValuesOf<K>, K> {
+export function block<K extends Keys>(keys: K, unsupported: UnsupportedKeys = {}): BlockKind<ValuesOf<K>, K> {
   const names = new Map<string, string>();
   for (const [name, { aliases = [] }] of Object.entries(keys)) {
     names.set(name, name);
@@ -171,21 +176,21 @@ export function scalar<W extends WrittenType, T>(
   types: readonly W[],
   note: KindNote,
   read: (value: WrittenTypes[W]) => Parsed<T>,
-): Scalar<T> {
+): ScalarKind<T> {
   return { is: "scalar", types, read, ...note };
 }
 
 export function list<T>(
-  entry: Kind<T>,
+  entry: ValueKind<T>,
   wants: string,
   example: string,
   nameOf?: (entry: T) => string,
-): List<T[]> {
+): ListKind<T[]> {
   return { is: "list", entry, wants, example, nameOf };
 }
 
 /** A list, or a single value that stands for a list of one. */
-export function listOrOne<T>(one: Scalar<T>, wants: string, example: string): Choice<T[]> {
+export function listOrOne<T>(one: ScalarKind<T>, wants: string, example: string): ChoiceKind<T[]> {
   const read = (value: never): Parsed<T[]> => {
     const outcome = one.read(value);
     return "value" in outcome ? { value: [outcome.value] } : outcome;
@@ -194,24 +199,24 @@ export function listOrOne<T>(one: Scalar<T>, wants: string, example: string): Ch
   return choice([{ ...note, read }, list(one, wants, example)], { wants, example });
 }
 
-export function table<T>(entry: Kind<T>, note: KindNote): Table<Record<string, T>> {
+export function table<T>(entry: ValueKind<T>, note: KindNote): TableKind<Record<string, T>> {
   return { is: "table", entry, ...note };
 }
 
-export function choice<K extends Kind>(of: readonly K[], note: KindNote): Choice<ValueOf<K>> {
+export function choice<K extends ValueKind>(of: readonly K[], note: KindNote): ChoiceKind<ValueOf<K>> {
   return { is: "choice", of, ...note };
 }
 
 type Form = "scalar" | "list" | "map";
 
 /** Returns the option of a choice that has this form, or the kind itself if there is none. */
-export function alternative(kind: Kind, form: Form): Kind {
+export function alternative(kind: ValueKind, form: Form): ValueKind {
   if (kind.is !== "choice") return kind;
   return kind.of.find(({ is }) => (is === "block" || is === "table" ? "map" : is) === form) ?? kind;
 }
 
 /** The same for a value that has been read. */
-export function alternativeOf(kind: Kind, value: unknown): Kind {
+export function alternativeOf(kind: ValueKind, value: unknown): ValueKind {
   if (Array.isArray(value)) return alternative(kind, "list");
   if (typeof value !== "object" || value === null) return alternative(kind, "scalar");
   const map = alternative(kind, "map");
@@ -226,7 +231,7 @@ export function alternativeOf(kind: Kind, value: unknown): Kind {
 export const OTHER_KIND = "of another kind";
 
 /** Converts a single value. A kind without single values accepts none. */
-export function readScalar(kind: Kind, value: unknown): Parsed<unknown> {
+export function readScalar(kind: ValueKind, value: unknown): Parsed<unknown> {
   const one = alternative(kind, "scalar");
   if (one.is !== "scalar" || value === null || Array.isArray(value)) return { problem: OTHER_KIND };
   const isNumber = typeof value !== "number" || Number.isFinite(value);
@@ -235,12 +240,12 @@ export function readScalar(kind: Kind, value: unknown): Parsed<unknown> {
 }
 
 /** Reports whether this single value is valid. */
-export function accepts(kind: Kind, value: unknown): boolean {
+export function accepts(kind: ValueKind, value: unknown): boolean {
   return "value" in readScalar(kind, value);
 }
 
 /** Converts the default of a key, which is a single value or a list of them. */
-export function defaultOf(kind: Kind, written: unknown): unknown {
+export function defaultOf(kind: ValueKind, written: unknown): unknown {
   if (written === undefined) return undefined;
   if (kind.is === "list") return (written as readonly unknown[]).map((one) => defaultOf(kind.entry, one));
   const outcome = readScalar(kind, written);

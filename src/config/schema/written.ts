@@ -1,13 +1,13 @@
 // A configuration as it is written, in any syntax. A syntax only opens its values, one level at a time;
 // `reader.ts` does everything else. Values that the schema does not ask for are never opened.
 
-import type { Path, Place } from "../finding.ts";
-import type { Kind } from "./schema.ts";
+import type { FilePlace, Path } from "../finding.ts";
+import type { ValueKind } from "./schema.ts";
 
 export interface WrittenValue {
-  readonly place: Place;
+  readonly place: FilePlace;
   /** `kind` is what the schema expects at `path`. Returns null after it has recorded an error. */
-  open(kind: Kind, path: Path): OpenedValue | null;
+  open(kind: ValueKind, path: Path): OpenedValue | null;
 }
 
 export type OpenedValue =
@@ -28,7 +28,7 @@ export interface OpenedScalar {
 export interface WrittenEntry {
   readonly key: string;
   /** The place of the key. */
-  readonly place: Place;
+  readonly place: FilePlace;
   readonly value: WrittenValue;
 }
 

@@ -1,7 +1,7 @@
 // Describes an invalid value and what to write instead, without quoting secrets.
 
 import { withoutSecrets } from "./effective.ts";
-import { accepts, type Kind, OTHER_KIND } from "./schema.ts";
+import { accepts, OTHER_KIND, type ValueKind } from "./schema.ts";
 import type { OpenedScalar, OpenedValue } from "./written.ts";
 
 /** Maximum length of a value quoted in a finding. Unit: characters. */
@@ -11,7 +11,7 @@ const SHOWN_MAX = 60;
 const PLAIN_URL = /^([a-z+-]+:\/\/[\w.-]+|[\w.-]+:\d{4,5})$|^[a-z+-]+:\/\/[\w.-]+:\d{4,5}$/i;
 
 /** Returns the message of the finding. `problem` is what the kind has against the value. */
-export function wrongValue(kind: Kind, opened: OpenedValue, problem: string): string {
+export function wrongValue(kind: ValueKind, opened: OpenedValue, problem: string): string {
   if (opened.is !== "scalar") {
     const got = opened.is === "list" ? "a list" : "a block of keys";
     return `expected ${kind.wants}, got ${got}; write ${kind.example}`;
@@ -33,7 +33,7 @@ function described({ value }: OpenedScalar, got: string | null): string {
 }
 
 /** Returns a value as quoted in findings, or null if it is or may contain a secret. */
-function quoted({ secret = false }: Kind, { value, source, origin }: OpenedScalar): string | null {
+function quoted({ secret = false }: ValueKind, { value, source, origin }: OpenedScalar): string | null {
   const isUrl = secret === "in URL" && typeof value === "string" && PLAIN_URL.test(value);
   if ((secret && !isUrl) || origin !== null) return null;
   const text = typeof value === "string" ? JSON.stringify(value) : source;
@@ -42,7 +42,7 @@ function quoted({ secret = false }: Kind, { value, source, origin }: OpenedScala
 }
 
 /** Suggests what to write: the corrected value if it is known and no secret, else an example. */
-function instead(kind: Kind, opened: OpenedScalar): string {
+function instead(kind: ValueKind, opened: OpenedScalar): string {
   const { value, source } = opened;
   if (kind.secret || value === null || quoted(kind, opened) === null) return kind.example;
   if (typeof value !== "string") return accepts(kind, "text") ? JSON.stringify(source) : kind.example;

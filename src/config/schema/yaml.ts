@@ -15,8 +15,8 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import type { Path, Place, Places } from "../finding.ts";
-import { accepts, type Kind } from "./schema.ts";
+import type { FilePlace, Path, Places } from "../finding.ts";
+import { accepts, type ValueKind } from "./schema.ts";
 import type { Environment, OpenedScalar, OpenedValue, WrittenEntry, WrittenValue } from "./written.ts";
 
 /** Maximum number of values that YAML aliases may add, so that a small file cannot expand to gigabytes. */
@@ -74,13 +74,13 @@ class YamlFile {
   }
 
   /** An empty value has no place of its own and gets `near`. `isAliased`: an alias led to this node. */
-  #written(node: unknown, near: Place, isAliased: boolean): WrittenValue {
+  #written(node: unknown, near: FilePlace, isAliased: boolean): WrittenValue {
     const isEmpty = !isNode(node) || (isScalar(node) && node.value === null && !node.source);
     if (isEmpty) return { place: near, open: () => NO_VALUE };
     return { place: this.#placeOf(node), open: (kind, path) => this.#open(node, kind, path, isAliased) };
   }
 
-  #open(node: Node, kind: Kind, path: Path, isAliased: boolean): OpenedValue | null {
+  #open(node: Node, kind: ValueKind, path: Path, isAliased: boolean): OpenedValue | null {
     if (isScalar(node)) return this.#scalar(node, kind, path);
     if (isAlias(node)) {
       const target = this.#targets.get(node);
@@ -113,7 +113,7 @@ class YamlFile {
     return entries;
   }
 
-  #scalar(node: Scalar, kind: Kind, path: Path): OpenedScalar | null {
+  #scalar(node: Scalar, kind: ValueKind, path: Path): OpenedScalar | null {
     const { value, type, source = "" } = node;
     if (type !== "PLAIN" || !isVariable(source)) return { is: "scalar", value, source, origin: null };
     const name = source.slice(1);
@@ -128,11 +128,11 @@ class YamlFile {
     return null;
   }
 
-  #placeOf(node: Node): Place {
+  #placeOf(node: Node): FilePlace {
     return this.#place(node.range?.[0] ?? 0);
   }
 
-  #place(offset: number): Place {
+  #place(offset: number): FilePlace {
     const { line, col } = this.#lines.linePos(offset);
     return { file: this.places.file, line: Math.max(1, line), column: Math.max(1, col) };
   }
@@ -175,7 +175,7 @@ function isVariable(text: string): boolean {
  */
 export function valueOfVariable(
   name: string,
-  kind: Kind,
+  kind: ValueKind,
   environment: Environment,
 ): { readonly value: unknown } | null {
   const text = Object.hasOwn(environment, name) ? environment[name] : undefined;
