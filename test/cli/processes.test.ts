@@ -92,6 +92,17 @@ test("a killed server starts again and joins the other one, which keeps running"
   await until("each has a route", async () => (await shown("routes")) === "1 1");
 });
 
+test("a monitoring answer of 15 MB arrives whole, and ends no server", async () => {
+  const ids = await shown("server_id");
+  write({ max_payload: 4_096, accounts: Array.from({ length: 20_000 }, (_, at) => `A${at}`) });
+  starter.signal("SIGHUP");
+  await until("both have reloaded", async () => (await shown("max_payload")) === "4096 4096", START_MILLIS);
+  write();
+  const answer = await fetch(`http://127.0.0.1:${http_port}/accstatz?unused=1`);
+  const { account_statz } = (await answer.json()) as { account_statz: unknown[] };
+  expect([account_statz.length, await shown("server_id")]).toEqual([20_002, ids]);
+});
+
 test("SIGTERM stops all servers before the starter ends", async () => {
   expect(running()).toHaveLength(3);
   expect(await starter.stop()).toBe(0);
