@@ -190,7 +190,8 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
       };
       const socket = dialTls(options, () => {
         const name = String(socket.getPeerCertificate().subject.CN);
-        // With TLS 1.3, a refusal arrives after the handshake.
+        // With TLS 1.3, a refusal arrives after the handshake, and perhaps behind an -ERR.
+        socket.resume();
         const timer = setTimeout(() => over(name), 200);
         socket.on("close", () => {
           clearTimeout(timer);

@@ -1,9 +1,12 @@
 // A nats-server as spoke of the appliance: TLS after INFO, before it, and either; and refused connections.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
 import { TlsContext } from "../../src/net/tls/context.ts";
 import type { TlsOptions } from "../../src/net/tls/options.ts";
 import { Authority, whyNoCertificates } from "../support/certificates.ts";
@@ -183,6 +186,20 @@ describe.skipIf(why !== undefined)(`leafs of our listener ${why ?? ""}`.trim(), 
         tls: { ...asRemote(theirs.tls("spoke")), ca_file: ours.certificate },
       });
       await expectRefused(rig.core, /error: .*(CERTIFICATE|certificate)/);
+    });
+
+    test("with the reason if its certificate is refused, and what it sends reaches no session", async () => {
+      const clear = connect(open({ verify: true }, false), "127.0.0.1");
+      await once(clear, "data");
+      const { cert, key } = await tlsOf(theirs.tls("eager"));
+      const socket = connectTls({ socket: clear, cert: cert!, key: key!, rejectUnauthorized: false });
+      socket.write('CONNECT {"name":"S"}\r\n');
+      const [answer] = await once(socket, "data");
+      expect(`${answer}`).toBe(
+        "-ERR 'Your certificate is refused: unable to verify the first certificate'\r\n",
+      );
+      await once(socket, "close");
+      await expectRefused(rig.core, /unable to verify/);
     });
 
     test("if its certificate is not pinned", async () => {
