@@ -35,6 +35,7 @@ export class Bridge {
   readonly #inbox: string;
   #hasJoined = false;
   #hasMetBridge = false;
+  #hasAsked = false;
   #clearChecks = 0;
   #loggedReason = "";
 
@@ -82,6 +83,7 @@ export class Bridge {
     if (reason !== null && reason !== this.#loggedReason)
       world.log.info(`Bridge waits: ${reason}`, { kind: "route" });
     this.#loggedReason = reason ?? "";
+    this.#hasAsked = this.#members.length > 0;
     for (const { serverId } of this.#members)
       system.publish(`$SYS.REQ.SERVER.${serverId}.ROUTEZ`, "", `${this.#inbox}.${serverId}`);
   }
@@ -90,7 +92,8 @@ export class Bridge {
     const { older } = this;
     if (older !== undefined) return `bridge "${older.serverName}" is older`;
     if (this.#members.length === 0) return "it has no route to the cluster";
-    if (this.#hasMetBridge && this.#routesOf.size === 0) return this.#noAnswer;
+    // A single bridge also works without answers.
+    if (this.#hasMetBridge && this.#hasAsked && this.#routesOf.size === 0) return this.#noAnswer;
     const listed = [...this.#routesOf.values()].flat();
     const unknown = listed.find((id) => id !== this.#serverId && !this.#hasRoute(id));
     if (unknown === undefined) return null;
@@ -117,7 +120,7 @@ export class Bridge {
   #waitAgain(why: string, now: Millis): void {
     const { remotes, sessions, world } = this.core;
     if (this.isActive) world.log.warn(`Bridge is no longer active: ${why}`, { kind: "route" });
-    this.isActive = this.#hasJoined = false;
+    this.isActive = this.#hasJoined = this.#hasAsked = false;
     this.#clearChecks = 0;
     this.deadline = now + CHECK_MILLIS;
     remotes?.stop();
