@@ -24,7 +24,7 @@ export interface InboundAccount {
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
   readonly transitions: Transitions;
-  /** The queue group as whose interest ours is sent too, during a hand-over; 0: none. */
+  /** During a hand-over, we also send each of our subjects under this queue group; 0: none. */
   group: number;
   /** The lines of this group are being removed. */
   leavesGroup: boolean;
