@@ -84,6 +84,8 @@ function burstOf(
   };
 }
 
+/** Logins do not time out while the load is prepared. */
+const PATIENT = { authorization: { timeout: 20 } };
 const S2: ServerSetup = { leafnodes: { compression: "s2_best" } };
 
 export const WORK: readonly PeerWork[] = [
@@ -130,7 +132,7 @@ export const WORK: readonly PeerWork[] = [
     bound: "other threads; 4,096 wait, addresses take turns",
     async prepare(start, count) {
       const password = await Bun.password.hash("right", { algorithm: "bcrypt", cost: 4 });
-      const keys = { accounts: { A: { users: [{ user: LOGIN.user, password }] } } };
+      const keys = { accounts: { A: { users: [{ user: LOGIN.user, password }] } }, ...PATIENT };
       const peers = await start({ keys, watcher: { ...LOGIN, pass: "right" } });
       const all = await many(count, () => peers.greeted());
       return () => {
@@ -149,7 +151,7 @@ export const WORK: readonly PeerWork[] = [
         parseCredentials(await operator.credentials(await operator.account(name), name, { nats }))!;
       const { jwt, seed } = await userOf("load");
       const watcher = { jwt: (await userOf("other", { bearer_token: true })).jwt };
-      const keys = { ...operator.config(), accounts: undefined, authorization: { timeout: 20 } };
+      const keys = { ...operator.config(), accounts: undefined, ...PATIENT };
       const peers = await start({ keys, watcher });
       const all = await many(count, () => peers.greeted());
       const signatures = all.map(({ tail }) => signNonce(seed, /"nonce":"(.*?)"/.exec(tail)![1]!));
@@ -288,7 +290,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "one WebSocket message inflates to 60 MB",
     amount: [60, "MB"],
-    bound: "not divided: 64 MiB; 32 KiB before the login",
+    bound: `${INPUT}, in steps of 4 KiB; 32 KiB before the login`,
     prepare: burstOf(
       1,
       (peers) => peers.webSocket(),

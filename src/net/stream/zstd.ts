@@ -3,6 +3,7 @@
 
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
 import { assert } from "../../lib/assert.ts";
+import type { ZlibCodec } from "../zlib-codec.ts";
 import { PIECE_BYTES_MAX } from "./frame.ts";
 
 /** Maximum plain bytes of a piece. Compressed they fit in a frame, even if they cannot be compressed. */
@@ -15,30 +16,9 @@ const WINDOW_LOG = 20;
 const TABLE_LOG = 18;
 const TABLE_LEVEL = 5;
 
-/** The synchronous part of Bun's zlib streams, which their types do not show. */
-interface Handle {
-  writeSync(
-    flush: number,
-    input: Uint8Array,
-    from: number,
-    length: number,
-    out: Uint8Array,
-    outFrom: number,
-    outLength: number,
-  ): void;
-  onerror: (message: string) => void;
-}
-
-interface Codec {
-  readonly _handle: Handle;
-  /** Bytes of room left in the output, and bytes of the input that were not read. */
-  readonly _writeState: Uint32Array;
-  close(): void;
-}
-
 /** Compresses the pieces of one context. */
 export class ZstdEncoder {
-  readonly #codec: Codec;
+  readonly #codec: ZlibCodec;
   readonly #out = new Uint8Array(PIECE_BYTES_MAX);
 
   /** `level`: 1 to 19. */
@@ -50,7 +30,7 @@ export class ZstdEncoder {
       [ZSTD_c_windowLog]: WINDOW_LOG,
       ...(level >= TABLE_LEVEL ? tables : {}),
     };
-    this.#codec = createZstdCompress({ params }) as unknown as Codec;
+    this.#codec = createZstdCompress({ params }) as unknown as ZlibCodec;
   }
 
   /** Returns the compressed piece, which the decoder can read without the next one. Valid until the next
@@ -70,14 +50,14 @@ export class ZstdEncoder {
 
 /** Reads the pieces of one context. */
 export class ZstdDecoder {
-  readonly #codec: Codec;
+  readonly #codec: ZlibCodec;
   /** One byte more than allowed, to notice too many. */
   readonly #out = new Uint8Array(PLAIN_BYTES_MAX + 1);
   #isBroken = false;
 
   constructor() {
     const params = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG };
-    this.#codec = createZstdDecompress({ params }) as unknown as Codec;
+    this.#codec = createZstdDecompress({ params }) as unknown as ZlibCodec;
     this.#codec._handle.onerror = () => {
       this.#isBroken = true;
     };

@@ -2,10 +2,7 @@
 // uncompressed payload is passed on as it arrives, without buffering; compressed messages are inflated each
 // on its own. Source: RFC 6455, RFC 7692, leafnode.md §15.
 
-import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
-import { grown } from "../../lib/grown.ts";
-
-const NOTHING = new Uint8Array(0);
+import { deflated, INFLATE_STEP_BYTES, Inflater } from "./deflate.ts";
 
 const FINAL = 0x80;
 const COMPRESSED = 0x40;
@@ -30,7 +27,7 @@ export interface FrameEvents {
   close(): void;
   /** Maximum size of a compressed message, before and after inflating. */
   messageBytesMax(): number;
-  /** Called after each frame; false: the next one must wait. */
+  /** Called after each frame and each step of inflating; false: the next one must wait. */
   mayContinue(): boolean;
 }
 
@@ -47,12 +44,10 @@ export class FrameReader {
   #at = 0;
   /** A message has begun and is not complete. */
   #isOpen = false;
-  #isCompressed = false;
-  /** What has arrived of a compressed message: the first `#packedBytes` bytes. */
-  #compressed = NOTHING;
-  #compressedBytes = 0;
+  /** For the current message; null if it is not compressed. */
+  #inflater: Inflater | null = null;
   readonly #control = new Uint8Array(CONTROL_BYTES_MAX);
-  /** Bytes at the end of the last chunk that must be passed to feed() again, because goesOn() was false. */
+  /** Bytes at the end of the last chunk that must be passed to feed() again, because of mayContinue(). */
   unread = 0;
 
   constructor(
@@ -73,7 +68,8 @@ export class FrameReader {
         if (fault !== null) return fault;
         if (this.#left > 0) continue;
       }
-      const to = Math.min(chunk.length, at + this.#left);
+      const step = this.#inflater === null ? this.#left : Math.min(this.#left, INFLATE_STEP_BYTES);
+      const to = Math.min(chunk.length, at + step);
       const piece = chunk.subarray(at, to);
       unmask(piece, this.#mask, this.#at);
       this.#left -= piece.length;
@@ -81,7 +77,7 @@ export class FrameReader {
       if (fault !== null) return fault;
       this.#at += piece.length;
       at = to;
-      if (this.#left > 0 || this.events.mayContinue()) continue;
+      if ((this.#left > 0 && at === chunk.length) || this.events.mayContinue()) continue;
       this.unread = chunk.length - at;
       break;
     }
@@ -118,7 +114,7 @@ export class FrameReader {
     if (opcode > Opcode.Binary) return "unknown frame type";
     if (this.#isOpen !== (opcode === Opcode.Continuation))
       return "new message before the end of the previous one";
-    if (!this.#isOpen) this.#isCompressed = isCompressed;
+    if (!this.#isOpen) this.#inflater = isCompressed ? new Inflater() : null;
     this.#isOpen = !this.#isFinal;
     return null;
   }
@@ -137,27 +133,18 @@ export class FrameReader {
       if (this.#left === 0) this.#controlled(this.#control.subarray(0, this.#at + piece.length));
       return null;
     }
-    if (!this.#isCompressed) {
+    const inflater = this.#inflater;
+    if (inflater === null) {
       if (piece.length > 0) this.events.data(piece);
       return null;
     }
     const bytesMax = this.events.messageBytesMax();
-    const start = this.#compressedBytes;
-    const end = start + piece.length;
-    if (end > bytesMax) return "compressed message is too long";
-    const isWhole = this.#isFinal && this.#left === 0;
-    if (!isWhole) {
-      // One buffer: a list of pieces would grow with the number of frames, which may be empty.
-      if (end > this.#compressed.length) this.#compressed = grown(this.#compressed, end);
-      this.#compressed.set(piece, start);
-      this.#compressedBytes = end;
-      return null;
-    }
-    const plain = inflated([this.#compressed.subarray(0, start), piece], bytesMax);
-    this.#compressed = NOTHING;
-    this.#compressedBytes = 0;
+    if (inflater.inBytes + piece.length > bytesMax) return "compressed message is too long";
+    const isLast = this.#isFinal && this.#left === 0;
+    if (isLast) this.#inflater = null;
+    const plain = inflater.add(piece, isLast, bytesMax);
     if (plain === null) return "compressed message is invalid or too long";
-    this.events.data(plain);
+    if (plain.length > 0) this.events.data(plain);
     return null;
   }
 
@@ -210,34 +197,4 @@ function unmask(piece: Uint8Array, mask: Uint8Array, at: number): void {
     i += count * 4;
   }
   for (; i < length; i++) piece[i]! ^= mask[(at + i) & 3]!;
-}
-
-/** The bytes that the sender leaves out, and an empty block that ends the stream. */
-const TAIL = Uint8Array.of(0, 0, 0xff, 0xff, 1, 0, 0, 0xff, 0xff);
-
-/** The part of the tail that a sender leaves out. */
-const FLUSH_BYTES = 4;
-
-/** Maximum compression ratio of deflate. */
-const RATIO_MAX = 1_032;
-
-/** The fastest, as in nats-server. */
-const LEVEL = 1;
-
-/** Inflates a permessage-deflate message. Its size is limited before that, since 64 KB can become 64 MB.
- *  null: the data is invalid or inflates to more than `bytesMax`. */
-function inflated(parts: readonly Uint8Array[], bytesMax: number): Uint8Array | null {
-  const message = Buffer.concat([...parts, TAIL]);
-  try {
-    // The bounded function is much slower.
-    if (message.length * RATIO_MAX <= bytesMax) return Bun.inflateSync(message, { windowBits: -15 });
-    return inflateRawSync(message, { maxOutputLength: bytesMax });
-  } catch {
-    return null;
-  }
-}
-
-function deflated(message: Uint8Array): Uint8Array {
-  const whole = deflateRawSync(message, { level: LEVEL, finishFlush: constants.Z_SYNC_FLUSH });
-  return whole.subarray(0, -FLUSH_BYTES);
 }

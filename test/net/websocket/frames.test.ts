@@ -131,3 +131,31 @@ test("empty frames of a compressed message use no memory", () => {
   Bun.gc(true);
   expect(heapStats().objectCount - before).toBeLessThan(10_000);
 });
+
+test("a large compressed message is inflated in steps, between which the reader can stop", () => {
+  const plain = Buffer.alloc(30_000_000, "0123456789");
+  const steps: Buffer[] = [];
+  const data = (piece: Uint8Array) => void steps.push(Buffer.from(piece));
+  const events = { data, ping() {}, close() {}, messageBytesMax: () => 2 ** 26, mayContinue: () => false };
+  const reader = new FrameReader(true, events);
+  for (let rest = masked(0xc2, compressed(plain)); rest.length > 0; ) {
+    const before = steps.length;
+    expect(reader.feed(rest)).toBeNull();
+    expect(Buffer.concat(steps.slice(before)).length).toBeLessThan(9_000_000);
+    rest = rest.subarray(rest.length - reader.unread);
+  }
+  expect(Buffer.concat(steps).equals(plain)).toBe(true);
+});
+
+test("large compressed messages may end with a final block, but not be cut off, damaged or too long", () => {
+  const plain = Buffer.from(Array.from({ length: 5_000 }, (_, i) => Math.sin(i)).join());
+  const both = Buffer.concat([masked(0xc2, deflateRawSync(plain)), masked(0xc2, compressed(plain))]);
+  for (const cut of [999, both.length]) expect(read(both, cut, 2 ** 26).stream).toBe(`${plain}${plain}`);
+  const invalid = [
+    compressed(plain).subarray(0, 20_000),
+    Buffer.alloc(9_000, 0xff),
+    compressed(Buffer.alloc(2 ** 23 + 1)),
+  ];
+  for (const payload of invalid)
+    expect(read(masked(0xc2, payload), 999, 2 ** 23).fault).toBe("compressed message is invalid or too long");
+});
