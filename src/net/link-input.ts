@@ -70,7 +70,10 @@ export abstract class LinkInput {
       return this.#defer(chunk);
     // A login is one line, but a slow one, and thousands may come together.
     const isLogin = this.isStranger && chunk.length <= UNKNOWN_LINE_BYTES;
-    if (isLogin && this.inputBudget?.isSpent) return this.#defer(chunk);
+    if (isLogin && this.inputBudget?.isSpent) {
+      session.isLoginQueued = this.clock.now() < session.deadline;
+      return this.#defer(chunk);
+    }
     const rest = this.#decode(session, chunk);
     if (rest > 0) this.#defer(chunk.subarray(-rest));
     // Decoding takes time even if it completes no line.
@@ -117,6 +120,7 @@ export abstract class LinkInput {
     if (session.isLowPriority) this.#read(session, IDLE_READ_MILLIS, isEnough);
     else this.#read(session, Math.max(IDLE_READ_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
     if (this.unreadBytes > 0) return;
+    session.isLoginQueued &&= Boolean(session.stream?.request);
     this.#clear(session.isLowPriority);
     if (this.closeReason !== null) return this.close(this.closeReason);
     this.transport.resume?.();
@@ -187,6 +191,8 @@ export abstract class LinkInput {
    *  have no limit, because they do not look at it. */
   #deferRest(session: Session): void {
     this.#linesLeft = session.linesLeft;
+    // The login goes on with the stream, which a flush begins.
+    if (session.stream?.request && session.egress.dirty) session.isLoginQueued = true;
     session.linesLeft = Number.POSITIVE_INFINITY;
     if (this.#linesLeft > 0) return;
     if (session.unread !== null) this.#plainInput.unshift(session.unread);

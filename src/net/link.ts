@@ -128,6 +128,7 @@ export class Link extends LinkInput {
     const waits = egress.pendingBytes > 0;
     if (!waits || isAway) session.blockedSince = NEVER;
     else if (progress || session.blockedSince === NEVER) session.blockedSince = now;
+    session.isLoginQueued &&= this.hasDeferredInput || this.isOutputQueued;
     session.flushed(now);
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
     else if (egress.pendingBytes > 0 || this.hasDeferredInput) return;

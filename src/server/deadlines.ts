@@ -30,7 +30,7 @@ export function tickAll(core: Core, now: Millis, dialAll: () => void): void {
   attempt(dialAll);
   for (const session of core.sessions.values()) {
     try {
-      if (session.deadline <= now) session.tick(now);
+      if (session.deadline <= now && !session.isLoginQueued) session.tick(now);
       session.observeOutput(now);
       if (now - session.blockedSince >= writeDeadlineOf(core.options, session)) session.closeBlocked();
     } catch (error) {

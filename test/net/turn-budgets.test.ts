@@ -145,6 +145,21 @@ test("logins wait for a turn that has time, and their streams miss nothing", () 
   expect(leafs.filter(({ isPaused }) => isPaused).length).toBe(0);
 });
 
+test("a login that arrived in time does not time out while it waits for its turn", () => {
+  const hub = new SlowServer();
+  const leafs = Array.from({ length: 40 }, () => hub.slowWrites(hub.slowLines(hub.leaf())));
+  const chatty = hub.leaf();
+  for (const leaf of leafs) leaf.send(hub.streamLogin("PING\r\n"));
+  hub.server.now += 3_000;
+  chatty.send("PING\r\n");
+  hub.server.core.tick(hub.server.now);
+  expect(chatty.session.closing).toBe("Authentication Timeout");
+  while (hub.driver.turn()) hub.server.core.tick(hub.server.now);
+  expect(leafs.filter(({ session }) => session.closing === null && !session.isUnauthenticated).length).toBe(
+    40,
+  );
+});
+
 test("at most 100 connections keep much input for later before they log in", () => {
   const hub = new SlowServer();
   const strangers = Array.from({ length: 103 }, () => hub.stranger());

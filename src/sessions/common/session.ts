@@ -93,6 +93,8 @@ export abstract class Session {
   readonly isLowPriority: boolean = false;
   /** How many more lines are read now. Only a caller that looks at `unread` and `undecoded` may set it. */
   linesLeft = Number.POSITIVE_INFINITY;
+  /** The login arrived in time and waits for its turn, so it does not time out. Set by the driver. */
+  isLoginQueued = false;
   /** Asked after each line while `linesLeft` is set; true ends the reading in the same way. */
   isOutOfTime = (): boolean => false;
   /** Whether more input may be decoded now. */
