@@ -18,7 +18,7 @@ const VERSION = 3;
 /** Bits of the key for the kind of source. */
 const SOURCE_BITS = 2;
 
-/** @hot Values of type T by (account, source, subject). */
+/** Values of type T by (account, source, subject). */
 export class InterestCache<T> {
   readonly #meta: Int32Array;
   readonly #subjects: Uint8Array;
@@ -43,7 +43,7 @@ export class InterestCache<T> {
     this.#longMask = Math.min(slots, LONG_SLOTS) / WAYS - 1;
   }
 
-  /** Returns the value; undefined if there is none or it is outdated. */
+  /** @hot Returns the value; undefined if there is none or it is outdated. */
   find(
     account: number,
     source: number,
@@ -100,7 +100,7 @@ export class InterestCache<T> {
     for (const value of this.#values) if (value !== undefined) visit(value);
   }
 
-  /** Returns the first way of the set for a subject with this hash and length. */
+  /** @hot Returns the first way of the set for a subject with this hash and length. */
   #first(hash: number, length: number): number {
     return (mix(hash) & (length > LONG_BYTES ? this.#longMask : this.#mask)) * WAYS;
   }
@@ -118,6 +118,7 @@ export class InterestCache<T> {
     return first + this.#turn;
   }
 
+  /** @hot */
   #holds(slot: number, buf: Uint8Array, from: number, to: number): boolean {
     if (to - from > INLINE_BYTES) return rangeEquals(buf, from, to, this.#long[slot]!);
     const subjects = this.#subjects;

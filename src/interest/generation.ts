@@ -12,7 +12,7 @@ const SUBJECT_COUNTERS = 16_384;
 /** The index of the topology's counter; no account has this number. */
 const TOPOLOGY = 0;
 
-/** @hot Counters for accounts, for subjects, and one for the topology: which gateways exist, and their order.
+/** Counters for accounts, for subjects, and one for the topology: which gateways exist, and their order.
  *  A cached result depends on one of each. */
 export class Generations {
   /** Number of changes to all literal subjects. */
@@ -30,7 +30,7 @@ export class Generations {
     return this.accounts[TOPOLOGY]!;
   }
 
-  /** Returns the version of results for one subject of an account. The hash includes the account. */
+  /** @hot Returns the version of results for one subject of an account. The hash includes the account. */
   ofSubject(account: number, hash: number): number {
     return (this.of(account) + this.topology + this.subjects[this.counterOf(hash)]!) | 0;
   }

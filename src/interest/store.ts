@@ -102,7 +102,7 @@ export class InterestStore extends InterestRecords {
     return this.memory.code.add(account, length, key, owner, tag, weight, once);
   }
 
-  /** @hot Returns lines `RS+ account subject` for the next nodes of a cursor, for the account with this name.
+  /** Returns lines `RS+ account subject` for the next nodes of a cursor, for the account with this name.
    *  Only nodes with interest without a queue count, in classes whose bits are set. The result has about
    *  `room` bytes; it is shorter if the cursor is done or had to skip very many nodes. It is valid until the
    *  next call of the store. */
@@ -250,8 +250,9 @@ export class MatchList {
   ids = new Int32Array(64);
   length = 0;
 
-  /** @hot Appends source[from, from + count). Allocates only if the list has never been this long. */
+  /** @hot Appends source[from, from + count). */
   append(source: Int32Array, from: number, count: number): void {
+    // Allocates only if the list has never been this long.
     if (this.length + count > this.ids.length) this.ids = grown(this.ids, this.length + count);
     const { ids, length } = this;
     for (let i = 0; i < count; i++) ids[length + i] = source[from + i]!;

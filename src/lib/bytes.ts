@@ -56,7 +56,7 @@ export function copyBytes(
   } else if (source === target) {
     target.copyWithin(at, from, to);
   } else {
-    // Creating a view costs as much as copying some hundred bytes.
+    // Allocates only between two buffers: a view, which costs as much as copying some hundred bytes.
     target.set(length === source.length ? source : source.subarray(from, to), at);
   }
   return at + length;

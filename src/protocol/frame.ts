@@ -5,7 +5,7 @@ import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 
 const EMPTY = new Uint8Array(0);
 
-/** @hot All offsets point into `buf`. Where from = to, the part is absent. */
+/** All offsets point into `buf`. Where from = to, the part is absent. */
 export class Frame {
   buf: Uint8Array = EMPTY;
   /** Number of messages written into a frame that belongs to no reader. A change means that the same frame

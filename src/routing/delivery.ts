@@ -246,6 +246,7 @@ export class Delivery {
   /** @hot Copies those of the space-separated names that are in the frame's list too. Returns their length in
    *  bytes. */
   #list(frame: Frame, names: Uint8Array): number {
+    // Allocates only if no list was this long before.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
     const listed = this.#listed;
     const long = longListOf(frame);

@@ -81,7 +81,7 @@ export function writeRemote(
   return egress.to - start;
 }
 
-/** @hot Writes LMSG with the cluster of the leaf node that the message came from to a route's output buffer.
+/** Writes LMSG with the cluster of the leaf node that the message came from to a route's output buffer.
  *  The line always has the size of the headers. */
 export function writeOrigin(
   frame: Frame,

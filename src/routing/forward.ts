@@ -91,6 +91,7 @@ export class Forwarder {
     const { frame } = this.host;
     const { buf, account } = frame;
     if (account === 0 || !this.host.hasAccount(account)) {
+      // Allocates only for an unknown account.
       return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
     }
     const mapped = mappedPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);

@@ -24,7 +24,10 @@ export class SubjectMapper {
   /** @hot Returns the frame itself, or the same message under the subject that the mapping chooses, valid
    *  until the next call. The subject is empty if the mapping drops the message. */
   apply(frame: Frame): Frame {
-    if (!this.host.traffic.hasMappings(frame.account)) return frame;
+    return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame) : frame;
+  }
+
+  #mapped(frame: Frame): Frame {
     const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
     const mapping = this.#mappingOf(frame);
     if (mapping === null) return frame;

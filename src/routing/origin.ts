@@ -13,7 +13,7 @@ export function isOfOrigin(link: LeafSession, source: Session | null): boolean {
 /** @hot Whether clients of the other server want the message, or leaf nodes of another cluster than the one
  *  it comes from. */
 export function isWanted({ origins }: RouteTarget, from: string): boolean {
-  for (const origin of origins) if (origin === "" || origin !== from) return true;
+  for (let i = 0; i < origins.length; i++) if (origins[i] === "" || origins[i] !== from) return true;
   return false;
 }
 

@@ -15,6 +15,7 @@ export type QueueList = Pick<Frame, "buf" | "queuesFrom" | "queuesTo">;
  *  isListed is called for several names. */
 export function longListOf({ buf, queuesFrom, queuesTo }: QueueList): ReadonlySet<string> | null {
   if (queuesTo - queuesFrom <= SHORT_LIST_BYTES) return null;
+  // Allocates only for a long list, which would take longer to search for each name.
   return new Set(latin1TextOf(buf, queuesFrom, queuesTo).split(/[\x00-\x20]+/));
 }
 

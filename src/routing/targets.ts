@@ -136,7 +136,7 @@ export class ImportTargets {
   answers = false;
 }
 
-/** @hot Valid until a generation changes. */
+/** Valid until a generation changes. */
 export class TargetSet {
   readonly plain: Subscription[] = [];
   readonly queues: QueueTarget[] = [];

@@ -19,7 +19,7 @@ const STEP_LOW = makeTable(LOW_BITS, STEP_BYTES);
 const STEP_MIDDLE = makeTable(LOW_BITS, STEP_BYTES, LOW_BITS);
 const STEP_HIGH = makeTable(32 - HIGH_SHIFT, STEP_BYTES, HIGH_SHIFT);
 
-/** @hot Returns the checksum of buf[from, to), 0 … 2^32 - 1. */
+/** Returns the checksum of buf[from, to), 0 … 2^32 - 1. */
 export function crc32c(buf: Uint8Array, from: number, to: number): number {
   let crc = -1;
   let i = from;

@@ -42,7 +42,7 @@ export function decodedLength(block: Uint8Array, from: number, to: number): numb
 }
 
 /**
- * @hot Decodes block[from, to) to out[0, length). `length` is the result of decodedLength, and out must have
+ * Decodes block[from, to) to out[0, length). `length` is the result of decodedLength, and out must have
  * room for it. Returns false when the block is invalid: an element is incomplete, reaches before the start or
  * past the length, or the total differs from the length. The contents of out[0, length) are then undefined.
  */

@@ -106,6 +106,7 @@ export class CacheTable {
       if (this.#sharedCount >= SHARED_MAX) this.#forgetShared();
       entry = this.#makeShared(scope, source, message, set, from);
       // Look it up again: the cache may have been cleared to make room.
+      // Allocates once for each scope.
       const ofScope = this.#shared.get(scope) ?? new Map<TargetSet, number>();
       this.#shared.set(scope, ofScope.set(set, entry));
       this.#sharedCount++;

@@ -30,7 +30,8 @@ export class ReplyWindow {
     if (this.#allUntil > now) return true;
     if (this.#recent.length === 0) return false;
     this.#expire(now);
-    for (const { pattern } of this.#recent) {
+    for (let i = 0; i < this.#recent.length; i++) {
+      const { pattern } = this.#recent[i]!;
       if (matches(pattern, 0, pattern.length, buf, from, to)) return true;
     }
     return false;

@@ -17,9 +17,11 @@ export function violationOf(
     forbiddenSubject(buf, subjectFrom, subjectTo) ||
     (!isInSystemAccount && isRaftSubject(buf, subjectFrom, subjectTo));
   if (isServers || !mayPublish(from, buf, subjectFrom, subjectTo)) {
+    // Allocates only for a refusal.
     return ["Publish to", textOf(buf, subjectFrom, subjectTo)];
   }
   if (replyTo === replyFrom || !forbiddenReply(buf, replyFrom, replyTo)) return null;
+  // Allocates only for a refusal.
   return ["Publish with Reply of", textOf(buf, replyFrom, replyTo)];
 }
 

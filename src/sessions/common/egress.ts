@@ -38,7 +38,7 @@ export class DirtyList {
 }
 
 export class Egress implements Block {
-  /** @hot The open block: buf[from, to) is to be sent, and there is room up to `limit`. Writers advance
+  /** The open block: buf[from, to) is to be sent, and there is room up to `limit`. Writers advance
    *  `to`. */
   buf: Uint8Array = NOTHING;
   base = -1;

@@ -129,6 +129,7 @@ export class RemoteInterest {
       state.noInterest.size < NO_INTEREST_COUNT_MAX &&
       this.core.hasAccount(state.account)
     ) {
+      // Allocates only in optimistic mode.
       addNoInterest(state, textOf(buf, subjectFrom, subjectTo));
     }
     if (action === "removeNoInterest") removeNoInterest(state, buf, subjectFrom, subjectTo);

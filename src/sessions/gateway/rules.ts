@@ -112,7 +112,8 @@ export class SubjectRules {
     if (this.isOpen) return true;
     if (this.closed !== null) return false;
     const start = behindPrefixes(buf, from, to);
-    for (const { filter } of this.rules) if (!passes(filter, buf, start, to)) return false;
+    for (let i = 0; i < this.rules.length; i++)
+      if (!passes(this.rules[i]!.filter, buf, start, to)) return false;
     return true;
   }
 

@@ -18,6 +18,7 @@ export function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to
   const from = behindPrefixes(buf, start, to);
   if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;
   if (link.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
+  // Allocates only with allow_responses.
   return isJetStreamAck(buf, from, to) || (link.answers?.use(textOf(buf, start, to)) ?? false);
 }
 

@@ -135,7 +135,9 @@ export class RouteSession extends CompressibleSession {
     else {
       const known = this.#origin;
       if (known.length !== originTo - originFrom || !rangeEquals(buf, originFrom, originTo, known)) {
+        // Allocates only when the origin changes.
         this.#origin = buf.slice(originFrom, originTo);
+        // Allocates only then, too.
         this.#originText = textOf(buf, originFrom, originTo);
       }
       this.originKey = this.#originText;

@@ -68,7 +68,7 @@ export class S2Kernel {
     return this.#code.checksum(BLOCK, to - from) >>> 0;
   }
 
-  /** @hot Decodes block[from, to), which begins with the decoded length `length`. The returned bytes are
+  /** Decodes block[from, to), which begins with the decoded length `length`. The returned bytes are
    *  valid until the next call. Returns null when the block is invalid. */
   decode(block: Uint8Array, from: number, to: number, length: number): Uint8Array | null {
     const { BLOCK, BLOCK_BYTES, DECODED, DECODED_BYTES } = this.#layout;

@@ -41,7 +41,7 @@ export class WrittenLine {
     assert(this.subjectTo < newline, "a written message has no size");
     // The last number is the size of headers and payload together.
     let size = 0;
-    for (let [digit, unit] = [newline - 2, 1]; buf[digit] !== SP; unit *= 10)
+    for (let digit = newline - 2, unit = 1; buf[digit] !== SP; unit *= 10)
       size += (buf[digit--]! - ZERO) * unit;
     this.end += size + CRLF_BYTES;
   }
