@@ -18,7 +18,7 @@
 
 # ── This server ───────────────────────────────────────────────────────────────────────────────────────
 
-# Name of this server, unique in the super-cluster (default: a generated id). Example:
+# Name of this server, unique in the super-cluster (default: a gateway.name with a slash, or an id). Example:
 #server_name: isthmus-1
 
 # Tags in /varz and in the system account, whose requests can select servers by them. Example:
@@ -32,7 +32,7 @@
 
 # Gateway connections to other clusters (default: none).
 gateway:
-  # Name of this cluster in the super-cluster. Required, and unique for each cluster.
+  # Name of this cluster in the super-cluster; region/server, such as east/1, beside a cluster. Required.
   name: region-a
 
   # host:port to listen on for gateway connections, instead of host and port.
@@ -51,12 +51,12 @@ gateway:
   # Maximum number of new gateway connections per second; others are closed (default: no limit). Example:
   #connection_rate: 20
 
-  # Remote clusters to connect to. An entry for this cluster itself is ignored. So all clusters can use
-  # the same list. Example:
+  # Regions to connect to. A server east/1 finds the other servers of its region in the entry east.
+  # A server skips its own address, so all regions can use the same list. Example:
   #gateways:
-    # Name of the remote cluster: the gateway.name in its own configuration.
+    # Name of the region: west means the gateway west and all servers such as west/1.
     #- name: region-b
-      # URLs of servers in the remote cluster. One reachable server is enough.
+      # URLs of the region's servers. For a cluster, one that answers is enough; list each region/server.
       #urls: ["nats://gw1.region-b.example.org:7222", "nats://gw2.region-b.example.org:7222"]
     #- name: region-c
       # URL of a server in the remote cluster. Can be combined with urls.

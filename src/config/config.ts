@@ -1,5 +1,6 @@
 // The whole configuration: its keys by topic, the rules between blocks, and the form that the server uses.
 
+import { namesServer } from "../lib/region-name.ts";
 import { ACCOUNTS, AUTHORIZATION, buildAccounts, checkAccounts } from "./blocks/accounts.ts";
 import { buildClient, CLIENTS, checkClients, checkClientTls } from "./blocks/clients.ts";
 import { buildCluster, CLUSTER, checkCluster } from "./blocks/cluster.ts";
@@ -23,7 +24,7 @@ import { block, CHECKS_AGAIN, type Keys, key, type ValueOf } from "./schema/sche
 const IDENTITY = {
   server_name: key(
     name("a name for this server", "isthmus-1"),
-    "Name of this server, unique in the super-cluster (default: a generated id).",
+    "Name of this server, unique in the super-cluster (default: a gateway.name with a slash, or an id).",
     { restart: true },
   ),
   ...LABELS,
@@ -130,7 +131,9 @@ export function build(settings: Settings, operator: OperatorConfiguration | null
   const accounts = buildAccounts(settings, operator);
   return {
     /** Null: the server uses its generated id as its name. */
-    serverName: settings.server_name ?? null,
+    serverName:
+      settings.server_name ??
+      (gateway?.name !== undefined && namesServer(gateway.name) ? gateway.name : null),
     labels: buildLabels(settings),
     clusterName: cluster?.name ?? gateway?.name ?? null,
     cluster: cluster === undefined ? null : buildCluster(settings, cluster, accounts.systemAccount),

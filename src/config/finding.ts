@@ -34,7 +34,6 @@ export type Danger =
   | "shared-token"
   | "single-url"
   | "system-account"
-  | "uneven-rules"
   | "unknown-gateways"
   | "unproven-name"
   | "unreachable"

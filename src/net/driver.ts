@@ -2,6 +2,7 @@
 // output at the end of each event loop turn.
 
 import { after, type Clock, type Millis } from "../lib/clock.ts";
+import { configuredFor } from "../lib/region-name.ts";
 import { type PortOwner, type Staged, takePort } from "../lib/staged.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { Egress } from "../sessions/common/egress.ts";
@@ -167,7 +168,7 @@ export class Driver implements TurnHost {
 
   /** The current TLS settings for dialing the gateway of this name. */
   gatewayTls(remote: string): TlsPolicy {
-    return { context: this.tls.remotes.get(remote) ?? this.tls.gateways };
+    return { context: configuredFor(this.tls.remotes, remote) ?? this.tls.gateways };
   }
 
   /** The current TLS settings for dialing this entry of `leafnodes.remotes`. */

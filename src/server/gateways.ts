@@ -180,7 +180,7 @@ export class Gateways implements GatewayHost {
     const out: { serverId: string; name: string; urls: readonly string[] }[] = [];
     for (const remote of this.remotes.all.values()) {
       const urls = remote.urls.all.map(urlKey);
-      if (remote.name === except || urls.length === 0) continue;
+      if (remote.name === except || urls.length === 0 || this.remotes.isUnnamed(remote)) continue;
       out.push({ serverId: this.options.identity.serverId, name: remote.name, urls });
     }
     return out;

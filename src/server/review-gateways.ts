@@ -4,9 +4,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { loginFor } from "../accounts/passwords.ts";
 import type { Millis } from "../lib/clock.ts";
+import { configuredFor, isOwnRegion } from "../lib/region-name.ts";
 import { refusalOf } from "../sessions/gateway/admission.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import { type GatewayOptions, optionsOf, urlKey } from "../sessions/gateway/options.ts";
+import { type GatewayOptions, isRemoved, optionsOf, urlKey } from "../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemote, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import { rulesFor } from "../sessions/gateway/rules.ts";
@@ -25,14 +26,14 @@ export function reviewGateways(
   change: OptionsChange,
   now: Millis,
 ): void {
-  const { after } = change;
-  const gone = remotes.reconfigure(after);
+  const { before, after } = change;
+  remotes.reconfigure(after);
   for (const session of core.sessions.values()) {
-    if (session instanceof GatewayInbound) reviewLogin(core, session, change.before);
+    if (session instanceof GatewayInbound) reviewLogin(core, session, before);
     else if (!(session instanceof GatewayOutbound)) continue;
     session.setLimits(after.pendingMax, after.pingMillis, after.pingMax, now);
     session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
-    if (gone.includes(session.gateway) || !hasSameRules(session, change))
+    if (isRemoved(before, after, session.gateway) || !hasSameRules(session, change))
       session.close("Configuration Changed");
   }
   // Without a new login, the region would close the stream as soon as it drops our old password.
@@ -45,7 +46,7 @@ export function reviewGateways(
 function reviewLogin(core: Core, session: GatewayInbound, before: GatewayOptions): void {
   const { login, gateway } = session;
   if (login === null) return;
-  const { password } = before.logins.get(gateway) ?? before;
+  const { password } = configuredFor(before.logins, gateway) ?? before;
   const known = before.verifyAndMap ? null : password;
   core.passwords.repeat(session, (check) => {
     const { options } = core.gateways!;
@@ -59,6 +60,8 @@ function hasSameRules(session: GatewayInbound | GatewayOutbound, { before, after
   const { gateway } = session;
   // A connection that has not sent its name yet could belong to any region.
   if (gateway === "") return isDeepStrictEqual(before.rules, after.rules);
+  // No messages cross between the servers of one region.
+  if (isOwnRegion(after.identity.gateway, gateway)) return true;
   const way = session instanceof GatewayInbound ? "in" : "out";
   return isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(after.rules, gateway, way));
 }

@@ -4,6 +4,7 @@ import { table } from "./lint-table.ts";
 
 const REMOTE_URLS = "urls: [nats://b1, nats://b2]";
 const LEAF_URLS = "urls: [nats://hub1, nats://hub2]";
+const BESIDE = `\nleafnodes: {remotes: [{${LEAF_URLS}}]}`;
 
 table("unverified", [
   [
@@ -38,6 +39,11 @@ table("unknown-gateways", [
 
 table("unproven-name", [
   [
+    `gateway: {name: a/1, host: h, gateways: [{name: a, url: nats://a}, {name: c, url: nats://c}]}${BESIDE}`,
+    "1:42 gateway.gateways[0]: warning: other regions can log in as a server of a; write authorization:",
+    `gateway: {name: a/1, host: h, gateways: [{name: a, url: nats://a, authorization: {user: a, password: a}}, {name: c, url: nats://c}]}${BESIDE}`,
+  ],
+  [
     `gateway: {name: a, host: h, gateways: [{name: b, deny: x, url: nats://b}, {name: c, url: nats://c}]}`,
     "1:40 gateway.gateways[0]: warning: b can bypass its rules with the name of another cluster; write authorization: {user:",
     `gateway: {name: a, host: h, gateways: [{name: b, deny: x, url: nats://b, authorization: {user: b, password: b}}, {name: c, url: nats://c}]}`,
@@ -49,29 +55,12 @@ table("unproven-name", [
   ],
 ]);
 
-const EAST_1 = "name: east-1, url: nats://gw-1.east.h";
-const EAST_2 = "name: east-2, url: nats://gw-2.east.h";
-
-table("uneven-rules", [
-  [
-    `gateway: {name: a, gateways: [{${EAST_1}, deny: [x]}, {${EAST_2}}]}`,
-    "1:83 gateway.gateways[1]: warning: other rules than for east-1",
-    `gateway: {name: a, gateways: [{${EAST_1}, deny: &east [x]}, {${EAST_2}, deny: *east}]}`,
-  ],
-  // The entry "*" applies to servers without rules of their own.
-  [
-    `gateway: {name: a, gateways: [{${EAST_1}, deny: [x]}, {${EAST_2}}, {name: '*', deny: [y]}]}`,
-    "1:83",
-    `gateway: {name: a, gateways: [{${EAST_1}, deny: [x]}, {${EAST_2}}, {name: '*', deny: [x]}]}`,
-  ],
-  [
-    `accounts: [A]\ngateway: {name: a, gateways: [{${EAST_1}, accounts: {A: {deny: [x]}}}, {${EAST_2}, accounts: {A: {}}}]}`,
-    "2:100",
-    `gateway: {name: a, gateways: [{${EAST_1}, deny: [x]}, {name: west-2, url: nats://gw-2.west.h}]}`,
-  ],
-]);
-
 table("own-cluster-unlisted", [
+  [
+    `gateway: {name: a/1, gateways: [{name: b, ${REMOTE_URLS}}]}${BESIDE}`,
+    "1:32 gateway.gateways: warning: does not contain a, so this server cannot connect to the others",
+    `gateway: {name: a/1, gateways: [{name: a, url: nats://a}, {name: b, ${REMOTE_URLS}}]}${BESIDE}`,
+  ],
   [
     `gateway: {name: a, gateways: [{name: b, ${REMOTE_URLS}}, {name: c, urls: [nats://c1, nats://c2]}]}`,
     "1:30 gateway.gateways: warning: does not contain a itself",
@@ -153,11 +142,11 @@ table("single-url", [
   [
     "gateway: {name: a, gateways: [{name: us-1, url: nats://gw.us-1.h}, {name: us-2, url: nats://gw.us-2.h}]}",
     "1:49 gateway.gateways[0].url: warning: only one URL",
-    "gateway: {name: a, gateways: [{name: us-1, url: nats://gw-1.us.h}, {name: us-2, url: nats://gw-2.us.h}]}",
+    "gateway: {name: a, gateways: [{name: us/1, url: nats://gw-1.us.h}, {name: us/2, url: nats://gw-2.us.h}]}",
   ],
   [
-    "gateway: {name: a, gateways: [{name: us-1, url: nats://10.0.0.1}, {name: eu-1, url: nats://10.0.1.1}]}",
+    "gateway: {name: a, gateways: [{name: us/1, url: nats://10.0.0.1}, {name: eu/1, url: nats://10.0.1.1}]}",
     "1:49 gateway.gateways[0].url: warning: only one URL",
-    "gateway: {name: a, gateways: [{name: us-1, url: nats://10.0.0.1}, {name: us-2, url: nats://10.0.0.9}]}",
+    "gateway: {name: a, gateways: [{name: us/1, url: nats://10.0.0.1}, {name: us/2, url: nats://10.0.0.9}]}",
   ],
 ]);

@@ -1,5 +1,6 @@
 // The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
 
+import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import type { Settings } from "../config.ts";
@@ -25,13 +26,13 @@ const NEXT_DIAL = { touches: "is used for the next connection" };
 export const REMOTE = block({
   name: key(
     name("the name of a remote gateway", "region-b"),
-    "Name of the remote cluster: the gateway.name in its own configuration.",
+    "Name of the region: west means the gateway west and all servers such as west/1.",
     { required: "a remote gateway needs a name; write name: region-b" },
   ),
   url: key(gatewayUrl(), "URL of a server in the remote cluster. Can be combined with urls.", NEXT_DIAL),
   urls: key(
     listOrOne(gatewayUrl(), "a list of URLs", '["nats://host:7222"]'),
-    "URLs of servers in the remote cluster. One reachable server is enough.",
+    "URLs of the region's servers. For a cluster, one that answers is enough; list each region/server.",
     NEXT_DIAL,
   ),
   tls: key(
@@ -60,6 +61,7 @@ export function urlsOf(remote: RemoteSettings): readonly GatewayUrl[] {
 
 export function checkRemotes(settings: Settings, gateway: GatewaySettings, places: Places): void {
   checkRepeated(gateway.gateways ?? [], places);
+  checkCovered(gateway.gateways ?? [], places);
   for (const [at, remote] of (gateway.gateways ?? []).entries()) {
     const path = ["gateway", "gateways", at];
     if (remote.tls !== undefined) checkChoices(remote.tls, [...path, "tls"], places);
@@ -85,6 +87,16 @@ function checkRepeated(remotes: readonly RemoteSettings[], places: Places): void
     const isHarmless = Object.keys(remotes[before]!).every((key) => ADDRESS_KEYS.includes(key));
     if (isHarmless) places.onValue(path, `${listed}; only the last entry counts`, "warning");
     else places.onValue(path, `${listed}; merge the two entries`);
+  }
+}
+
+/** Only one entry may apply to a gateway: a dial uses its TLS, rules and lanes before the name is known. */
+function checkCovered(remotes: readonly RemoteSettings[], places: Places): void {
+  for (const [at, { name = "" }] of remotes.entries()) {
+    const region = regionOf(name);
+    if (!namesServer(name) || !remotes.some((other) => other.name === region)) continue;
+    const message = `the entry ${region} already includes ${name}; move the URL there and remove this entry`;
+    places.onValue(["gateway", "gateways", at, "name"], message);
   }
 }
 

@@ -1,6 +1,7 @@
 // The `gateway` block: the name of this cluster, and its listener for other clusters.
 
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
@@ -35,7 +36,7 @@ export const GATEWAY = block(
   {
     name: key(
       name("the name of this cluster", "region-a"),
-      "Name of this cluster in the super-cluster. Required, and unique for each cluster.",
+      "Name of this cluster in the super-cluster; region/server, such as east/1, beside a cluster. Required.",
       { restart: true, required: "the gateway has no name; write name: region-a" },
     ),
     ...listenerKeys("gateway connections", { default: GATEWAY_PORT }),
@@ -92,7 +93,7 @@ export const GATEWAY = block(
         '[{name: region-b, urls: ["nats://host:7222"]}]',
         ({ name = "" }) => name,
       ),
-      "Remote clusters to connect to. An entry for this cluster itself is ignored.",
+      "Regions to connect to. A server east/1 finds the other servers of its region in the entry east.",
       { entries: { added: "connects to the region", removed: "closes the connections to the region" } },
     ),
   },
@@ -116,11 +117,27 @@ export function checkGateway(settings: Settings, places: Places): void {
   const { gateway } = settings;
   if (gateway === undefined) return;
   if (gateway.name === RESERVED_CLUSTER_NAME) places.onValue([...HERE, "name"], "the name _ is reserved");
+  checkServerName(settings, gateway, places);
   checkListener(gateway, { path: HERE, at: HERE, who: "gateways are accepted" }, places);
   checkAuthorization(gateway, places);
   checkTls(gateway, places);
   checkLink(settings, gateway.link, [...HERE, "link"], places);
   checkRemotes(settings, gateway, places);
+}
+
+/** Both parts become tokens of subjects. */
+const REGION_AND_SERVER = /^[\w-]+\/[\w-]+$/;
+
+/** A name `region/server` asks for one active server among those beside a cluster. */
+function checkServerName({ cluster, leafnodes }: Settings, { name }: GatewaySettings, places: Places): void {
+  if (name === undefined || !namesServer(name)) return;
+  const refuse = (message: string): void => places.onValue([...HERE, "name"], message);
+  const shared = `the servers of a cluster share one name and all carry messages; write name: ${regionOf(name)}`;
+  if (!REGION_AND_SERVER.test(name))
+    refuse("expected region/server, both of letters, digits, - and _; write a name such as east/1");
+  else if (cluster !== undefined) refuse(`a name with a slash cannot be combined with cluster: ${shared}`);
+  else if ((leafnodes?.remotes ?? []).length === 0)
+    refuse(`a name with a slash needs leafnodes.remotes. Without them, use cluster: ${shared}`);
 }
 
 function checkAuthorization(gateway: GatewaySettings, places: Places): void {

@@ -1,7 +1,6 @@
 // Warnings about links to other servers: where they lead, and who may claim to be one.
 
-import { isDeepStrictEqual } from "node:util";
-import { isAddress } from "../../sessions/common/tls-name.ts";
+import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewaySettings } from "../blocks/gateway.ts";
 import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
 import { rulesOf } from "../blocks/gateway-subjects.ts";
@@ -50,8 +49,10 @@ export function lintUnknownGateways(linted: Linted): void {
 export function lintUnprovenNames(linted: Linted): void {
   const { gateway } = linted.settings;
   if (gateway === undefined || !isReachable(linted, "gateways")) return;
+  if (gateway.tls?.verify_cert_and_check_known_urls === true) return;
+  lintUnprovenRegion(gateway, linted.places);
   const others = othersOf(gateway);
-  if (others.length < SHARED_LIST_MIN || gateway.tls?.verify_cert_and_check_known_urls === true) return;
+  if (others.length < SHARED_LIST_MIN) return;
   const unproven = others.find(
     (remote) => rulesOf(remote, "") !== null && remote.authorization === undefined,
   );
@@ -66,31 +67,30 @@ export function lintUnprovenNames(linted: Linted): void {
   );
 }
 
-/** When a server fails, messages take the other server of its region, and the rules of that one. */
-export function lintUnevenRules({ settings: { gateway }, places }: Linted): void {
-  if (gateway === undefined) return;
-  const { gateways = [] } = gateway;
-  const general = gateways.find(({ name }) => name === ALL_OTHERS) ?? {};
-  const rules = (remote: RemoteSettings) => rulesOf(remote, "") ?? rulesOf(general, "");
-  const first = new Map<string, RemoteSettings>();
-  for (const remote of othersOf(gateway)) {
-    const region = withoutNumber(remote);
-    if (region === null) continue;
-    const other = first.get(region) ?? remote;
-    first.set(region, other);
-    if (isDeepStrictEqual(rules(remote), rules(other))) continue;
-    const message =
-      `other rules than for ${other.name}: if both are servers of one region, what one entry denies can cross ` +
-      "to the other server after a failure; write the same rules";
-    places.danger("uneven-rules", ["gateway", "gateways", gateways.indexOf(remote)], message);
-  }
+/** Another region that knows the login of our own could claim to be its active server. */
+function lintUnprovenRegion(gateway: GatewaySettings, places: Places): void {
+  const { name: own = "", gateways = [] } = gateway;
+  const isShared = ({ authorization }: RemoteSettings): boolean => authorization === undefined;
+  const at = gateways.findIndex(
+    (entry) => entry.name !== own && isOurs(gateway, entry.name) && isShared(entry),
+  );
+  if (at < 0 || !othersOf(gateway).some(isShared)) return;
+  const message =
+    `other regions can log in as a server of ${regionOf(own)}; write authorization: {user: NAME, ` +
+    "password: ...} here and the same login in its URLs, or tls.verify_cert_and_check_known_urls: true";
+  places.danger("unproven-name", ["gateway", "gateways", at], message);
 }
 
 /** Returns the named entries for other clusters. */
 export function othersOf(gateway: GatewaySettings): RemoteSettings[] {
   return (gateway.gateways ?? []).filter(({ name }) => {
-    return name !== undefined && name !== ALL_OTHERS && name !== gateway.name;
+    return name !== undefined && name !== ALL_OTHERS && !isOurs(gateway, name);
   });
+}
+
+/** Whether an entry with this name is for this cluster, or for servers of this region. */
+function isOurs({ name: own = "" }: GatewaySettings, name = ""): boolean {
+  return name === own || isOwnRegion(own, name);
 }
 
 /** If a list includes its own region, all regions can use the same list, and none can be forgotten. */
@@ -98,8 +98,15 @@ export function lintUnlistedSelf({ settings: { gateway }, places }: Linted): voi
   if (gateway === undefined) return;
   const { name, gateways = [] } = gateway;
   const others = othersOf(gateway);
-  if (name === undefined || others.length < SHARED_LIST_MIN) return;
-  if (gateways.some((entry) => entry.name === name)) return;
+  if (name === undefined) return;
+  if (gateways.some((entry) => isOurs(gateway, entry.name))) return;
+  if (namesServer(name)) {
+    const message =
+      `does not contain ${regionOf(name)}, so this server cannot connect to the others of its region; ` +
+      "write an entry with the URL of each";
+    return places.danger("own-cluster-unlisted", ["gateway", "gateways"], message);
+  }
+  if (others.length < SHARED_LIST_MIN) return;
   if (others.every((other) => urlsOf(other).every(({ host }) => isLoopback(host)))) return;
   const message =
     `does not contain ${name} itself, so regions cannot share one list and a missing region ` +
@@ -134,12 +141,12 @@ function lintOwnGateway(
   const { name, gateways = [] } = gateway;
   if (name === undefined) return;
   const others = othersOf(gateway);
-  if (others.length === 0 && gateways.some((entry) => entry.name === name)) {
+  if (others.length === 0 && !namesServer(name) && gateways.some((entry) => entry.name === name)) {
     const message = `the only entry is ${name} itself, which is never dialed; write the other clusters`;
     places.danger("oneself", ["gateway", "gateways"], message);
   }
   const own = addressesOf(listeners, "gateways");
-  const ours = gateways.filter((entry) => entry.name === name).flatMap(urlsOf);
+  const ours = gateways.filter((entry) => isOurs(gateway, entry.name)).flatMap(urlsOf);
   for (const { host, port } of ours) own.add(key({ host, port }));
   for (const [at, entry] of gateways.entries()) {
     if (!others.includes(entry)) continue;
@@ -195,10 +202,10 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, places }: Lin
     single[path[0] === "gateway" ? "gateways" : "remotes"].push([...path, key]);
   };
   const others = gateway === undefined ? [] : othersOf(gateway);
-  const common = (gateway?.gateways ?? []).map(withoutNumber);
+  const regions = Map.groupBy(others, ({ name = "" }) => regionOf(name));
   for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
-    const isInPair = common[at] !== null && common.indexOf(common[at]!) !== common.lastIndexOf(common[at]!);
-    if (others.includes(remote) && !isInPair) take(remote, urlsOf(remote), ["gateway", "gateways", at]);
+    const isOnlyEntry = regions.get(regionOf(remote.name ?? ""))?.length === 1;
+    if (others.includes(remote) && isOnlyEntry) take(remote, urlsOf(remote), ["gateway", "gateways", at]);
   }
   for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {
     if (!remote.disabled) take(remote, leafUrlsOf(remote), ["leafnodes", "remotes", at]);
@@ -208,17 +215,4 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, places }: Lin
   const hub = `only one URL: if that server is down, the hub is not reachable; ${write}`;
   places.dangers("single-url", single.gateways, region);
   places.dangers("single-url", single.remotes, hub);
-}
-
-/**
- * Two servers beside one cluster are two entries with one URL each, such as east-1 at gw-1.east.example.com
- * and east-2 at gw-2.east.example.com. Returns what such entries have in common, which is name and host
- * without their numbers; null if there is no number. IP addresses have nothing in common.
- */
-function withoutNumber(remote: RemoteSettings): string | null {
-  const host = urlsOf(remote)[0]?.host ?? "";
-  const [, name] = /^(.+[-_])\d+$/.exec(remote.name ?? "") ?? [];
-  if (isAddress(host)) return name ?? null;
-  const [, before, after] = /^([^.]*?)\d+([^.\d]*(?:\..*)?)$/.exec(host) ?? [];
-  return name === undefined || before === undefined ? null : `${name} ${before} ${after}`;
 }

@@ -14,7 +14,6 @@ import {
 import {
   lintSelfConnections,
   lintSingleUrls,
-  lintUnevenRules,
   lintUnknownGateways,
   lintUnlistedSelf,
   lintUnprovenNames,
@@ -35,7 +34,6 @@ const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
   unverified: lintUnverified,
   "unknown-gateways": lintUnknownGateways,
   "unproven-name": lintUnprovenNames,
-  "uneven-rules": lintUnevenRules,
   "own-cluster-unlisted": lintUnlistedSelf,
   oneself: lintSelfConnections,
   unreachable: lintUnreachable,

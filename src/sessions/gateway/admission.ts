@@ -1,9 +1,10 @@
 // Decides whether a remote gateway may connect, and under which cluster name. The name selects the rules for
 // the connection, so it must belong to the login. Source: gateway.md §6.
 
+import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { CertificateNames } from "../common/transport.ts";
-import type { GatewayOptions } from "./options.ts";
+import { entryOf, type GatewayOptions } from "./options.ts";
 
 /** The credentials that a gateway presented. */
 export interface GatewayLogin {
@@ -32,11 +33,22 @@ export function refusalOf(
 ): GatewayRefusal | "waits" | null {
   const refusal = loginRefusal(options, login, matches);
   if (refusal !== null) return refusal;
-  const { rejectUnknown, identity, remotes } = options;
   const { gateway } = login.asked;
-  if (!rejectUnknown || remotes.some(({ name }) => name === gateway)) return null;
-  const answer = `Connection to gateway "${identity.gateway}" rejected`;
-  return { reason: "Wrong Gateway", answer, why: `gateway "${gateway}" is not in gateways (reject_unknown)` };
+  const fault = nameFault(options, gateway);
+  if (fault === null) return null;
+  const answer = `Connection to gateway "${options.identity.gateway}" rejected`;
+  return { reason: "Wrong Gateway", answer, why: `gateway "${gateway}" ${fault}` };
+}
+
+/** A server of our own region can become active in our place, so it needs an entry even without
+ *  reject_unknown. */
+function nameFault(options: GatewayOptions, gateway: string): string | null {
+  const own = options.identity.gateway;
+  const isListed = entryOf(options, gateway) !== undefined;
+  if (!isOwnRegion(own, gateway))
+    return isListed || !options.rejectUnknown ? null : "is not in gateways (reject_unknown)";
+  if (gateway === own) return "has the name of this server; give each server its own gateway.name";
+  return isListed ? null : "is of this region, which is not in gateways; list it with the URL of each server";
 }
 
 /** Returns the same text for each connection that one gateway opens with the same login. Only it may continue
@@ -58,13 +70,13 @@ function loginRefusal(
   });
   const { verifyAndMap, knownHosts, logins } = options;
   if (asked.account !== "") return denied("its CONNECT has an account, like that of another kind of server");
-  const hosts = knownHosts?.get(asked.gateway) ?? [];
+  const hosts = (knownHosts && configuredFor(knownHosts, asked.gateway)) ?? [];
   const named = certificate?.hosts ?? [];
   if (knownHosts !== null && !named.some((name) => hosts.some((host) => covers(name, host)))) {
     const fault = `its certificate is for ${listed(named)}, but its URLs in gateways have ${listed(hosts)}`;
     return denied(`${fault} (verify_cert_and_check_known_urls)`);
   }
-  const { user, password } = logins.get(asked.gateway) ?? options;
+  const { user, password } = configuredFor(logins, asked.gateway) ?? options;
   if (verifyAndMap) {
     const isNamed = user !== null && certificate?.all.includes(user);
     return isNamed ? null : denied("its certificate does not name authorization.user (verify_and_map)");

@@ -1,6 +1,7 @@
 // Options of gateway connections, as plain values.
 
 import type { Millis } from "../../lib/clock.ts";
+import { configuredFor, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
@@ -17,6 +18,7 @@ export interface GatewayUrl {
 }
 
 export interface RemoteOptions {
+  /** `west` stands for `west` and all `west/…`, here and in all maps by remote name. */
   readonly name: string;
   readonly urls: readonly GatewayUrl[];
 }
@@ -61,7 +63,18 @@ export interface ByRemote<T> {
 }
 
 export function optionsOf<T>({ others, remotes }: ByRemote<T>, remote: string): T {
-  return remotes.get(remote) ?? others;
+  return configuredFor(remotes, remote) ?? others;
+}
+
+/** Returns the entry of `gateway.gateways` that lists this gateway or its region. */
+export function entryOf({ remotes }: GatewayOptions, gateway: string): RemoteOptions | undefined {
+  const region = regionOf(gateway);
+  return remotes.find(({ name }) => name === gateway || name === region);
+}
+
+/** Whether a reload removes the entry of this gateway. */
+export function isRemoved(before: GatewayOptions, after: GatewayOptions, gateway: string): boolean {
+  return entryOf(before, gateway) !== undefined && entryOf(after, gateway) === undefined;
 }
 
 /** Whether an acceptor offers streams. It does not know yet who connects. */

@@ -5,6 +5,7 @@ import { loginFor } from "../../accounts/passwords.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
 import { makeStreamId } from "../../lib/random.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine, infoLine } from "../../protocol/gateway-writer.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
@@ -45,6 +46,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     const info = gatewayInfo(fields);
     if (info.command === 1) return session.host.urlsReceived(session, info.gateway, info.urls, now);
     const { gateway: self, serverId, serverName } = session.options.identity;
+    if (this.#info === null && info.command === 0) session.host.remotes.answered(session, info, now);
+    if (session.closing !== null) return;
     if (info.serverId === serverId) {
       const text = `${urlKey(session.url)} is this server, "${self}"`;
       return session.refuse("Wrong Gateway", `Connection to gateway "${session.gateway}" rejected: ${text}`);
@@ -54,6 +57,10 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
         "Wrong Gateway",
         `Attempt to connect to gateway "${session.gateway}" using wrong port`,
       );
+    }
+    if (info.gateway === self && isOwnRegion(self, session.gateway)) {
+      session.lastError = `${urlKey(session.url)} is "${self}" too; give each server its own gateway.name`;
+      return session.refuse("Duplicate Server Name", session.lastError, null);
     }
     if (info.gateway !== session.gateway) {
       const text =

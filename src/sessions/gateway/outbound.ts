@@ -50,8 +50,8 @@ export class GatewayOutbound extends ProtocolSession {
 
   constructor(
     connection: Connection,
-    /** The name of the remote cluster. */
-    readonly gateway: string,
+    /** The remote's name. After a dial of `west`, the first INFO may change it to `west/1`. */
+    public gateway: string,
     readonly url: GatewayUrl,
     readonly options: GatewayOptions,
     core: SessionCore,

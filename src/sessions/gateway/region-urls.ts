@@ -45,9 +45,10 @@ export class RegionUrls {
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) !== urlKey(failed));
   }
 
-  /** Returns the name for the TLS handshake with this URL, like `tlsNameOf`. */
-  tlsNameOf({ host }: GatewayUrl): string {
-    this.#hostName = this.all.find((url) => !isAddress(url.host))?.host ?? this.#hostName;
+  /** Returns the name for the TLS handshake with this URL, like `tlsNameOf`. `listed`: all URLs of the
+   *  entry, also those of the region's other servers. */
+  tlsNameOf({ host }: GatewayUrl, listed: readonly GatewayUrl[]): string {
+    this.#hostName = [...this.all, ...listed].find((url) => !isAddress(url.host))?.host ?? this.#hostName;
     return isAddress(host) ? (this.#hostName ?? host) : host;
   }
 }

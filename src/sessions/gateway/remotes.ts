@@ -1,9 +1,14 @@
-// The known regions, configured or discovered, and when to dial each of them. One attempt is a round of all
+// The known gateways, configured or discovered, and when to dial each of them. One attempt is a round of all
 // its URLs in random order. Source: gateway.md §5.
+//
+// An entry `west` begins as one remote. When `west/1` answers at one of its URLs, that URL moves to a remote
+// `west/1`, and `west` goes on with the other URLs until it has none left.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { IMPLICIT_REMOTE_MAX, REDIAL_MILLIS } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
+import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
+import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { RemotesContext } from "../common/remotes.ts";
 import {
@@ -12,9 +17,10 @@ import {
   StreamRemote,
   StreamRemotes,
 } from "../common/stream-remotes.ts";
-import { type GatewayOptions, type GatewayUrl, urlKey } from "./options.ts";
+import { entryOf, type GatewayOptions, type GatewayUrl, isRemoved, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";
+import { UrlOwners } from "./url-owners.ts";
 
 /** A connection to open. */
 export interface DialRequest {
@@ -42,12 +48,19 @@ export class GatewayRemote extends StreamRemote<GatewayOutbound> {
   constructor(readonly name: string) {
     super();
   }
+
+  /** Whether a dial or a connection uses this URL now. */
+  uses(url: GatewayUrl): boolean {
+    const current = this.round.at(-1);
+    return this.state !== "waiting" && current !== undefined && urlKey(current) === urlKey(url);
+  }
 }
 
 export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote> {
   /** By name. */
   readonly all = new Map<string, GatewayRemote>();
   protected readonly noun = "gateway";
+  readonly #owners = new UrlOwners();
 
   constructor(
     private readonly world: RemotesContext & { dial(request: DialRequest): void },
@@ -59,35 +72,91 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
     this.reconfigure(options);
   }
 
-  /** Applies new options. Returns the names of removed regions. */
-  reconfigure(options: GatewayOptions): string[] {
+  /** Applies new options, and forgets the remotes whose entry was removed. */
+  reconfigure(options: GatewayOptions): void {
+    for (const name of this.all.keys()) if (isRemoved(this.options, options, name)) this.all.delete(name);
     this.options = options;
-    const wanted = new Map(options.remotes.map(({ name, urls }) => [name, urls]));
-    wanted.delete(options.identity.gateway);
-    const gone = [...this.all.values()].filter(({ name, explicit }) => explicit && !wanted.has(name));
-    for (const { name } of gone) this.all.delete(name);
-    for (const [name, urls] of wanted) {
-      const remote = this.all.get(name) ?? new GatewayRemote(name);
-      remote.explicit = true;
-      remote.urls.configured = urls;
-      this.all.set(name, remote);
-    }
-    return gone.map(({ name }) => name);
+    this.#assignUrls();
   }
 
-  /** Adds URLs of a region; the next tick dials a new one. Ignores gossip about a connected region, which
-   *  announces its URLs itself. */
+  /** Gives each remote its configured URLs. A remote that has none left is forgotten, or counts as
+   *  discovered if it has a connection. */
+  #assignUrls(): void {
+    const groups = this.#owners.group(this.options);
+    for (const name of groups.keys()) if (!this.all.has(name)) this.all.set(name, new GatewayRemote(name));
+    for (const [name, remote] of this.all) {
+      const isIdle = remote.explicit && remote.session === null && !groups.has(name);
+      if (isIdle && !this.hasInbound(name)) this.all.delete(name);
+      remote.explicit = groups.has(name);
+      remote.urls.configured = groups.get(name) ?? [];
+    }
+  }
+
+  /** Whether the remote only holds the URLs of a region's servers that have not answered yet. */
+  isUnnamed({ name, session }: GatewayRemote): boolean {
+    if (namesServer(name) || session?.ready === true) return false;
+    const names = [this.options.identity.gateway, ...this.all.keys()];
+    return names.some((other) => other !== name && regionOf(other) === name);
+  }
+
+  /** A dialed server has sent its first INFO. If it has another name of the dialed region, the URL moves to
+   *  that name. The session moves too, or closes if it is not needed. */
+  answered(session: GatewayOutbound, { gateway, serverId }: GatewayInfo, now: Millis): void {
+    const { url } = session;
+    const { identity } = this.options;
+    const from = this.remoteOf(session);
+    if (from === undefined || gateway === from.name) return;
+    if (entryOf(this.options, from.name)?.name !== regionOf(gateway)) return;
+    if (!from.urls.configured.some((each) => urlKey(each) === urlKey(url))) return;
+    if ((gateway === identity.gateway) !== (serverId === identity.serverId)) return;
+    if (from.next === session) from.next = null;
+    else from.session = null;
+    from.enter("waiting", now);
+    this.#owners.set(url, gateway);
+    this.#assignUrls();
+    const to = this.all.get(gateway);
+    if (to?.state === "waiting" && to.session === null) {
+      session.gateway = gateway;
+      to.round = [url];
+      to.outage.begin(now);
+      this.opened(to, session);
+    } else {
+      session.isReplaced = true;
+      session.close("Duplicate Remote Gateway", null, true);
+    }
+    this.tick(now);
+  }
+
+  /** Adds URLs of a gateway; the next tick dials a new one. Ignores gossip about a connected gateway, which
+   *  announces its URLs itself. Servers of our own region are dialed at configured URLs only. */
   learn(name: string, texts: readonly string[], now: Millis, source: UrlSource = "gossip"): void {
     const { identity, rejectUnknown } = this.options;
-    if (name === "" || name === identity.gateway) return;
+    if (name === "" || name === identity.gateway || isOwnRegion(identity.gateway, name)) return;
     const known = this.all.get(name);
+    const entry = entryOf(this.options, name);
     if (known !== undefined) {
       const isConnected = known.session?.ready === true && known.session.awaySince === NEVER;
-      if (source === "region" || !isConnected) known.urls.add(source, texts);
-      return;
-    }
+      if (source === "region" || !(isConnected || this.isUnnamed(known))) known.urls.add(source, texts);
+    } else if (entry === undefined) {
+      if (!rejectUnknown) this.#discover(name, texts, now, source);
+    } else if (source === "region") this.#learnServer(name, texts, now);
+  }
+
+  /** A new server of a listed region has logged in. Gossip is not enough: a third region could invent a
+   *  server, and get what the rules allow for the listed one. */
+  #learnServer(name: string, texts: readonly string[], now: Millis): void {
+    const region = this.all.get(regionOf(name));
+    const url = region?.urls.configured.find((each) => texts.includes(urlKey(each)));
+    if (region === undefined || url === undefined) return this.#discover(name, texts, now, "region");
+    if (region.uses(url)) return;
+    region.round = region.round.filter((each) => urlKey(each) !== urlKey(url));
+    this.#owners.set(url, name);
+    this.#assignUrls();
+  }
+
+  #discover(name: string, texts: readonly string[], now: Millis, source: UrlSource): void {
     const discovered = [...this.all.values()].filter(({ explicit }) => !explicit);
-    if (rejectUnknown || discovered.length >= IMPLICIT_REMOTE_MAX) return;
+    if (discovered.length >= IMPLICIT_REMOTE_MAX) return;
     const remote = new GatewayRemote(name);
     remote.urls.add(source, texts);
     if (remote.urls.all.length === 0) return;
@@ -99,9 +168,10 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
   /** The region has just connected to us, so it probably answers too. This ends a pause only once a second:
    *  two regions that close each other's connections would otherwise dial without any pause. */
   prompted(name: string, now: Millis): void {
-    const remote = this.all.get(name);
-    if (remote?.state === "waiting" && now - remote.promptedAt >= REDIAL_MILLIS)
-      remote.nextAt = remote.promptedAt = now;
+    for (const remote of [this.all.get(name), this.all.get(regionOf(name))]) {
+      if (remote?.state === "waiting" && now - remote.promptedAt >= REDIAL_MILLIS)
+        remote.nextAt = remote.promptedAt = now;
+    }
     this.tick(now);
   }
 
@@ -121,7 +191,8 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
 
   protected dial({ name, round, urls }: GatewayRemote): void {
     const url = round.at(-1)!;
-    this.world.dial({ remote: name, url, tlsName: urls.tlsNameOf(url) });
+    const listed = entryOf(this.options, name)?.urls ?? [];
+    this.world.dial({ remote: name, url, tlsName: urls.tlsNameOf(url, listed) });
   }
 
   protected tryNext(remote: GatewayRemote, now: Millis): void {
@@ -143,7 +214,8 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
       this.all.delete(name);
       return;
     }
-    this.failed(remote, `Error connecting to gateway "${name}"`, { kind: "gateway", peer: name }, now);
+    const what = this.isUnnamed(remote) ? "a server of region" : "gateway";
+    this.failed(remote, `Error connecting to ${what} "${name}"`, { kind: "gateway", peer: name }, now);
     note(remote, { at: now, what: "dial failed", why: lastError });
     const isCut = session !== null && session.awaySince !== NEVER && reason === "Dial Failed";
     this.wait(remote, now + (isCut ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)));

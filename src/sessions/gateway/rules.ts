@@ -4,6 +4,7 @@
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
+import { configuredFor } from "../../lib/region-name.ts";
 import {
   behindPrefixes,
   isLoopSubject,
@@ -191,7 +192,7 @@ export function rulesFor(
   gateway: string,
   way: "in" | "out",
 ): object {
-  const options = remotes.get(gateway) ?? others;
+  const options = configuredFor(remotes, gateway) ?? others;
   const accounts = options?.accounts ?? null;
   return {
     all: options?.[way] ?? [],
@@ -205,5 +206,5 @@ export function rulesOf(
   gateway: string,
   accounts: NameTable,
 ): RemoteRules {
-  return new RemoteRules(remotes.get(gateway) ?? others, accounts);
+  return new RemoteRules(configuredFor(remotes, gateway) ?? others, accounts);
 }

@@ -1,0 +1,23 @@
+// Gateway names of the form `region/server`: `east/1` and `east/2` are the servers of the region `east`.
+// A name without a slash is a region of one gateway.
+
+/** Returns the text before the first slash, or the whole name if it has none. */
+export function regionOf(gateway: string): string {
+  const slash = gateway.indexOf("/");
+  return slash < 0 ? gateway : gateway.slice(0, slash);
+}
+
+/** Whether the name has the form `region/server`. */
+export function namesServer(gateway: string): boolean {
+  return gateway.includes("/");
+}
+
+/** Whether `own` has the form `region/server`, and `gateway` belongs to the same region. */
+export function isOwnRegion(own: string, gateway: string): boolean {
+  return namesServer(own) && regionOf(gateway) === regionOf(own);
+}
+
+/** Returns what is configured for a gateway: under its own name, or else under that of its region. */
+export function configuredFor<T>(byName: ReadonlyMap<string, T>, gateway: string): T | undefined {
+  return byName.get(gateway) ?? byName.get(regionOf(gateway));
+}
