@@ -1,0 +1,76 @@
+// `bun run test:faults [seconds] [number…]` plants each fault of planted-faults.ts in a copy of the
+// repository, and reports whether the tests find it. The exit code is the number of missed faults.
+
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { REPO_ROOT } from "../support/nats-server.ts";
+import { PLANTED_FAULTS, type PlantedFault, placesOf } from "./planted-faults.ts";
+
+/** How long the simulation searches for each fault. */
+const SEARCH_SECONDS = 60;
+
+/** `only`: positions in the list; none plants all faults. */
+async function main([seconds = SEARCH_SECONDS, ...only]: readonly number[]): Promise<number> {
+  let missed = 0;
+  for (const [i, fault] of PLANTED_FAULTS.entries()) {
+    if (only.length > 0 && !only.includes(i)) continue;
+    const verdict =
+      placesOf(fault) === 1 ? await tryInCopy(fault, seconds) : "its text is not in the source once";
+    if (!verdict.startsWith("found")) missed++;
+    console.log(`${i}. ${fault.what}\n   ${verdict}`);
+  }
+  return missed;
+}
+
+/** The verdict begins with "found" if the fault was found. */
+async function tryInCopy(fault: PlantedFault, seconds: number): Promise<string> {
+  const copy = mkdtempSync(join(tmpdir(), "planted-"));
+  try {
+    for (const name of ["src", "test", "scripts", "examples", "package.json", "tsconfig.json"])
+      cpSync(join(REPO_ROOT, name), join(copy, name), { recursive: true });
+    for (const name of ["node_modules", ".cache"]) symlinkSync(join(REPO_ROOT, name), join(copy, name));
+    return await (fault.tests === undefined
+      ? search(copy, fault, seconds)
+      : runTests(copy, fault, ...fault.tests));
+  } finally {
+    rmSync(copy, { recursive: true });
+  }
+}
+
+async function search(copy: string, fault: PlantedFault, seconds: number): Promise<string> {
+  await plant(copy, fault);
+  const only = fault.scenario === undefined ? [] : [fault.scenario];
+  const command = [process.execPath, "test/simulation/search.ts", `${seconds}`, "1", ...only];
+  const { stdout, stderr } = Bun.spawnSync(command, { cwd: copy, timeout: seconds * 2_000 });
+  return `${stdout}${stderr}`.trim();
+}
+
+/** The tests must pass without the fault, or their failure would prove nothing. */
+async function runTests(copy: string, fault: PlantedFault, file: string, names: string): Promise<string> {
+  const run = () =>
+    Bun.spawnSync([process.execPath, "test", "--only-failures", file, "-t", names], { cwd: copy });
+  const { success, stderr } = run();
+  if (!success || /^ *0 pass$/m.test(`${stderr}`)) return `its tests don't pass without it:\n${stderr}`;
+  await plant(copy, fault);
+  const failed = /^\(fail\) (.*)/m.exec(`${run().stderr}`);
+  return failed === null ? `missed by ${file}` : `found by ${file}: ${failed[1]}`;
+}
+
+async function plant(copy: string, { file, from, to }: PlantedFault): Promise<void> {
+  const path = join(copy, file);
+  writeFileSync(
+    path,
+    readFileSync(path, "utf8").replace(from, () => to),
+  );
+  if (file.endsWith(".as")) await compile(copy, file);
+}
+
+/** Compiles the module of this source, in the copy. */
+async function compile(copy: string, file: string): Promise<void> {
+  const compiler: typeof import("../../scripts/compile.ts") = await import(join(copy, "scripts/compile.ts"));
+  const module = compiler.MODULES.find(({ folder }) => file.startsWith(folder))!;
+  writeFileSync(compiler.targetOf(module), await compiler.compiled(module));
+}
+
+process.exit(await main(process.argv.slice(2).map(Number)));
