@@ -34,6 +34,7 @@ const MORE: readonly Allowed[] = [
   [/\.(pending_bytes|pending_age_ms|dropped|dropped_too_large|refused|loops)$/, "what waits and was lost"],
   [/\.(suppressed|unwanted|refused_\w+)$/, "what did not cross"],
   [/\.(mode|messages|bytes|wire_bytes|transitions\w*|last_transition\w*|transition_causes)$/, "an account's"],
+  [/^\/healthz\.ended_lately$/, "connections that have ended, also those of a slow start"],
   [/\.usage$/, "bytes and money by day and month"],
   [/\.(modes|mode_history)$/, "which modes accounts went through"],
   [/\.((in|out)_(wire_bytes|compression_ratio|saved_bytes)|saved_bytes)$/, "what compression does"],
