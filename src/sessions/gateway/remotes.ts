@@ -214,8 +214,10 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
       this.all.delete(name);
       return;
     }
-    const what = this.isUnnamed(remote) ? "a server of region" : "gateway";
-    this.failed(remote, `Error connecting to ${what} "${name}"`, { kind: "gateway", peer: name }, now);
+    const text = this.isUnnamed(remote)
+      ? "Error connecting to a server of region"
+      : "Error connecting to gateway";
+    this.failed(remote, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
     note(remote, { at: now, what: "dial failed", why: lastError });
     const isCut = session !== null && session.awaySince !== NEVER && reason === "Dial Failed";
     this.wait(remote, now + (isCut ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)));
