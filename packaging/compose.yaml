@@ -14,7 +14,7 @@
 #   nats -s tls://127.0.0.1:4232 pub orders.new hello    # at a nats-server of west
 #   curl -s --cacert ca.crt https://127.0.0.1:8441/gatewayz
 #
-# In the browser: https://127.0.0.1:8441/ui/ is the dashboard of east-1, 127.0.0.1:3000/d/isthmus is Grafana.
+# In the browser: https://127.0.0.1:8441/ui/ is the dashboard of east/1, 127.0.0.1:3000/d/isthmus is Grafana.
 name: isthmus
 
 x-isthmus: &isthmus
@@ -37,7 +37,7 @@ x-nats: &nats
 services:
   east-1:
     <<: *isthmus
-    environment: { NAME: east-1, REGION: east, MONITORING: "monitoring.east-1:8443" }
+    environment: { NAME: east/1, HOST: east-1, REGION: east, MONITORING: "monitoring.east-1:8443" }
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/east-1:/run/secrets/tls:ro
@@ -45,14 +45,14 @@ services:
     networks: { east: { aliases: [monitoring.east-1] }, wan: {} }
   east-2:
     <<: *isthmus
-    environment: { NAME: east-2, REGION: east, MONITORING: "monitoring.east-2:8443" }
+    environment: { NAME: east/2, HOST: east-2, REGION: east, MONITORING: "monitoring.east-2:8443" }
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/east-2:/run/secrets/tls:ro
     networks: { east: { aliases: [monitoring.east-2] }, wan: {} }
   west-1:
     <<: *isthmus
-    environment: { NAME: west-1, REGION: west, MONITORING: "monitoring.west-1:8443" }
+    environment: { NAME: west/1, HOST: west-1, REGION: west, MONITORING: "monitoring.west-1:8443" }
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/west-1:/run/secrets/tls:ro
@@ -60,7 +60,7 @@ services:
     networks: { west: { aliases: [monitoring.west-1] }, wan: {} }
   west-2:
     <<: *isthmus
-    environment: { NAME: west-2, REGION: west, MONITORING: "monitoring.west-2:8443" }
+    environment: { NAME: west/2, HOST: west-2, REGION: west, MONITORING: "monitoring.west-2:8443" }
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/west-2:/run/secrets/tls:ro

@@ -60,16 +60,16 @@ data:
     gateway:
       advertise: gw-0.east.example.com:7222
       gateways:
-      - name: east-0
-        url: nats://gw-0.east.example.com:7222
-      - name: east-1
-        url: nats://gw-1.east.example.com:7222
-      - name: west-0
-        url: nats://gw-0.west.example.com:7222
-      - name: west-1
-        url: nats://gw-1.west.example.com:7222
+      - name: east
+        urls:
+        - nats://gw-0.east.example.com:7222
+        - nats://gw-1.east.example.com:7222
+      - name: west
+        urls:
+        - nats://gw-0.west.example.com:7222
+        - nats://gw-1.west.example.com:7222
       listen: 0.0.0.0:7222
-      name: east-0
+      name: east/0
       reject_unknown: true
       tls:
         ca_file: /run/secrets/tls/ca.crt
@@ -87,7 +87,7 @@ data:
         urls:
         - nats-leaf://nats-0.nats-headless.nats:7422
         - nats-leaf://nats-1.nats-headless.nats:7422
-    server_name: east-0
+    server_name: east/0
     tls:
       cert_file: /run/secrets/tls/tls.crt
       key_file: /run/secrets/tls/tls.key
@@ -98,16 +98,16 @@ data:
     gateway:
       advertise: gw-1.east.example.com:7222
       gateways:
-      - name: east-0
-        url: nats://gw-0.east.example.com:7222
-      - name: east-1
-        url: nats://gw-1.east.example.com:7222
-      - name: west-0
-        url: nats://gw-0.west.example.com:7222
-      - name: west-1
-        url: nats://gw-1.west.example.com:7222
+      - name: east
+        urls:
+        - nats://gw-0.east.example.com:7222
+        - nats://gw-1.east.example.com:7222
+      - name: west
+        urls:
+        - nats://gw-0.west.example.com:7222
+        - nats://gw-1.west.example.com:7222
       listen: 0.0.0.0:7222
-      name: east-1
+      name: east/1
       reject_unknown: true
       tls:
         ca_file: /run/secrets/tls/ca.crt
@@ -125,7 +125,7 @@ data:
         urls:
         - nats-leaf://nats-0.nats-headless.nats:7422
         - nats-leaf://nats-1.nats-headless.nats:7422
-    server_name: east-1
+    server_name: east/1
     tls:
       cert_file: /run/secrets/tls/tls.crt
       key_file: /run/secrets/tls/tls.key
@@ -218,7 +218,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 49c722a297eee3f090fe4759e34fdf9e0842008e80e0e57d884f70befa887ee0
+        checksum/config: a48bf09a4fbc852bed9d98f9de0fabce4db19fbf9ef5814d2244f6ee1a73839a
       labels:
         app.kubernetes.io/instance: isthmus
         app.kubernetes.io/name: isthmus

@@ -5,10 +5,8 @@ config:
   gateway:
     name: east
     gateways:
-      - { name: east-0, url: "nats://gw-0.east.example.com:7222" }
-      - { name: east-1, url: "nats://gw-1.east.example.com:7222" }
-      - { name: west-0, url: "nats://gw-0.west.example.com:7222" }
-      - { name: west-1, url: "nats://gw-1.west.example.com:7222" }
+      - { name: east, urls: ["nats://gw-0.east.example.com:7222", "nats://gw-1.east.example.com:7222"] }
+      - { name: west, urls: ["nats://gw-0.west.example.com:7222", "nats://gw-1.west.example.com:7222"] }
   leafnodes:
     remotes:
       - urls: ["nats-leaf://nats-0.nats-headless.nats:7422", "nats-leaf://nats-1.nats-headless.nats:7422"]

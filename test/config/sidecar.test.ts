@@ -46,7 +46,7 @@ test("a cluster with gateways keeps them until Isthmus takes over, and needs a s
     'gateway { name: east, authorization { user: g, password: $GW }, gateways: [{name: w, url: "nats://w:1"}] }';
   const { yaml, steps, conf } = plan(`${gateway}\n${ACCOUNTS}`);
   expect(yaml.gateway).toMatchObject({
-    name: "east-gw-1",
+    name: "east/1",
     authorization: { user: "g", password: "$GW" },
     gateways: [{ name: "w" }],
   });

@@ -1,5 +1,5 @@
 // The Helm chart: Kubernetes knows every field that it writes, `isthmus check` has nothing to say about the
-// configurations, and the instances of two regions connect to each other with them.
+// configurations, and the servers of two regions connect to each other with them.
 
 import { afterAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -118,12 +118,16 @@ describe.skipIf(helm === undefined)("the chart", () => {
     expect(check(lines.join("").replace("minReadySeconds", "minReadyMinutes"))).toContain("minReadyMinutes");
   });
 
-  test("the configuration of every instance has no warning, and its files are mounted", () => {
+  test("the configuration of every server has no warning, and its files are mounted", () => {
     const text = rendered();
     const { containers } = find(manifestsOf(text), "StatefulSet").spec.template.spec;
     const mounts = containers[0].volumeMounts.map(({ mountPath }) => `${mountPath}/`);
     const configurations = Object.entries(configurationsOf(text));
     expect(configurations.map(([file]) => file)).toEqual(["isthmus-0.yaml", "isthmus-1.yaml"]);
+    expect(configurations.map(([, yaml]) => parse(yaml).gateway)).toMatchObject([
+      { name: "east/0", advertise: "gw-0.east.example.com:7222" },
+      { name: "east/1", advertise: "gw-1.east.example.com:7222" },
+    ]);
     for (const [file, configuration] of configurations) {
       const { warnings } = readConfiguration(configuration, { file, environment: {} });
       expect(warnings.map(formatFinding)).toEqual([]);
@@ -190,8 +194,8 @@ describe.skipIf(helm === undefined)("the chart", () => {
     });
   });
 
-  test("the notes of the chart warn of a region with one instance", () => {
-    const gateways = ["east-0", "west-0"].map((name) => ({ name, url: `nats://${name}:7222` }));
+  test("the notes of the chart warn of a region with one server", () => {
+    const gateways = ["east", "west"].map((name) => ({ name, url: `nats://${name}:7222` }));
     const file = join(dir, "one.json");
     writeFileSync(file, JSON.stringify({ config: { gateway: { name: "east", gateways } } }));
     expect(runHelm("install", "isthmus", CHART, "--dry-run=client", "-f", file).out).toContain(
@@ -217,20 +221,23 @@ describe.skipIf(helm === undefined)("the chart", () => {
     const refusal = (...set: string[]): string => runHelm("template", "x", CHART, ...set).err;
     expect(refusal()).toContain("config.gateway.name: write the name of this region, such as east");
     expect(refusal("--set", "config.gateway.name=north", "-f", EXAMPLE)).toContain(
-      "config.gateway.gateways: write an entry with name: north-0 and url: nats://HOST:7222",
+      "config.gateway.gateways: write an entry with name: north and urls: [nats://HOST:7222, ...]",
+    );
+    expect(refusal("--set-json", "config.leafnodes.remotes=[]", "-f", EXAMPLE)).toContain(
+      "config.leafnodes.remotes: several servers need a NATS cluster beside them",
     );
     expect(refusal("--set", "config.gatway.name=east")).toContain("'gatway' not allowed");
   });
 });
 
 const why = helm === undefined ? "there is no helm" : whyNoDeployment();
-if (why !== undefined) console.error(`SKIPPED the instances of the chart: ${why}`);
+if (why !== undefined) console.error(`SKIPPED the servers of the chart: ${why}`);
 test.skipIf(why !== undefined)(
-  "messages cross between two regions of the chart, also after an instance ended",
+  "messages cross between two regions of the chart, also after a server ended",
   async () => {
     const regions = ["east", "west"];
-    const instances = regions.flatMap((region) => [0, 1].map((at) => `${region}-${at}`));
-    const hosts = instances.map((name) => `${name},${name.replace(/(\w+)-(\d)/, "gw-$2.$1.example.com")}`);
+    const servers = regions.flatMap((region) => [0, 1].map((at) => `${region}-${at}`));
+    const hosts = servers.map((name) => `${name},${name.replace(/(\w+)-(\d)/, "gw-$2.$1.example.com")}`);
     const deployment = new Deployment([...hosts, ...regions.map((region) => `nats-${region}`)]);
     try {
       const clients = regions.map(async (region) => {

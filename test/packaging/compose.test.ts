@@ -124,7 +124,7 @@ test.skipIf(why !== undefined)("messages cross between the regions of compose", 
     const env = { ...services["west-1"]!.environment, MONITORING: "client:8443" };
     await deployment.start("client", { config: read("compose/isthmus.yaml"), env });
     await until("the client may not connect as a region", () =>
-      gateway!.log.includes('gateway "west-1" may not connect: its certificate is for'),
+      gateway!.log.includes('gateway "west/1" may not connect: its certificate is for'),
     );
   } finally {
     await deployment.close();

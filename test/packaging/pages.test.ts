@@ -76,9 +76,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(block("sh start at=gw-1.east", "systemctl start isthmus"));
     await stage.follow(readPage("docs/operate/production.md"));
     const others = "curl -s http://127.0.0.1:8221/serversz";
-    await stage.follow(
-      `${block("sh run at=gw-1.east", others)}\nIt prints \`west-gw-1\` and \`west-gw-2\`.\n`,
-    );
+    await stage.follow(`${block("sh run at=gw-1.east", others)}\nIt prints \`west/1\` and \`west/2\`.\n`);
     await stage.follow(readPage("docs/guide/jetstream.md"));
     // A consumer of another region gets a message once.
     const consumer = (command: string) =>

@@ -22,11 +22,10 @@ config:
     # Name of this region, such as east. Required.
     name: ""
     port: 7222
-    # The instances of all regions, the same list in every region. Required. Those of region east are east-0, east-1 and so
-    # on; the chart runs as many as there are. Each one has an address of its own, which other regions can reach.
+    # All regions, the same list in every region. Required. The chart runs one server for each URL of this region: east/0,
+    # east/1 and so on. Other regions and the other servers of this one must be able to reach each URL.
     gateways: []
-    # - { name: east-0, url: "nats://gw-0.east.example.com:7222" }
-    # - { name: east-1, url: "nats://gw-1.east.example.com:7222" }
+    # - { name: east, urls: ["nats://gw-0.east.example.com:7222", "nats://gw-1.east.example.com:7222"] }
     tls:
       # Secret with tls.crt, tls.key and ca.crt, for gateways and monitoring. Default: cert-manager creates it.
       secretName: ""
@@ -63,14 +62,14 @@ container:
 podTemplate:
   # By topologyKey, such as topology.kubernetes.io/zone: { maxSkew: 1, whenUnsatisfiable: DoNotSchedule }
   topologySpreadConstraints: {}
-  # Restarts the instances, one after the other, when the configuration changes.
+  # Restarts the servers, one after the other, when the configuration changes.
   configChecksumAnnotation: true
   merge: {}
 
 statefulSet:
   merge: {}
 
-# The address of an instance for other regions: a service for each instance.
+# The address of a server for other regions: a service for each server.
 service:
   merge: {}
 

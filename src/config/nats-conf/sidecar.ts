@@ -69,13 +69,12 @@ function accountsOf(conf: PlainMap): string[] {
 function yamlOf(conf: PlainMap, links: readonly SidecarLogin[]): string {
   const gateway = mapOf(conf["gateway"]);
   const cluster = clusterOf(conf);
-  const name = `${cluster}-gw-1`;
+  const name = `${regionNameOf(conf)}/1`;
   const others = listOf(gateway["gateways"]).filter((remote) => mapOf(remote)["name"] !== gateway["name"]);
   const { authorization, tls } = gateway;
   const hosts = hostsOf(conf);
   const port = leafPortOf(conf);
   const document = {
-    server_name: name,
     listen: "127.0.0.1:4221",
     http: "127.0.0.1:8221",
     accounts: links.map(({ account }) => account).filter((account) => account !== GLOBAL_ACCOUNT),
@@ -168,8 +167,9 @@ function stepsOf(conf: PlainMap): string[] {
     );
   }
   steps.push(
-    "In the file of Isthmus, list the other regions in `gateway.gateways`, and set `gateway.advertise` and " +
-      "`gateway.tls`; see docs/guide/sidecar.md.",
+    "In the file of Isthmus, list all regions in `gateway.gateways`, this one too, with the URL of each " +
+      "server. Set `gateway.advertise` and `gateway.tls`. A standby gets the same file with its own address and " +
+      `the name ${regionNameOf(conf)}/2; see docs/guide/sidecar.md.`,
   );
   if (conf["jetstream"] !== undefined) {
     steps.push(
@@ -222,6 +222,11 @@ function hasClearListener(conf: PlainMap): boolean {
 function clusterOf(conf: PlainMap): string {
   const name = mapOf(conf["gateway"])["name"] ?? mapOf(conf["cluster"])["name"] ?? conf["cluster_name"];
   return String(name ?? conf["server_name"] ?? "nats");
+}
+
+/** The cluster's name, with only the characters that `region/server` allows. */
+function regionNameOf(conf: PlainMap): string {
+  return clusterOf(conf).replace(/[^\w-]/g, "_");
 }
 
 /** The hosts of all servers in the cluster, as its routes name them. */

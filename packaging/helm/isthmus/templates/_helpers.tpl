@@ -32,41 +32,47 @@ labels:
 {{ .Values.config.gateway.tls.secretName | default (printf "%s-tls" (include "isthmus.fullname" .)) }}
 {{- end }}
 
-{{/* The entries of config.gateway.gateways that are instances of this region, in the order of their numbers. */}}
-{{- define "isthmus.instances" -}}
-{{- $region := required "config.gateway.name: write the name of this region, such as east" .Values.config.gateway.name }}
-{{- $byName := dict }}
-{{- range .Values.config.gateway.gateways }}
-{{- if regexMatch (printf "^%s-[0-9]+$" (regexQuoteMeta $region)) .name }}{{ $_ := set $byName .name . }}{{ end }}
+{{/* The servers of this region: one for each URL of its entry in config.gateway.gateways. */}}
+{{- define "isthmus.servers" -}}
+{{- $config := .Values.config }}
+{{- $region := required "config.gateway.name: write the name of this region, such as east" $config.gateway.name }}
+{{- $urls := list }}
+{{- range $config.gateway.gateways }}
+{{- if eq .name $region }}{{ $urls = concat (list .url) (.urls | default list) | compact }}{{ end }}
 {{- end }}
-{{- $wants := "config.gateway.gateways: write an entry with name: %s-%d and url: nats://HOST:7222" }}
-{{- $instances := list }}
-{{- range $at := until (max 1 (len $byName) | int) }}
-{{- $entry := get $byName (printf "%s-%d" $region $at) | default dict }}
-{{- if not $entry }}{{ fail (printf $wants $region $at) }}{{ end }}
-{{- $address := (urlParse (required (printf $wants $region $at) $entry.url)).host }}
+{{- if not $urls }}
+{{- fail (printf "config.gateway.gateways: write an entry with name: %s and urls: [nats://HOST:7222, ...], one for each server" $region) }}
+{{- end }}
+{{- $isSidecar := or $config.leafnodes.remotes (dig "leafnodes" "remotes" list $config.merge) | empty | not }}
+{{- if and (not $isSidecar) (gt (len $urls) 1) }}
+{{- fail "config.leafnodes.remotes: several servers need a NATS cluster beside them; write its urls and account" }}
+{{- end }}
+{{- $servers := list }}
+{{- range $at, $url := $urls }}
+{{- $address := (urlParse $url).host }}
 {{- $host := regexReplaceAll ":[0-9]+$" $address "" | trimAll "[]" }}
-{{- $instances = append $instances (dict "name" $entry.name "address" $address "host" $host) }}
+{{- $name := $isSidecar | ternary (printf "%s/%d" $region $at) $region }}
+{{- $servers = append $servers (dict "name" $name "address" $address "host" $host) }}
 {{- end }}
-{{- dict "list" $instances | toJson }}
+{{- dict "list" $servers | toJson }}
 {{- end }}
 
-{{/* The configuration of one instance. */}}
+{{/* The configuration of one server. */}}
 {{- define "isthmus.config" -}}
 {{- $config := .Values.config }}
 {{- $certificate := dict "cert_file" "/run/secrets/tls/tls.crt" "key_file" "/run/secrets/tls/tls.key" }}
 {{- $accounts := list }}
 {{- range $config.leafnodes.remotes }}{{ if .account }}{{ $accounts = append $accounts .account }}{{ end }}{{ end }}
 {{- $written := dict
-  "server_name" .instance.name
+  "server_name" .server.name
   "admin" "/run/isthmus/admin.sock"
   "http" "127.0.0.1:8222"
   "https" (printf "0.0.0.0:%v" $config.monitor.port)
   "tls" $certificate
   "gateway" (dict
-    "name" .instance.name
+    "name" .server.name
     "listen" (printf "0.0.0.0:%v" $config.gateway.port)
-    "advertise" .instance.address
+    "advertise" .server.address
     "tls" (merge (dict "ca_file" "/run/secrets/tls/ca.crt" "verify_cert_and_check_known_urls" true) $certificate)
     "reject_unknown" true
     "gateways" $config.gateway.gateways)

@@ -2,7 +2,7 @@
 {{- $isAddress := "^[0-9.]+$|:" }}
 {{- $names := list (printf "%s.%s.svc" (include "isthmus.fullname" .) .Release.Namespace) }}
 {{- $addresses := list }}
-{{- range (include "isthmus.instances" . | fromJson).list }}
+{{- range (include "isthmus.servers" . | fromJson).list }}
 {{- if regexMatch $isAddress .host }}{{ $addresses = append $addresses .host }}{{ else }}{{ $names = append $names .host }}{{ end }}
 {{- end }}
 apiVersion: cert-manager.io/v1

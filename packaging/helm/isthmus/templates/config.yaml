@@ -1,11 +1,11 @@
-{{- $instances := (include "isthmus.instances" . | fromJson).list }}
+{{- $servers := (include "isthmus.servers" . | fromJson).list }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "isthmus.metadata" . | nindent 2 }}
 # A file for each pod.
 data:
-  {{- range $at, $instance := $instances }}
+  {{- range $at, $server := $servers }}
   {{ include "isthmus.fullname" $ }}-{{ $at }}.yaml: |
-    {{- include "isthmus.config" (merge (dict "instance" $instance) $) | nindent 4 }}
+    {{- include "isthmus.config" (merge (dict "server" $server) $) | nindent 4 }}
   {{- end }}

@@ -6,7 +6,7 @@ metadata:
   labels:
     {{- include "isthmus.labels" . | nindent 4 }}
   annotations:
-    external-dns.alpha.kubernetes.io/hostname: {{ .instance.host }}
+    external-dns.alpha.kubernetes.io/hostname: {{ .server.host }}
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
@@ -28,8 +28,8 @@ spec:
     {{- include "isthmus.selectorLabels" . | nindent 4 }}
   ports:
     - { name: monitor, port: {{ .Values.config.monitor.port }}, targetPort: monitor }
-{{- range $at, $instance := (include "isthmus.instances" . | fromJson).list }}
+{{- range $at, $server := (include "isthmus.servers" . | fromJson).list }}
 ---
 # For other regions. The load balancer must forward TCP: no HTTP and no TLS termination.
-{{ include "isthmus.merged" (list "isthmus.service" (merge (dict "at" $at "instance" $instance) $) $.Values.service.merge) }}
+{{ include "isthmus.merged" (list "isthmus.service" (merge (dict "at" $at "server" $server) $) $.Values.service.merge) }}
 {{- end }}

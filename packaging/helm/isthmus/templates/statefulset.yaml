@@ -59,7 +59,7 @@ spec:
     runAsGroup: 10001
     fsGroup: 10001
     seccompProfile: { type: RuntimeDefault }
-  # The standby is of no use on the node of the active instance.
+  # The standby is of no use on the node of the active server.
   affinity:
     podAntiAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
@@ -108,10 +108,10 @@ kind: StatefulSet
 metadata:
   {{- include "isthmus.metadata" . | nindent 2 }}
 spec:
-  replicas: {{ (include "isthmus.instances" . | fromJson).list | len }}
+  replicas: {{ (include "isthmus.servers" . | fromJson).list | len }}
   serviceName: {{ include "isthmus.fullname" . }}
   podManagementPolicy: Parallel
-  # An update goes on to the other instance when this one is connected to its cluster and regions again.
+  # An update goes on to the other server when this one is connected to its cluster and regions again.
   minReadySeconds: 10
   selector:
     matchLabels:
