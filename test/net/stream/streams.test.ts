@@ -1,5 +1,6 @@
 // What all streams of a server may take together.
 
+import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { Frame } from "../../../src/net/stream/frame.ts";
 import { Count } from "../../../src/sessions/common/counters.ts";
@@ -60,4 +61,19 @@ test("streams that are away hold 256 MiB beside the largest, and the login with 
   expect(lost.map(({ session }) => session.counters[Count.Dropped])).toEqual([10, 10, 10, 10]);
   expect(other.session.closing).toBeNull();
   expect(hub.server.log.join("\n")).toContain("Stream given up: too many bytes wait");
+});
+
+test("a stream that is given up releases its messages, although cached receivers still name its session", () => {
+  const hub = hubWith("off");
+  const leafs = Array.from({ length: 10 }, () => hub.stream("LS+ big\r\n"));
+  for (const leaf of leafs) leaf.cut();
+  const heldBytes = (): number => {
+    Bun.gc(true);
+    return heapStats().extraMemorySize;
+  };
+  hub.client(`PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(5));
+  const before = heldBytes();
+  hub.driver.streams.tick(hub.server.now + 30_000);
+  expect(before - heldBytes()).toBeGreaterThan(35_000_000);
+  expect(leafs.every(({ session }) => session.ended)).toBe(true);
 });

@@ -53,7 +53,7 @@ export class LaneQueue {
   #turns: readonly Turns[] = [];
   #weights: LinkOptions["weights"] = new Map();
   readonly #accounts = new Map<number, Account>();
-  readonly #lines = new WaitingMessages();
+  #lines = new WaitingMessages();
   readonly #line = new WrittenLine();
   #batch = new Uint8Array(0);
   #batchBytes = BATCH_BYTES_MIN;
@@ -314,7 +314,10 @@ export class LaneQueue {
         this.counters[Count.Dropped]! += messages.count;
       }
     }
+    // Cached receivers may refer to the session for long, so nothing here may refer to the messages.
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
+    this.#turns = this.#turns.map(({ priority }) => new Turns(priority));
+    this.#lines = new WaitingMessages();
     this.bytes = 0;
     this.#forget();
   }
