@@ -276,7 +276,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "compressing with s2_best",
     amount: [8, "MB"],
-    bound: `${OUTPUT}, in pieces of 64 KiB`,
+    bound: `${OUTPUT}, in pieces of 128 KiB`,
     prepare: megabytesTo(4, (peers) => peers.s2Leaf("LS+ big\r\n"), S2),
   },
   {
