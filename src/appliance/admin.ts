@@ -6,7 +6,6 @@ import type { Log } from "../lib/log.ts";
 import { requestUrl } from "../lib/request-url.ts";
 import type { AdminActions } from "../monitoring/admin-routes.ts";
 import { AdminServer, json } from "../monitoring/admin-server.ts";
-import { standbyOf } from "../monitoring/documents/pair.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
 import { UnixPeers } from "../net/linux/unix-peers.ts";
 import { isListening } from "../net/unix-socket.ts";
@@ -101,7 +100,7 @@ function adminActions(appliance: Appliance): AdminActions {
     state: () => stateOf(appliance),
     tap: (options) => taps.open(appliance.core, options),
     kick: (id) => appliance.kick(id),
-    yieldToStandby: () => appliance.yieldToStandby("isthmus yield"),
-    standbyOf: () => (appliance.core === null ? "" : standbyOf(appliance.core, null)),
+    handOver: () => appliance.handOver("yield"),
+    activeServer: () => appliance.core?.region?.status.active ?? "",
   };
 }

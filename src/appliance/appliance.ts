@@ -19,6 +19,7 @@ import { OtherServers } from "../monitoring/system-account/other-servers.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
 import { Driver } from "../net/driver.ts";
 import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/sockets.ts";
+import type { PlannedCause } from "../region/status.ts";
 import { Core } from "../server/core.ts";
 import type { CoreOptions } from "../server/options.ts";
 import type { AccountFile } from "../server/resolver.ts";
@@ -49,8 +50,7 @@ interface StartedParts {
   readonly system: SystemService;
 }
 
-/** How long standbys have to take over, and how often to look whether they have. */
-const YIELD_MILLIS_MAX = 5_000;
+/** How often to look whether a hand-over has ended. Each of its steps has a time limit. */
 const YIELD_LOOK_MILLIS = 20;
 
 export class Appliance {
@@ -208,14 +208,19 @@ export class Appliance {
     return session.name;
   }
 
-  /** Lets standbys take over. Resolves with the accounts in which one did. */
-  async yieldToStandby(why: string): Promise<readonly string[]> {
-    const leafs = this.core?.leafs;
-    const accounts = leafs?.standby.yieldToStandby(why) ?? [];
-    const until = this.#clock.now() + YIELD_MILLIS_MAX;
+  /** Lets a standby take over. Resolves with null when one has, else with a sentence that says why not. */
+  async handOver(cause: PlannedCause): Promise<string | null> {
+    const region = this.core?.region ?? null;
+    if (region === null) return 'there is no standby: gateway.name does not have the form "region/server"';
+    const ended = async (): Promise<void> => {
+      while (region.isHandingOver) await Bun.sleep(YIELD_LOOK_MILLIS);
+    };
+    if (region.status.role === "joining") await ended();
+    const refusal = region.yield(cause, this.#clock.now());
     this.#driver.planTurn();
-    while (leafs?.standby.isLeaving === true && this.#clock.now() < until) await Bun.sleep(YIELD_LOOK_MILLIS);
-    return accounts;
+    if (refusal !== null) return refusal;
+    await ended();
+    return region.status.role === "standby" ? null : "the standby did not take over; see its log";
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */
@@ -251,7 +256,7 @@ export class Appliance {
     this.#gcTrigger.stop();
     this.#descriptors.stop();
     if (this.#started !== null) {
-      await this.yieldToStandby("Server Shutdown");
+      await this.handOver("stop");
       await this.#driver.stop(STOP_GRACE_MILLIS);
     }
     await this.#adminSocket?.stop();

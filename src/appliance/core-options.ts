@@ -2,12 +2,15 @@
 // announces, and the content of credentials files. All other options reach the sessions as their block made
 // them. `tls` stays behind: sockets get it from tls-contexts.ts.
 
+import { hostname } from "node:os";
 import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
 import type { Configuration } from "../config/config.ts";
+import { hash6 } from "../lib/digest.ts";
 import { NATS_VERSION } from "../lib/version.ts";
+import { loginCluster } from "../region/mark.ts";
 import type { CoreOptions } from "../server/options.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
-import { type LeafListenOptions, loginCluster } from "../sessions/leaf/options.ts";
+import type { LeafListenOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
 import { withCredentials } from "./credentials-file.ts";
 import { gatewayAddress } from "./gateway-address.ts";
@@ -60,10 +63,11 @@ function leafOptions(configuration: Configuration, self: ServerIdentity): CoreOp
   if (leaf === null) return null;
   const { listener, remotes, ...options } = leaf;
   if (listener === null && remotes.length === 0) return null;
+  // The same after a restart, and different for two servers with copies of one file.
+  const tag = hash6(JSON.stringify([self.serverName, hostname(), gateway?.listen]));
   return {
     ...options,
-    identity:
-      gateway === null ? self : { ...self, loginCluster: loginCluster(gateway.name, self.serverName) },
+    identity: gateway === null ? self : { ...self, loginCluster: loginCluster(gateway.name, tag) },
     listen: leafListenOptions(configuration),
     remotes: remotes.map(({ tls: _, proxyTls: _proxy, ...remote }) => withCredentials(remote)),
   };

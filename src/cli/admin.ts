@@ -39,9 +39,9 @@ export const logLevel = adminCommand<{ level: string; before?: string }>(
   ({ level, before }) => [before === undefined ? level : `${level}, before: ${before}`],
 );
 
-export const yieldToStandby = adminCommand<{ yielded: readonly string[] }>(
+export const yieldToStandby = adminCommand<{ active: string }>(
   () => ["POST", "/-/yield"],
-  ({ yielded }) => yielded.map((account) => `the standby takes over account "${account}"`),
+  ({ active }) => [`"${active}" is active`],
 );
 
 /** A command that sends one request and prints the answer. It exits with 1 if the server refuses. */

@@ -182,15 +182,16 @@ export const WAITING_LOGINS_MAX = 4_096;
 export const FETCH_MILLIS_MAX = 5_000;
 
 /** Maximum pause in milliseconds while a hub sends its interest at the start of a connection. */
-export const SURVEY_MILLIS = 10_000;
+export const HUB_LIST_MILLIS = 10_000;
 
-/**
- * Maximum bytes of that interest that are stored until its end arrives. Beyond it the rest is not awaited.
- */
-export const SURVEY_BYTES_MAX = 64 * MIB;
+/** Maximum bytes of one hub's interest that a standby keeps. Further interest is refused. */
+export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;
 
-/** Maximum number of markers of other appliances stored for one hub. */
-export const MARKS_MAX = 1_024;
+/** Maximum number of other servers whose marks are stored for one hub. */
+export const MARKS_MAX = 32;
+
+/** Maximum number of other servers of our region that are remembered. */
+export const PARTNERS_MAX = 16;
 
 /** Timeout in milliseconds for a hub's answer to CONNECT. Source: leafnode.md §2. */
 export const CONNECT_INFO_MILLIS = 2_000;

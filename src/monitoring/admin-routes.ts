@@ -27,10 +27,10 @@ export interface AdminActions {
   tap(options: TapRequest): ReadableStream<Uint8Array> | Failure;
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
-  /** Lets standbys take over. Resolves with the accounts in which one did. */
-  yieldToStandby(): Promise<readonly string[]>;
-  /** The server whose standby this one is; "" if it is none. */
-  standbyOf(): string;
+  /** Lets a standby take over. Resolves with null when one has, else with the reason. */
+  handOver(): Promise<string | null>;
+  /** The gateway name of the active server of our region. */
+  activeServer(): string;
 }
 
 export interface TapRequest {
@@ -154,11 +154,8 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
 
 async function yielded(acts: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
   if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
-  const accounts = await acts.yieldToStandby();
-  if (accounts.length > 0) return done({ yielded: accounts });
-  const active = acts.standbyOf();
-  if (active !== "") return refused(409, `this server is not active but a standby; ${active} is active`);
-  return refused(409, "there is no standby in any account");
+  const refusal = await acts.handOver();
+  return refusal === null ? done({ active: acts.activeServer() }) : refused(409, refusal);
 }
 
 function kicked(acts: AdminActions, cid: string): AdminResponse {

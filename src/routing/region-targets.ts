@@ -23,12 +23,10 @@ export interface SubjectMatch {
 export function addRegions(host: RoutingHost, set: TargetSet, match: SubjectMatch): boolean {
   const { account, groups, plainRegions, regionGroups, buf, from, to } = match;
   const served = new Set(groups.keys());
-  const partner = host.choices.get(account)?.partner;
   const subject = (): string => textOf(buf, from, to);
   let dependsOnSubject = false;
   for (const session of host.outbounds) {
-    // The other server of a hand-over gets the message from the cluster.
-    if (session.serverName === partner) continue;
+    if (session.isPartner) continue;
     const state = session.state(account);
     dependsOnSubject ||= !state.out.isOpen || isOptimistic(state);
     if (!state.out.isOpen && !state.out.passes(buf, from, to)) {

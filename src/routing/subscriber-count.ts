@@ -19,7 +19,6 @@ export class SubscriberCount {
   readonly #byOrigin = Array.from(this.#weights, () => new Map<string, number>());
   /** The holders that were counted; usually one. */
   #present: Holders = 0;
-  #account = 0;
   #queue = 0;
   #isLoopSubject = false;
 
@@ -27,21 +26,19 @@ export class SubscriberCount {
 
   /** Replaces the count with that of a node of the store. `queue` is 0 for plain subscriptions. */
   count(node: number, queue: number, isLoopSubject: boolean): void {
-    const { store, choices } = this.host;
-    this.#account = store.nodeAccount(node);
+    const { store } = this.host;
     this.#queue = queue;
     this.#isLoopSubject = isLoopSubject;
     this.#weights.fill(0);
     if ((this.#present & WITH_ORIGIN) !== 0) for (const holder of LEAFS) this.#byOrigin[holder]!.clear();
     this.#present = 0;
-    const mayReflect = isLoopSubject || choices.has(this.#account);
     for (const kind of STORED) {
       const group = store.groupOf(node, queue, kind);
       if (group === 0) continue;
       this.#present |= 1 << kind;
       // Each client and each region counts once.
       const isRegion = kind === InterestKind.Gateway;
-      if (kind === InterestKind.Client || (isRegion && !mayReflect))
+      if (kind === InterestKind.Client || (isRegion && !isLoopSubject))
         this.#weights[kind] = store.groupCount(group);
       else {
         for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
@@ -106,15 +103,13 @@ export class SubscriberCount {
     return clusters.add(null).add(route.originOfRegions(this.#queue));
   }
 
-  /** Whether this region may have its interest from our own leaf nodes or hub, which must not get it back. */
+  /** A leaf node may have moved here from an unreachable region. That region still lists its loop detection
+   *  subject, and the leaf node would close the connection on seeing it. */
   #isReflected(owner: number): boolean {
-    const region = this.host.outbounds.find(({ id }) => id === owner);
-    if (region === undefined) return false;
-    // The other server of a hand-over is connected to the same cluster.
-    if (region.serverName === this.host.choices.get(this.#account)?.partner) return true;
-    // A leaf node may have moved here from an unreachable region, or we to that region's hub. The region
-    // still lists their loop detection subjects, and they would close the connection on seeing them.
-    return this.#isLoopSubject && (region.awaySince !== NEVER || this.host.now() < region.hadOurHubUntil);
+    return (
+      this.#isLoopSubject &&
+      this.host.outbounds.some(({ id, awaySince }) => id === owner && awaySince !== NEVER)
+    );
   }
 }
 

@@ -35,6 +35,7 @@ export class Clients implements ClientHost {
     if (this.all.size > core.options.client.maxConnections) {
       session.close("Maximum Connections Exceeded", "maximum connections exceeded");
     }
+    core.region?.admit(session);
     return session;
   }
 

@@ -9,6 +9,7 @@ import { NameTable } from "../lib/intern.ts";
 import { ACCOUNT_COUNT_MAX, CLOSED_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
 import type { Log } from "../lib/log.ts";
 import type { Random } from "../lib/random.ts";
+import { namesServer } from "../lib/region-name.ts";
 import { Ring } from "../lib/ring.ts";
 import { Frame } from "../protocol/frame.ts";
 import { S2Shared } from "../protocol/s2/s2-shared.ts";
@@ -46,8 +47,10 @@ import { Leafs } from "./leafs.ts";
 import { Operator } from "./operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import { PasswordChecks } from "./password-checks.ts";
+import { Region } from "./region.ts";
 import { reviewLogins } from "./review-users.ts";
 import { Routes } from "./routes.ts";
+import { Sidecar } from "./sidecar.ts";
 import { System } from "./system.ts";
 import { PastTraffic, type Totals, totalsOf } from "./totals.ts";
 
@@ -77,6 +80,9 @@ export class Core implements SessionCore, RoutingHost {
   readonly system: System;
   readonly cleanup: InterestCleanup;
   readonly gateways: Gateways | null;
+  readonly sidecar: Sidecar;
+  /** null unless the gateway name has the form `region/server`. */
+  readonly region: Region | null;
   leafs: Leafs | null;
   readonly routes: Routes;
   /** null: not in lame duck mode. */
@@ -135,6 +141,8 @@ export class Core implements SessionCore, RoutingHost {
     this.forwarder = new Forwarder(this, cluster, options.client.serverId, options.cacheSlots);
     this.system = new System(this);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
+    this.sidecar = new Sidecar(this);
+    this.region = this.gateways !== null && namesServer(cluster) ? new Region(this, this.gateways) : null;
     this.leafs = options.leaf === null ? null : new Leafs(this, options.leaf);
     this.routes = new Routes(this, options.route ?? null);
     this.clients = new Clients(this);
@@ -175,7 +183,8 @@ export class Core implements SessionCore, RoutingHost {
   }
 
   leafDialFailed(request: LeafDialRequest, why: string, now: Millis): void {
-    if (request.replaces === undefined) this.leafs!.remotes.dialFailed(request.remote, why, now);
+    if (request.fence !== undefined) request.fence.attemptEnded(false);
+    else this.leafs!.remotes.dialFailed(request.remote, why, now);
   }
 
   /** An outbound gateway connection failed; `why` is a readable reason. */
@@ -189,6 +198,7 @@ export class Core implements SessionCore, RoutingHost {
     (this.routes.bridge ?? this.remotes)?.start(now);
     this.leafs?.remotes.start(now);
     this.routes.remotes.start(now);
+    this.region?.start(now);
     this.#dialAll(now);
   }
 
@@ -245,6 +255,7 @@ export class Core implements SessionCore, RoutingHost {
   /** Closes all connections; the caller then flushes them and closes their sockets. */
   stop(): void {
     this.system.events?.stopping(this.now());
+    this.region?.stop();
     this.remotes?.stop();
     this.leafs?.remotes.stop();
     this.routes.remotes.stop();

@@ -37,6 +37,8 @@ export function tickAll(core: Core, now: Millis, dialAll: () => void): void {
       session.onException(error);
     }
   }
+  attempt(() => core.sidecar.strangers.tick(now));
+  attempt(() => core.region?.tick(now));
   attempt(() => core.operator?.tick(now));
   attempt(() => core.system.tick(now));
   attempt(() => core.gateways?.tick());
@@ -49,7 +51,12 @@ export function tickAll(core: Core, now: Millis, dialAll: () => void): void {
 /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */
 export function deadlineOf(core: Core): Millis {
   let earliest = Math.min(core.remotes?.deadline ?? NEVER, core.leafs?.remotes.deadline ?? NEVER);
-  earliest = Math.min(earliest, core.routes.deadline);
+  earliest = Math.min(
+    earliest,
+    core.routes.deadline,
+    core.sidecar.strangers.deadline,
+    core.region?.deadline ?? NEVER,
+  );
   earliest = Math.min(earliest, core.operator?.deadline ?? NEVER, core.lame?.deadline ?? NEVER);
   if (!core.cleanup.isIdle) earliest = 0;
   for (const session of core.sessions.values()) {

@@ -47,7 +47,7 @@ export class DuplicateLinks {
     const { core } = this;
     const { account, cluster, isHub } = session;
     // Two hubs with one name are usually two clusters. If they are one, the marks in the cluster reveal it
-    // (src/sessions/leaf/marks.ts).
+    // (strangers.ts).
     if (cluster === "" || !isHub || !core.hasGateways || core.system.events === null) return;
     const name = digest(core.accounts.text(account), cluster);
     const row = core.system.advertise(subjectOf(core.options.client.serverId, name));
@@ -66,7 +66,6 @@ export class DuplicateLinks {
   tick(now: Millis): void {
     if (now < this.#lookAt) return;
     this.#lookAt = now + CHECK_MILLIS;
-    this.#sendRegionsToNamesake();
     for (let i = 0; i < CHECKED_MAX; i++) {
       const { done, value } = this.#round.next();
       if (done === true) {
@@ -75,14 +74,6 @@ export class DuplicateLinks {
       }
       this.#look(value[0], this.#regionWith(value[0].account, value[1].name));
     }
-  }
-
-  /** Another server beside our cluster is active, and has our gateway name by mistake. A server of a region
-   *  has one connection to the two of us, which must lead to that one. */
-  #sendRegionsToNamesake(): void {
-    const sessions = this.remotes.all.map(({ session }) => session);
-    if (!sessions.some((one) => one?.isNamesake) || sessions.some((one) => one?.ready)) return;
-    for (const inbound of this.core.gateways?.inbounds ?? []) inbound.close("Cluster Name Conflict");
   }
 
   #look(session: LeafSession, region: string | undefined): void {

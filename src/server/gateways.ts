@@ -1,10 +1,11 @@
 // The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
 
 import { dateOf, type Millis } from "../lib/clock.ts";
+import { isOwnRegion } from "../lib/region-name.ts";
 import type { GatewayInfo } from "../protocol/documents.ts";
 import { CommandWriter, gossipLine } from "../protocol/gateway-writer.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import type { StreamOptions } from "../sessions/common/stream.ts";
+import { NO_STREAM, type StreamOptions } from "../sessions/common/stream.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../sessions/gateway/admission.ts";
 import type { GatewayHost } from "../sessions/gateway/host.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -18,7 +19,6 @@ import type { Waiter } from "./password-checks.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { closeOlderInbounds } from "./returning-peers.ts";
 import { reviewGateways } from "./review-gateways.ts";
-import { Takeovers } from "./takeovers.ts";
 import { WireUsage } from "./wire-usage.ts";
 
 /** In milliseconds, more than any round trip. */
@@ -32,7 +32,6 @@ export class Gateways implements GatewayHost {
   readonly inbounds = new Set<GatewayInbound>();
   /** Outbound connections whose handshake is done, nearest first. */
   readonly outbounds: GatewayOutbound[] = [];
-  readonly takeovers = new Takeovers(this.inbounds, this.outbounds);
   readonly regions: ReachedRegions;
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
@@ -83,7 +82,7 @@ export class Gateways implements GatewayHost {
     const before = this.options;
     this.options = options;
     reviewGateways(this.core, this.remotes, { before, after: options }, now);
-    this.core.leafs?.standby.regionsChanged();
+    this.core.sidecar.regionsChanged();
   }
 
   /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
@@ -147,7 +146,13 @@ export class Gateways implements GatewayHost {
   }
 
   streamOptions(cluster: string): StreamOptions {
+    // The end of a partner's connection must be noticed, and old beats must not be sent again.
+    if (isOwnRegion(this.options.identity.gateway, cluster)) return NO_STREAM;
     return optionsOf(this.options.streams, cluster);
+  }
+
+  beatReceived(session: GatewayInbound | GatewayOutbound, beat: unknown, now: Millis): void {
+    this.core.region?.onBeat(session, beat, now);
   }
 
   get systemAccount(): string {
@@ -160,12 +165,12 @@ export class Gateways implements GatewayHost {
   }
 
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
-    if (this.takeovers.isSilent(session.gateway, now)) return session.close("Stale Connection");
     this.core.world.log.info(
       `${session.name} - Inbound gateway connection from "${session.gateway}" (${info.serverId}) registered`,
       { ...session.fields, peer: session.gateway },
     );
     closeOlderInbounds(session, this.inbounds);
+    this.core.region?.linked(session);
     this.remotes.learn(info.gateway, info.urls, now, "region");
     this.remotes.prompted(info.gateway, now);
     this.regions.changed();
@@ -186,13 +191,9 @@ export class Gateways implements GatewayHost {
     return out;
   }
 
-  outboundReady(session: GatewayOutbound, info: GatewayInfo, now: Millis): boolean {
+  outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean {
     const remote = this.remotes.all.get(session.gateway);
     if (remote === undefined || remote.session !== session) return false;
-    if (this.takeovers.isSilent(session.gateway, now)) {
-      session.close("Stale Connection");
-      return false;
-    }
     this.outbounds.unshift(session); // Nearest until it is measured (gateway.md §5.6).
     this.core.generations.moved();
     remote.urls.replace(info.urls, session.url);
@@ -207,7 +208,7 @@ export class Gateways implements GatewayHost {
 
   outboundConfirmed(session: GatewayOutbound, now: Millis): void {
     session.confirmed = true;
-    this.takeovers.replaced.delete(session.gateway);
+    this.core.region?.linked(session);
     this.remotes.ready(session, now);
     this.core.world.log.info(
       `${session.name} - Outbound gateway connection to "${session.gateway}" (${session.serverId}) registered`,
@@ -222,8 +223,7 @@ export class Gateways implements GatewayHost {
   }
 
   outboundPaused(session: GatewayOutbound, why: string, now: Millis): void {
-    if (this.takeovers.replaced.has(session.gateway)) session.close("Not Resumed", null, true);
-    else this.remotes.paused(session, why, now);
+    this.remotes.paused(session, why, now);
   }
 
   outboundResumed(session: GatewayOutbound, now: Millis): void {
@@ -236,7 +236,6 @@ export class Gateways implements GatewayHost {
   reachabilityChanged(): void {
     this.distanceMeasured();
     this.core.generations.moved();
-    this.core.leafs?.standby.regionsChanged();
   }
 
   distanceMeasured(): void {
@@ -246,8 +245,8 @@ export class Gateways implements GatewayHost {
   }
 
   inboundPinged(session: GatewayInbound, now: Millis): void {
-    const { leafs, world } = this.core;
-    const delay = leafs?.standby.hasStandby === true ? this.takeovers.pongDelayOf(session, now) : 0;
+    const { region, world } = this.core;
+    const delay = region?.pongDelayOf(session, now) ?? 0;
     if (delay === 0) return session.egress.text("PONG\r\n");
     session.heartbeat.answerAt(now + delay);
     world.wakeIn?.(delay);
@@ -280,9 +279,10 @@ export class Gateways implements GatewayHost {
     const peer = gateway === "" ? (session.fields.peer ?? "") : gateway;
     const fields = { ...session.fields, peer, reason };
     this.core.world.log.info(`${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`, fields);
+    this.core.region?.unlinked(session);
     this.usage.count(session);
     this.core.ended("gateways", session, reason, now);
-    if (session.ready) this.core.leafs?.standby.regionsChanged();
+    if (session.ready) this.core.sidecar.regionsChanged();
     // Cache entries still refer to the session for a while.
     session.accounts.clear();
   }

@@ -67,6 +67,12 @@ export class InterestCleanup {
     });
   }
 
+  /** Calls `change`, which changes one row, until it returns false. Begins at once. */
+  inSlices(change: () => boolean): void {
+    this.#pending.push(() => (change() ? ROW_WORK : 0));
+    this.continueTurn();
+  }
+
   /** Schedules the removal of all subscriptions that the iterator yields; it yields undefined for empty
    *  places. Removes at once as many as this turn has time for. */
   removeSubscriptions(

@@ -6,16 +6,12 @@ import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
 import type { LeafConnect } from "../protocol/leaf-documents.ts";
+import { gatewayOf } from "../region/mark.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { isPlain, type StreamOptions } from "../sessions/common/stream.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../sessions/leaf/host.ts";
-import {
-  gatewayOf,
-  type LeafListenOptions,
-  type LeafOptions,
-  type LeafRemoteOptions,
-} from "../sessions/leaf/options.ts";
+import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import { RefusedSizes } from "../sessions/leaf/payload-bound.ts";
 import { type LeafDialRequest, LeafRemotes } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
@@ -26,7 +22,7 @@ import { DuplicateLinks } from "./duplicate-links.ts";
 import type { AskPassword } from "./password-checks.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
 import { admitted } from "./review-users.ts";
-import { Standby } from "./standby.ts";
+import type { Sidecar } from "./sidecar.ts";
 
 /** Characters after `$LDS.`. */
 const LOOP_CHARACTERS = 22;
@@ -37,7 +33,7 @@ const STREAM_LEAFS_MAX = 500;
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
   readonly remotes: LeafRemotes;
-  readonly standby: Standby;
+  readonly sidecar: Sidecar;
   readonly duplicates: DuplicateLinks;
   /** Connections by id, until their last interest row is removed. */
   readonly #byId = new Map<number, LeafSession>();
@@ -53,7 +49,7 @@ export class Leafs implements LeafHost {
     private options: LeafOptions,
   ) {
     this.remotes = new LeafRemotes(core.world, options.remotes);
-    this.standby = new Standby(core, this.remotes);
+    this.sidecar = core.sidecar;
     this.duplicates = new DuplicateLinks(core, this.remotes);
   }
 
@@ -74,19 +70,22 @@ export class Leafs implements LeafHost {
     const { core } = this;
     const { identity, limits } = this.options;
     const connection = core.connection(socket, limits.pendingMax, limits.link);
-    return this.#open(new LeafAccepted(connection, { core, host: this, identity, limits }, this.#listen!));
+    const session = this.#open(
+      new LeafAccepted(connection, { core, host: this, identity, limits }, this.#listen!),
+    );
+    core.region?.admit(session);
+    return session;
   }
 
   dialed(request: LeafDialRequest, socket: OpenSocket): LeafSolicited {
     const { core } = this;
     const { limits } = this.options;
-    const { remote: to, replaces = null } = request;
-    const instead =
-      replaces === null ? {} : { serverName: replaces.appliance, loginCluster: replaces.cluster };
+    const { remote: to, fence = null } = request;
+    const instead = fence === null ? {} : { serverName: fence.seat.name, loginCluster: fence.seat.cluster };
     const identity = { ...this.options.identity, ...instead };
     const connection = core.connection(socket, limits.pendingMax, limits.link);
     const session = new LeafSolicited(connection, { core, host: this, identity, limits }, request);
-    if (replaces !== null) return this.#open(session);
+    if (fence !== null) return this.#open(session);
     if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
     else session.close("Configuration Changed");
     return this.#open(session);
@@ -191,7 +190,7 @@ export class Leafs implements LeafHost {
     if (this.#closesLoop(session)) return session.closeForLoop();
     this.#refusedSizes.apply(peerOf(session), session.payload, now);
     this.#ready.set(account, [...this.leafsOf(account), session]);
-    this.remotes.ready(session, this.options.identity.serverName, now);
+    this.remotes.ready(session, now);
     const role = session.isHub ? "hub" : "spoke";
     this.core.world.log.info(
       `${session.name} - Leafnode connection ${session.solicited ? "created" : "accepted"} for account ` +
@@ -206,7 +205,7 @@ export class Leafs implements LeafHost {
   /** A leaf node whose cluster is also reached by a gateway closes a loop: `$LDS` interest does not cross
    *  gateways. */
   gatewayJoined(cluster: string): void {
-    this.standby.regionsChanged();
+    this.sidecar.regionsChanged();
     for (const link of this.all) {
       const isRing =
         link.ready &&
@@ -240,6 +239,10 @@ export class Leafs implements LeafHost {
     this.#refusedSizes.add(peerOf(session), session.payload, this.core.now());
   }
 
+  inSlices(change: () => boolean): void {
+    this.core.cleanup.inSlices(change);
+  }
+
   scheduleRemoval(session: LeafSession): void {
     // A new list, because the old one may be iterated at this moment.
     const links = this.leafsOf(session.account).filter((link) => link !== session);
@@ -255,7 +258,8 @@ export class Leafs implements LeafHost {
     this.all.delete(session);
     this.duplicates.left(session);
     if (session instanceof LeafAccepted) this.core.connections.remove(session);
-    if (session.isReplaced) return void this.core.sessions.delete(session.id);
+    const isFence = session instanceof LeafSolicited && session.fence !== null;
+    if (session.isReplaced || isFence) return void this.core.sessions.delete(session.id);
     if (session instanceof LeafSolicited) {
       this.remotes.ended(session, reason, now);
       this.remotes.tick(now);

@@ -1,14 +1,20 @@
 // Which regions exchange messages with this cluster, and through which of their servers. A server of another
 // region opens one connection to this cluster, at any of its servers, so these tell each other of them.
 
+import { hash6 } from "../lib/digest.ts";
+import { namesServer, regionOf } from "../lib/region-name.ts";
+import type { Reach } from "../region/beat.ts";
+import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOptions } from "../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import { rulesOf } from "../sessions/gateway/rules.ts";
-import { digestOfRegions, type RegionServers } from "../sessions/leaf/marks.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import type { Core } from "./core.ts";
+
+/** A mark must fit into a protocol line. */
+const MARKED_REGIONS_MAX = 128;
 
 interface Owner {
   readonly options: GatewayOptions;
@@ -26,7 +32,7 @@ export class ReachedRegions {
   /** Whether any message of the account can cross between this cluster and the other one, in either
    *  direction. */
   reaches(cluster: string, account: number): boolean {
-    const rules = rulesOf(this.gateways.options.rules, cluster, this.core.accounts);
+    const rules = rulesOf(this.gateways.options, cluster, this.core.accounts);
     const isDialed = this.#dialed.some(([, name]) => name === cluster);
     if (isDialed && !rules.out(account).isClosed) return true;
     return !rules.in(account).isClosed && this.connectsHere(cluster);
@@ -37,49 +43,37 @@ export class ReachedRegions {
     return this.#accepted.some(([, name]) => name === cluster);
   }
 
-  /** Cluster names by server id: this server, then the servers of clusters that exchange messages
-   *  of the account. Empty if there are none. */
-  serversOf(account: number): RegionServers {
-    const all = [...this.#dialed, ...this.#accepted].filter(([id]) => id !== "");
-    const names = new Set(all.map(([, name]) => name));
-    const reached = new Set([...names].filter((name) => this.reaches(name, account)));
-    const servers = all.filter(([, name]) => reached.has(name));
-    if (servers.length === 0) return new Map();
-    const { serverId, gateway } = this.gateways.options.identity;
-    return new Map([[serverId, gateway], ...servers]);
+  /** For marks: our region, and those that may exchange messages of the account with it, configured or
+   *  connected. Empty if there are none, and this server is alone in its region. */
+  hashesOf(account: number): readonly string[] {
+    const { options } = this.gateways;
+    const own = options.identity.gateway;
+    const connected = [...this.#dialed, ...this.#accepted].map(([, name]) => name);
+    const open = [...new Set([...options.remotes.map(({ name }) => name), ...connected])].filter((name) => {
+      const rules = rulesOf(options, name, this.core.accounts);
+      return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
+    });
+    if (open.length === 0 && !namesServer(own)) return [];
+    return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, MARKED_REGIONS_MAX).map(hash6);
   }
 
-  /** Whether the server with this name has subscribers in the account. */
-  hasSubscribers(serverName: string, account: number): boolean {
-    const session = this.gateways.outbounds.find((each) => each.serverName === serverName);
-    const state = session?.accounts.get(account);
-    return state !== undefined && state.plainRows + state.queueRows > 0;
-  }
-
-  /** How many of the configured regions lack a connection, in one direction or both. */
-  get missing(): number {
-    const { outbounds } = this.gateways;
-    const dialed = new Set(outbounds.filter((one) => !one.isUnreachable).map(({ gateway }) => gateway));
-    const accepted = new Set(this.#accepted.map(([, name]) => name));
-    return this.#configured.filter((name) => !dialed.has(name) || !accepted.has(name)).length;
-  }
-
-  /** The configured regions, for other servers beside our cluster. */
-  get digest(): string {
-    return digestOfRegions(this.#configured);
-  }
-
-  /** Whether another server beside our cluster has the same regions. The two may be regions of each other.
-   *  `digest`: "" if it did not say. */
-  areSame(digest: string, cluster: string): boolean {
-    const own = this.gateways.options.identity.gateway;
-    const regions = this.#configured.filter((name) => name !== cluster);
-    return ["", digestOfRegions(regions), digestOfRegions([...regions, own])].includes(digest);
-  }
-
-  get #configured(): readonly string[] {
-    const remotes = [...this.gateways.remotes.all.values()];
-    return remotes.filter(({ explicit }) => explicit).map(({ name }) => name);
+  /** The other configured regions. One is reached if one of its gateways is connected in both directions. */
+  get configured(): Pick<Reach, "reaches" | "lacks"> {
+    const { options, outbounds, inbounds } = this.gateways;
+    const since = this.core.now() - UNREACHABLE_MILLIS;
+    const accepted = [...inbounds].filter(({ ready, awaySince }) => ready && awaySince > since);
+    const reached = outbounds
+      .filter(
+        (one) =>
+          one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway),
+      )
+      .map(({ gateway }) => regionOf(gateway));
+    const regions = new Set(options.remotes.map(({ name }) => regionOf(name)));
+    regions.delete(regionOf(options.identity.gateway));
+    return {
+      reaches: [...regions].filter((name) => reached.includes(name)),
+      lacks: [...regions].filter((name) => !reached.includes(name)),
+    };
   }
 
   /** Each server of this cluster dials every region. */
@@ -94,7 +88,7 @@ export class ReachedRegions {
     ];
   }
 
-  get #acceptedHere(): RegionServers {
+  get #acceptedHere(): ReadonlyMap<string, string> {
     const ready = [...this.gateways.inbounds].filter((session) => session.ready);
     return new Map(ready.map(({ serverId, gateway }) => [serverId, gateway]));
   }

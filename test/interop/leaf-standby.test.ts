@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { LOST_MAX, Pair, type Step } from "../../examples/pair/pair.ts";
 import { CUTS, STEPS } from "../../examples/pair/steps.ts";
 import { hash6 } from "../../src/lib/digest.ts";
-import { markOf } from "../../src/sessions/leaf/marks.ts";
+import { markSubject } from "../../src/region/mark.ts";
 import { monitor } from "../support/gatewayz.ts";
 import { type LeafClusterSpec, LeafWorld } from "../support/leaf-world.ts";
 import { describeKind, type JsonObject, type Kind } from "../support/member.ts";
@@ -37,7 +37,13 @@ describe.each<Kind>(["2.15", "2.10", "2.9"])("%s", (kind) => {
       for (const region of ["REGION", active.name]) {
         client.subscribe(`$LDS.ISTHMUS.${hash6(region)}.${Buffer.from("A").toString("base64url")}`);
       }
-      for (const id of ["REGION", active.name, hub]) client.subscribe(markOf(id, "A", { hub, cluster: "A" }));
+      for (const id of ["REGION", active.name, hub])
+        client.subscribe(
+          markSubject(
+            { name: id, cluster: `${id}(A)`, hub, term: 9, regions: [], nonce: "A", answers: "" },
+            "",
+          ),
+        );
       await client.flush();
       // Interest takes the same path as the loop detection subjects and arrives after them.
       await reaches(client, await world.client("REGION"));

@@ -1,9 +1,8 @@
 // Checks both ends of each leaf node link at the end of a run. They must be connected and hold the peer's
 // correct interest and queue weights, and nothing may remain of closed links.
 
-import { bytesOf } from "../../src/lib/bytes.ts";
+import { MARK_PREFIX } from "../../src/region/mark.ts";
 import { InterestKind, Kind } from "../../src/sessions/common/kind.ts";
-import { readMark } from "../../src/sessions/leaf/marks.ts";
 import type { SimulatedAppliance } from "./appliance.ts";
 import { ExpectedInterest, type Interest } from "./expected-interest.ts";
 import { rowsOf } from "./interest-invariants.ts";
@@ -33,8 +32,7 @@ const HARMLESS = new Set<string>([
 /** Whether the subject is one by which an appliance announces the regions that it reaches; it sends these
  *  only to its hubs, as regions connect. */
 function isMark(key: string): boolean {
-  const subject = bytesOf(key);
-  return readMark(subject, 0, subject.length) !== null;
+  return key.startsWith(MARK_PREFIX);
 }
 
 export class LeafInterestInvariants {

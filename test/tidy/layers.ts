@@ -37,6 +37,7 @@ export const LAYERS: readonly Layer[] = [
     is: "One protocol conversation a connection. Sessions do no I/O.",
   },
   { rooms: ["sessions/common"], is: "What all sessions share: output, heartbeat, close reasons." },
+  { rooms: ["region"], is: "Which server of a region is active: the election, its beats and marks. No I/O." },
   { rooms: ["interest"], is: "Who wants which subject; its store is compiled code." },
   { rooms: ["accounts"], is: "Who may log in and what a login may do: users, permissions, JWTs." },
   { rooms: ["protocol"], is: "Bytes to frames and back: the NATS protocols, subjects and S2." },

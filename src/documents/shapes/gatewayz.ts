@@ -16,6 +16,8 @@ export interface Gatewayz extends DocumentHead {
   readonly port?: number;
   /** Absent if this server is alone. */
   readonly pair?: Pair;
+  /** Absent if the gateway name has no slash. */
+  readonly region?: OwnRegion;
   /** By region. As in nats-server, null if the requested region is unknown. */
   readonly outbound_gateways: Readonly<Record<string, OutboundGateway>> | null;
   readonly inbound_gateways: Readonly<Record<string, readonly GatewayEntry[]>>;
@@ -117,4 +119,19 @@ export interface Sent {
 export interface Pair {
   /** "*" for all accounts. */
   readonly accounts: Readonly<Record<string, Active>>;
+}
+
+/** The servers of our region, and which of them is active. */
+export interface OwnRegion {
+  readonly name: string;
+  /** "" while none is known. */
+  readonly active: string;
+  readonly since: string;
+  readonly reason: string;
+  readonly servers: readonly {
+    readonly name: string;
+    readonly role: string;
+    readonly link: "self" | "up" | "down";
+    readonly lacks: readonly string[];
+  }[];
 }

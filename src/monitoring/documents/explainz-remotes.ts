@@ -84,7 +84,7 @@ export function deniedRegions(
 ): DeniedRegion[] {
   if (gateways === null) return [];
   return [...gateways.remotes.all.keys()].flatMap((name) => {
-    const rules = rulesOf(gateways.options.rules, name, accounts).in(account);
+    const rules = rulesOf(gateways.options, name, accounts).in(account);
     const rule = rules.names[rules.denyingRule(subject, 0, subject.length)];
     return rule === undefined ? [] : [{ name, rule }];
   });

@@ -38,7 +38,7 @@ import { linkedLeafs } from "./connection.ts";
 import { head, omitEmpty } from "./document.ts";
 import { Cost, type ExplainedMessage } from "./explainz-cost.ts";
 import { deniedRegions, explainGateways, type Patterns, patternsOf } from "./explainz-remotes.ts";
-import { standbyOf } from "./pair.ts";
+import { standbyOf } from "./region.ts";
 
 /** Maximum number of clients, members or links listed per kind; the others are only counted. */
 const LIST_MAX = 256;

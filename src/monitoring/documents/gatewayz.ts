@@ -29,8 +29,8 @@ import { timeText } from "./format.ts";
 import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
 import { laneFields } from "./lanes.ts";
 import { listingOptions } from "./listing.ts";
-import { pairDocument } from "./pair.ts";
 import { recentlyClosed } from "./recently-closed.ts";
+import { regionDocument } from "./region.ts";
 import { remoteFields, remoteHistory } from "./remote.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
@@ -72,7 +72,7 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
     name: core.options.gateway.identity.gateway,
     host: gateway.listen.host,
     port: gateway.listen.port,
-    ...pairDocument(core),
+    ...regionDocument(core),
     outbound_gateways: yield* view.outbounds([...core.remotes.all.values()]),
     inbound_gateways: yield* view.inbounds(),
     ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "gateway") }) : {}),

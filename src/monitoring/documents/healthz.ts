@@ -31,7 +31,7 @@ export const HEALTHZ_OPTIONS = declared(
 );
 
 export function healthz(source: MonitorSource, { details }: { readonly details: boolean }): Health {
-  const error = source.notReady();
+  const error = source.notReady() ?? source.core.sidecar.strangers.problem;
   if (error === null) {
     return { status: 200, document: { status: "ok", ...(details ? detailsOf(source) : {}) } };
   }

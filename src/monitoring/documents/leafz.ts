@@ -22,7 +22,6 @@ import { Budget, head, omitEmpty } from "./document.ts";
 import { rttText, timeText, uptimeText } from "./format.ts";
 import { laneFields } from "./lanes.ts";
 import { isPaged, listingOptions, type Orders, selectionOf } from "./listing.ts";
-import { pairFields } from "./pair.ts";
 import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
 import { recentlyClosed } from "./recently-closed.ts";
 import { remoteFields, remoteHistory, remoteState } from "./remote.ts";
@@ -204,7 +203,6 @@ function leafRemoteDocument(clock: Clock, remote: LeafRemote, history: boolean):
     is_spoke: !options.hub,
     account: options.account,
     ...remoteFields(clock, remote, [...options.urls, ...remote.urls.discovered].map(leafUrlText)),
-    ...pairFields(clock, remote),
     attempts: remote.outage.attempts,
     loops: remote.loops,
     ...omitEmpty({ remote_cluster: remote.cluster, resumptions: remote.resumptions }),

@@ -17,7 +17,8 @@ export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["sta
   if (session instanceof GatewayOutbound && session.confirmed && session.awaySince === NEVER)
     return "connected";
   if (remote.state !== "connected") return remote.state;
-  if (session !== null && "isStandby" in session && session.isStandby && session.isAnswered) return "standby";
+  if (session !== null && "isStandby" in session && session.isStandby && remote.reason === "Standby")
+    return "standby";
   const isTaken = session instanceof GatewayOutbound ? session.confirmed : session?.ready;
   return isTaken ? "connected" : "dialing";
 }

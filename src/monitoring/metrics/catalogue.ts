@@ -247,12 +247,6 @@ const LEAFS = {
     `${LEAF_REMOTE} reason`,
     "1 while the entry in remotes is not connected, with the reason of the last failure.",
   ),
-  isthmus_leaf_remote_active: gauge(
-    `${LEAF_REMOTE} server`,
-    "1 while this server is the active one of several beside the cluster, 0 while server is. None if it is alone.",
-  ),
-  isthmus_leaf_remote_standbys: gauge(LEAF_REMOTE, "Number of other servers that would take over."),
-  isthmus_leaf_remote_active_changes_total: counter(LEAF_REMOTE, "How often another server became active."),
   isthmus_leaf_remote_reconnects_total: counter(LEAF_REMOTE, "Reconnections to the hub."),
   isthmus_leaf_remote_resumptions_total: counter(
     LEAF_REMOTE,

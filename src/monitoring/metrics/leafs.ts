@@ -8,7 +8,6 @@ import { Count } from "../../sessions/common/counters.ts";
 import { ONE_LANE } from "../../sessions/common/lanes/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { activeOf } from "../documents/pair.ts";
 import { remoteState } from "../documents/remote.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
@@ -110,16 +109,6 @@ function scrapeRemote(scrape: OwnMetricsWriter, remote: LeafRemote): void {
   if (state !== "connected" && state !== "standby") {
     scrape.add("isthmus_leaf_remote_down_info", withLabels(of, { reason: remote.reason }), 1);
   }
-  const active = activeOf(remote);
-  if (active !== null) {
-    scrape.add(
-      "isthmus_leaf_remote_active",
-      withLabels(of, { server: active.name }),
-      state === "connected" ? 1 : 0,
-    );
-  }
-  scrape.add("isthmus_leaf_remote_standbys", of, remote.session?.standbys.length ?? 0);
-  scrape.add("isthmus_leaf_remote_active_changes_total", of, remote.pair.active.changes);
   scrape.add("isthmus_leaf_remote_reconnects_total", of, remote.reconnects);
   scrape.add("isthmus_leaf_remote_resumptions_total", of, remote.resumptions);
   scrape.add("isthmus_leaf_remote_failed_attempts", of, remote.outage.attempts);

@@ -1,7 +1,7 @@
 // Subjects reserved for servers and JetStream, and the rules for their use. Sources: gateway.md §4.2,
 // client-and-auth.md §1.3.
 
-import { bytesOf } from "../../lib/bytes.ts";
+import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
 
 const MAPPED = bytesOf("_GR_.");
 const OLD_MAPPED = bytesOf("$GR.");
@@ -132,6 +132,12 @@ export function isJetStreamOwn(buf: Uint8Array, from: number, to: number): boole
 function isStatistics(buf: Uint8Array, from: number, to: number): boolean {
   const { start, end } = STATISTICS;
   return startsWith(buf, from, to, start) && startsWith(buf, to - end.length, to, end);
+}
+
+/** Reports whether the subject begins with `$JS.<domain>.API.`, but not with `ownApi`, which may be empty. */
+export function isOtherDomainApi(buf: Uint8Array, from: number, to: number, ownApi: Uint8Array): boolean {
+  if (buf[from] !== DOLLAR || (ownApi.length > 0 && startsWith(buf, from, to, ownApi))) return false;
+  return /^\$JS\.[^.]+\.API\./.test(latin1TextOf(buf, from, to));
 }
 
 const IN_ACCOUNT = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.GET"].map(bytesOf);

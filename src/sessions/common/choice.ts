@@ -1,5 +1,5 @@
 // What forwarding and the gateways know of a hand-over between two appliances beside one cluster. It is
-// described in src/sessions/leaf/hand-over.ts.
+// described in src/server/hand-over.ts.
 
 /** Which messages between regions and a cluster this appliance carries while another one takes over from it,
  *  or it from the other one. */
@@ -9,22 +9,8 @@ export interface Choice {
   readonly id: number;
   /** Messages of regions that do not name it were given to the other one. */
   isExclusive: boolean;
-  /** The server name of the other one. It is a region too, but all that it wants is what the cluster wants:
-   *  the cluster must not get that back, nor the other appliance the cluster's messages. "" while it is not
-   *  connected. */
-  partner: string;
 }
 
 /** What a hand-over does with the interest of an account at a region. add, remove: all of it as that of one
  *  queue group. withdraw: remove that and all lines of our own interest. */
 export type GroupChange = "add" | "remove" | "withdraw";
-
-/** A connection by which a region gets our interest. */
-export interface RegionLink {
-  /** Whether all our interest is written, as far as the peer gets any. */
-  readonly isListed: boolean;
-  /** Whether the peer has read everything before the last call of sync(). */
-  readonly isSynced: boolean;
-  sync(): void;
-  tellAs(account: number, group: number, what: GroupChange): void;
-}

@@ -28,10 +28,7 @@ export type CloseReason =
   | "TLS Handshake Failure"
   | "Missing Gateway INFO"
   | "Loop Detected"
-  | "Region Already Joined"
-  | "Standby Takes Over"
-  | "Standby Moves"
-  | "Yields To Standby"
+  | "Standby"
   | "Bridge Waits"
   | "Configuration Changed"
   | "Kicked"
@@ -64,6 +61,7 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
   [/attempted to connect to (gateway|leaf node|route) port/i, "Incorrect Port"],
   [/same cluster name/i, "Cluster Names Identical"],
   [/cluster name .* (is reserved|does not match)/i, "Cluster Name Conflict"],
+  [/^'?standby: /i, "Standby"],
   [/bridge waits/i, "Bridge Waits"],
   [/loop detected/i, "Loop Detected"],
   [/minimum version required/i, "Minimum Version Required"],

@@ -18,8 +18,8 @@ export class Heartbeat {
   #pingSentAt: Millis = NEVER;
   readonly #samples: Millis[] = [];
   /** The number of PINGs ever sent, and of their answers. */
-  #pings = 0;
-  #pongs = 0;
+  pings = 0;
+  pongs = 0;
   /** The PING whose answer says that the peer has read everything before it. */
   #syncPing = 0;
 
@@ -77,13 +77,13 @@ export class Heartbeat {
   /** A PING was written, which may not be that of the heartbeat. `syncs`: everything that was written before
    *  it is to be read by the peer. */
   asked(syncs = false): void {
-    this.#pings++;
-    if (syncs) this.#syncPing = this.#pings;
+    this.pings++;
+    if (syncs) this.#syncPing = this.pings;
   }
 
   /** Whether the last PING that syncs was answered. */
   get isSynced(): boolean {
-    return this.#pongs >= this.#syncPing;
+    return this.pongs >= this.#syncPing;
   }
 
   /** A PING was written. */
@@ -100,7 +100,7 @@ export class Heartbeat {
   /** Handles a PONG. Returns true if it measured a round trip; it does not if it may belong to an earlier
    *  PING. */
   pong(now: Millis): boolean {
-    this.#pongs++;
+    this.pongs++;
     const measured = this.#unanswered === 1 && this.#pingSentAt !== NEVER;
     if (measured) {
       this.#samples.push(Math.max(0, now - this.#pingSentAt));

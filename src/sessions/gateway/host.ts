@@ -22,6 +22,8 @@ export interface GatewayHost {
   streamOptions(cluster: string): StreamOptions;
   /** Accounts in which other servers must be told all interest of regions. */
   accountsToAskFor(): Iterable<number>;
+  /** Another server of our region sent an INFO with this value in its beat field. */
+  beatReceived(session: GatewayInbound | GatewayOutbound, beat: unknown, now: Millis): void;
 
   // ---- inbound connections ----
 
@@ -41,7 +43,7 @@ export interface GatewayHost {
   // ---- outbound connections ----
 
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
-  outboundReady(session: GatewayOutbound, info: GatewayInfo, now: Millis): boolean;
+  outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
   readonly remotes: GatewayRemotes;
   /** The session's stream lost its connection, or an attempt to continue it failed. */
   outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;

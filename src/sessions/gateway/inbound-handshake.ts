@@ -3,9 +3,11 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
 import { infoLine } from "../../protocol/gateway-writer.ts";
+import { BEAT_FIELD } from "../../region/beat.ts";
 import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
 import type { StreamOptions } from "../common/stream.ts";
 import { ownerOf } from "./admission.ts";
@@ -15,7 +17,7 @@ import { rulesOf } from "./rules.ts";
 
 type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
 
-/** A later CONNECT must be a valid login too. Later INFOs carry nothing new (gateway.md §1.1). */
+/** A later CONNECT must be a valid login too. Later INFOs carry nothing new but beats (gateway.md §1.1). */
 const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
   AwaitsConnect: { ...STRANGER, CONNECT: ["AwaitsConnect", "checkLogin"], Admitted: ["AwaitsInfo", "admit"] },
   AwaitsInfo: {
@@ -23,7 +25,7 @@ const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>>
     INFO: ["Done", "identify"],
     Late: ["Closed", "timeOut"],
   },
-  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "none"] },
+  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readBeat"] },
 };
 
 export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Admitted"> {
@@ -59,11 +61,18 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const login = session.login!;
     const { gateway, streamVersion: version } = login.asked;
     session.gateway = gateway;
-    session.rules = rulesOf(session.options.rules, gateway, session.core.accounts);
+    session.rules = rulesOf(session.options, gateway, session.core.accounts);
     session.startPings(now);
     if (version === 0 || !offersStreams(session.options.streams)) return;
     const options = (): StreamOptions => session.host.streamOptions(gateway);
     session.requestStream({ side: "acceptor", version, owner: ownerOf(login), options });
+  }
+
+  readBeat(now: Millis): void {
+    const { session } = this;
+    if (!isOwnRegion(session.options.identity.gateway, session.gateway)) return;
+    const beat = session.readDocument()?.get(BEAT_FIELD);
+    if (beat !== undefined) session.host.beatReceived(session, beat, now);
   }
 
   identify(now: Millis): void {

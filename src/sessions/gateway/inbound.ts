@@ -7,7 +7,7 @@ import { SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { accountRemoveLine, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import type { GroupChange, RegionLink } from "../common/choice.ts";
+import type { GroupChange } from "../common/choice.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
 import { Count } from "../common/counters.ts";
@@ -37,7 +37,7 @@ const REFUSED_COUNT_MAX = 10_000;
 /** Length of `RMSG ` and `HMSG `. */
 const VERB_BYTES = 5;
 
-export class GatewayInbound extends ProtocolSession implements RegionLink {
+export class GatewayInbound extends ProtocolSession {
   readonly kind = Kind.GatewayInbound;
   readonly label = "gid";
   /** The remote cluster's name in its CONNECT, checked against its login. */
@@ -69,7 +69,7 @@ export class GatewayInbound extends ProtocolSession implements RegionLink {
     this.#now = connection.now;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
-    this.rules = rulesOf(options.rules, "", core.accounts);
+    this.rules = rulesOf(options, "", core.accounts);
     this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.rules.in(account)));
     const listed = (account: number, what: ListContent) => this.#listSent(account, what);
     this.#interestSender = new GatewayInterestSender(core, egress, listed);

@@ -8,6 +8,7 @@ import { makeStreamId } from "../../lib/random.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine, infoLine } from "../../protocol/gateway-writer.ts";
+import { BEAT_FIELD } from "../../region/beat.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type StreamOptions } from "../common/stream.ts";
 import { urlKey } from "./options.ts";
@@ -43,6 +44,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     const { session } = this;
     const fields = session.readDocument();
     if (fields === null) return;
+    if (session.isPartner && fields.has(BEAT_FIELD))
+      return session.host.beatReceived(session, fields.get(BEAT_FIELD), now);
     const info = gatewayInfo(fields);
     if (info.command === 1) return session.host.urlsReceived(session, info.gateway, info.urls, now);
     const { gateway: self, serverId, serverName } = session.options.identity;
@@ -94,7 +97,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     const isStream = info.streamVersion > 0 && !isPlain(session.host.streamOptions(session.gateway));
     const earlier = session.host.remotes.earlierSession(session, isStream, now);
     if (earlier === "elsewhere") return;
-    if (earlier === null && !session.host.outboundReady(session, info, now))
+    if (earlier === null && !session.host.outboundReady(session, info))
       return session.close("Duplicate Remote Gateway");
     const { url, options } = session;
     session.egress.text(connectLine(options.identity, ...loginFor(url, options), isStream));

@@ -3,6 +3,7 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
@@ -39,8 +40,8 @@ export class GatewayOutbound extends ProtocolSession {
   ready = false;
   /** The stream has been without a connection for so long that requests to this cluster fail at once. */
   isUnreachable = false;
-  /** We took over a hub from this region. Until then, it may still have the hub's interest. */
-  hadOurHubUntil: Millis = 0;
+  /** It leads to another server of our region, and carries only beats. */
+  readonly isPartner: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;
   readonly #interest: RemoteInterest;
@@ -59,7 +60,8 @@ export class GatewayOutbound extends ProtocolSession {
   ) {
     super(connection, options, core, GATEWAY);
     this.reader.messageFault = "message-from-acceptor";
-    const rules = rulesOf(options.rules, gateway, core.accounts);
+    this.isPartner = isOwnRegion(options.identity.gateway, gateway);
+    const rules = rulesOf(options, gateway, core.accounts);
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id));
   }
 

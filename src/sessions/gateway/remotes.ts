@@ -236,8 +236,9 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
 
   protected lost(remote: GatewayRemote, session: GatewayOutbound, now: Millis): void {
     const { explicit, reason } = remote;
-    // We closed it ourselves to apply other rules.
-    if (reason === "Configuration Changed") return remote.enter("waiting", now);
+    // We closed it ourselves to apply other rules, or to drop old messages.
+    if (reason === "Configuration Changed" || (reason === "Standby" && session.abort))
+      return remote.enter("waiting", now);
     // A refused login does not count against a discovered region, which would be removed: its password may
     // just have changed.
     const hasFailed = !session.ready || (explicit && !session.confirmed);

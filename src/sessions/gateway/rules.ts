@@ -4,7 +4,7 @@
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
-import { configuredFor } from "../../lib/region-name.ts";
+import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import {
   behindPrefixes,
   isLoopSubject,
@@ -200,11 +200,18 @@ export function rulesFor(
   };
 }
 
+/** Rule 10: no account crosses between the servers of one region. Both are connected to the same cluster. */
+const OWN_REGION: RemoteRuleOptions = { in: [], out: [], accounts: new Map(), accountsName: "gateway.name" };
+
 /** Returns the rules of the remote with this name. */
 export function rulesOf(
-  { others, remotes }: GatewayRuleOptions,
+  {
+    rules,
+    identity,
+  }: { readonly rules: GatewayRuleOptions; readonly identity: { readonly gateway: string } },
   gateway: string,
   accounts: NameTable,
 ): RemoteRules {
-  return new RemoteRules(configuredFor(remotes, gateway) ?? others, accounts);
+  if (isOwnRegion(identity.gateway, gateway)) return new RemoteRules(OWN_REGION, accounts);
+  return new RemoteRules(configuredFor(rules.remotes, gateway) ?? rules.others, accounts);
 }

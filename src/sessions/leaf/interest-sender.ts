@@ -2,7 +2,7 @@
 // leafnode.md §3.
 //
 // Normally each subject goes out with its own queue groups. During a hand-over it goes out with the
-// hand-over's queue group, in addition or instead, see hand-over.ts.
+// hand-over's queue group, in addition or instead, see src/server/hand-over.ts.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";

@@ -23,19 +23,10 @@ export interface LeafIdentity {
   /** The nats-server version whose behavior is implemented. */
   readonly version: string;
   readonly cluster: string;
-  /** The cluster name for logging in at hubs, if it is another one: see loginCluster(). */
+  /** The cluster name for logging in at hubs, if it is another one: see src/region/mark.ts. */
   readonly loginCluster?: string;
   readonly maxPayload: number;
 }
-
-/** The cluster name with which a server with gateways logs in at a hub. A hub hides leaf nodes of one cluster
- *  from each other. Two servers with the same gateway name by mistake must find each other, so it is not
- *  enough. */
-export const loginCluster = (gateway: string, server: string): string =>
-  gateway === server ? gateway : `${gateway}(${server})`;
-
-/** Returns the gateway name in the cluster name of another such server. */
-export const gatewayOf = (cluster: string): string => cluster.replace(/\([^(]*\)$/, "");
 
 /** A user of `leafnodes.authorization`. The password is plain text or a bcrypt hash. */
 export interface LeafUser {

@@ -1,6 +1,7 @@
 // Receives the interest of a leaf node or hub: LS+ and LS-. Source: leafnode.md §3, §6, §8.
 
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import {
   isJetStreamOwn,
   isLoopSubject,
@@ -12,17 +13,27 @@ import type { LeafSession } from "./session.ts";
 
 const NOTHING = new Uint8Array(0);
 
+/** What an LS+ or LS- says. */
+export type LeafInterestLine = Pick<
+  Frame,
+  "buf" | "subjectFrom" | "subjectTo" | "queuesFrom" | "queuesTo" | "weight"
+>;
+
 /** Handles the LS+ in the frame. */
 export function addInterest(session: LeafSession): void {
-  const { core } = session;
-  const { frame } = core;
+  const { frame } = session.core;
   const { buf, subjectFrom: from, subjectTo: to } = frame;
   if (!isValidSubject(buf, from, to)) return session.egress.text("-ERR 'Invalid Subscription'\r\n");
-  if (isLoopSubject(buf, from, to)) {
-    if (rangeEquals(buf, from, to, session.host.loopSubject(session.account))) return session.closeForLoop();
-    if (frame.queuesTo === frame.queuesFrom && session.onMark(buf, from, to, true)) return;
-  }
-  if (session.isStandby || !mayWant(session, buf, from, to)) return;
+  if (isLoopSubject(buf, from, to) && rangeEquals(buf, from, to, session.host.loopSubject(session.account)))
+    return session.closeForLoop();
+  if (!session.takesInterest(frame, true)) storeInterest(session, frame);
+}
+
+/** Adds interest with a valid subject to the store, which passes it on to other peers. */
+export function storeInterest(session: LeafSession, frame: LeafInterestLine): void {
+  const { core } = session;
+  const { buf, subjectFrom: from, subjectTo: to } = frame;
+  if (!mayWant(session, buf, from, to)) return;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
   // The other server of a hand-over is in this group, not a member in the cluster.
   const { group = NOTHING } = core.choices.get(session.account) ?? {};
@@ -31,7 +42,7 @@ export function addInterest(session: LeafSession): void {
   const hasNoId = hasQueue && queue === 0;
   const row = hasNoId
     ? "full"
-    : session.rows.add(interestOf(session, queue), frame.weight, session.interestMax);
+    : session.rows.add(interestOf(session, frame, queue), frame.weight, session.interestMax);
   if (row === "full") session.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
   // A changed weight is no recent interest: that would keep requests on the slow path.
   if (row === "new" && core.hasGateways)
@@ -44,10 +55,10 @@ export function removeInterest(session: LeafSession): void {
   const { frame } = core;
   const { buf } = frame;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
-  if (!hasQueue) session.onMark(buf, frame.subjectFrom, frame.subjectTo, false);
+  if (session.takesInterest(frame, false)) return;
   const queue = hasQueue ? core.queues.find(buf, frame.queuesFrom, frame.queuesTo) : 0;
   if (hasQueue && queue === 0) return;
-  session.rows.remove(interestOf(session, queue));
+  session.rows.remove(interestOf(session, frame, queue));
 }
 
 /** Whether to keep the peer's interest. A forbidden literal subject closes a spoke's connection. */
@@ -63,8 +74,7 @@ function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number
   return false;
 }
 
-/** Returns the interest of the line in the frame. */
-function interestOf(session: LeafSession, queue: number) {
-  const { buf, subjectFrom: from, subjectTo: to } = session.core.frame;
+function interestOf(session: LeafSession, line: LeafInterestLine, queue: number) {
+  const { buf, subjectFrom: from, subjectTo: to } = line;
   return { account: session.account, buf, from, to, queue, holder: session.holder, owner: session.id };
 }

@@ -2,18 +2,17 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Random } from "../../lib/random.ts";
+import type { HubSeat } from "../../region/mark.ts";
 import type { CloseReason } from "../common/close.ts";
 import { pauseFactor } from "../common/outage.ts";
 import type { RemotesContext } from "../common/remotes.ts";
 import type { Session } from "../common/session.ts";
 import { type ReachedServer, StreamRemote, StreamRemotes } from "../common/stream-remotes.ts";
 import { tlsNameOf } from "../common/tls-name.ts";
-import type { StandbyOf } from "./host.ts";
+import { Fence } from "./fence.ts";
 import { HubUrls } from "./hub-urls.ts";
 import { leafUrlKey, withCredentials } from "./leaf-url.ts";
-import type { Mark } from "./marks.ts";
 import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
-import { PairMemory } from "./pair-memory.ts";
 import type { LeafSolicited } from "./solicited.ts";
 
 /** A connection to open. */
@@ -23,8 +22,8 @@ export interface LeafDialRequest {
   readonly url: LeafUrl;
   /** The host name for verifying the certificate. */
   readonly tlsName: string;
-  /** The connection only makes the hub drop this silent server. It is no attempt of the remote. */
-  readonly replaces?: Mark;
+  /** The connection is an attempt of this fence, and none of the remote. */
+  readonly fence?: Fence;
 }
 
 /** Minimum pause, so that no configuration causes a busy loop. */
@@ -34,16 +33,13 @@ const PAUSE_MILLIS_MIN: Millis = 10;
  *  once. */
 const OTHER_HUB_MILLIS: Millis = 50;
 
-/** How long a server leaves its place to its standby, which takes over at once. If both connected at the same
- *  time, both would be active until they notice each other. */
-const STANDBY_FIRST_MILLIS: Millis = 300;
-
 const NAMED_URLS_MAX = 3;
 
 /** One entry of `leafnodes.remotes`. */
 export class LeafRemote extends StreamRemote<LeafSolicited, "disabled"> {
   readonly urls: HubUrls;
-  readonly pair = new PairMemory();
+  /** The last connection ended because another one logged in with our names. */
+  wasFenced = false;
   /** The cluster of the hub at the last connection; "" before the first one. */
   cluster = "";
   /** Number of connections that a loop has closed: in all, and since the last other reason. */
@@ -105,51 +101,40 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
     this.log.debug(`Leaf remote "${remote.name}" announced ${remote.urls.discovered.length} other URLs`);
   }
 
-  /** The handshake is done. `server`: the name of this server. */
-  ready(session: Session, server: string, now: Millis): void {
+  /** The handshake is done. */
+  ready(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
-    this.#activeIs(remote, server, now);
+    remote.cluster = remote.session?.cluster ?? "";
     this.connected(remote, now, leafUrlKey(remote.urls.current!));
   }
 
-  /** The connection waits as a standby. From the hub of the active server it moves to another one, once:
-   *  the two would otherwise lose their connections together. */
-  standsBy(session: Session, { active, why, isBeside }: StandbyOf, now: Millis): void {
+  /** The connection is open, and carries nothing. `why`: "" if the election of our region decides it. */
+  standsBy(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
-    const { name: peer, pair, urls, options } = remote;
-    pair.hasMoved = isBeside && !pair.hasMoved && urls.order.length > 1;
-    pair.awaited = null;
-    if (pair.hasMoved) return session.close("Standby Moves");
-    this.#activeIs(remote, active, now);
+    remote.cluster = remote.session?.cluster ?? "";
     remote.outage.end(now);
-    remote.reason = "Region Already Joined";
+    remote.reason = "Standby";
     remote.lastError = why;
     remote.history.pushOver({ at: now, what: "standby", why });
+    const { name: peer, options } = remote;
     const fields = { kind: "leaf", peer, account: options.account, reason: remote.reason } as const;
-    this.log.info(`Leafnode remote "${peer}" is a standby: ${why}`, fields);
+    this.log.info(`Leafnode remote "${peer}" is a standby${why === "" ? "" : `: ${why}`}`, fields);
   }
 
-  #activeIs(remote: LeafRemote, server: string, now: Millis): void {
-    const { account } = remote.options;
-    remote.cluster = remote.session?.cluster ?? "";
-    const text = remote.pair.activeIs(server, account, now);
-    if (text !== null) this.log.info(text, { kind: "leaf", peer: remote.name, account });
-  }
-
-  /** Dials all URLs of the remote in the name of a silent server. That server's hub sees a reconnect, and
-   *  closes the old connection. Source: leafnode.md §7. */
-  replace(remote: LeafRemote, replaces: Mark): void {
-    for (const url of remote.urls.order) this.world.dialLeaf({ ...requestFor(remote, url), replaces });
+  /** Makes the cluster close the connection of another server, in the account of the remote. */
+  fence(remote: LeafRemote, seat: HubSeat, done: (hasLoggedIn: boolean) => void): void {
+    const { order } = remote.urls;
+    const fence = new Fence(seat, order.length, done);
+    for (const url of order) this.world.dialLeaf({ ...requestFor(remote, url), fence });
   }
 
   protected dialNext(remote: LeafRemote, now: Millis): void {
-    const { urls, session, outage, pair } = remote;
+    const { urls, session, outage } = remote;
     // Only the same server can continue a stream, so it is tried first.
     if (session !== null && outage.attempts === 0) urls.repeat();
     else urls.advance();
-    if (pair.awaited !== null) pair.awaited.hubsLeft--;
     this.attempt(remote, now);
   }
 
@@ -179,9 +164,8 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
     now: Millis,
   ): void {
     super.closed(remote, session, reason, now);
-    const { lastError, hasMet, startedAt } = session;
-    remote.pair.closed(reason, lastError, hasMet, now);
-    if (isStepOfStandby(remote)) return;
+    const { lastError, startedAt } = session;
+    remote.wasFenced = /duplicate remote leafnode/i.test(lastError);
     const why = lastError === "" ? reason : `${reason}: ${lastError}`;
     const isLoop = /loop detected/i.test(why);
     if (isLoop) remote.loops++;
@@ -195,12 +179,10 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
   }
 
   protected lost(remote: LeafRemote, session: LeafSolicited, now: Millis): void {
-    if (isStepOfStandby(remote)) return remote.enter("waiting", now);
+    // We closed it ourselves, to go on as a standby.
+    if (remote.reason === "Standby" && session.ready) return remote.enter("waiting", now);
     const extra = extraDelayOf(remote, session, now);
-    if (extra === 0 && hasOtherHub(remote, session, now)) {
-      const first = session.standbys.length > 0 ? STANDBY_FIRST_MILLIS : 0;
-      return this.wait(remote, now + first, OTHER_HUB_MILLIS);
-    }
+    if (extra === 0 && hasOtherHub(remote, session, now)) return this.wait(remote, now, OTHER_HUB_MILLIS);
     const pause = pauseOf(remote);
     this.wait(remote, now + pause + extra, Math.floor(pause / 10) + 1);
   }
@@ -219,11 +201,6 @@ function requestFor(remote: LeafRemote, url: LeafUrl): LeafDialRequest {
   return { remote, url: withCredentials(url, options), tlsName: tlsNameOf(url.host, options.urls) };
 }
 
-/** Whether a standby closed its connection only to open another one. */
-function isStepOfStandby({ reason }: LeafRemote): boolean {
-  return reason === "Standby Takes Over" || reason === "Standby Moves";
-}
-
 function hasJoined({ ready, isStandby }: LeafSolicited): boolean {
   return ready || isStandby;
 }
@@ -239,14 +216,13 @@ function pauseOf({ session, outage, urls, options }: LeafRemote): Millis {
  *  a moment: a takeover, or a start of all servers of a region. They get no added pause; a real loop closes
  *  the next connection too. */
 function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: LeafSolicited, now: Millis): Millis {
-  const mayPass = remote.loopsInRow === 1 || now - startedAt > delayMillis || remote.pair.hasMetLately(now);
+  const mayPass = remote.loopsInRow === 1 || now - startedAt > delayMillis;
   return mayPass ? 0 : delayMillis;
 }
 
 /** Whether another server of the cluster can replace the lost one at once. After a short connection, it would
  *  probably close for the same reason. */
-function hasOtherHub({ urls, options, reason }: LeafRemote, session: LeafSolicited, now: Millis): boolean {
-  const hasYielded = reason === "Yields To Standby" || reason === "Region Already Joined";
+function hasOtherHub({ urls, options }: LeafRemote, session: LeafSolicited, now: Millis): boolean {
   const hasLasted = hasJoined(session) && now - session.startedAt > options.reconnectMillis;
-  return urls.order.length > 1 && hasLasted && !hasYielded;
+  return urls.order.length > 1 && hasLasted;
 }

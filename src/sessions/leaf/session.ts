@@ -23,7 +23,7 @@ import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
 import { PayloadBound } from "./payload-bound.ts";
 import { mayReceive, maySend } from "./permits.ts";
-import { addInterest, removeInterest } from "./remote-interest.ts";
+import { addInterest, type LeafInterestLine, removeInterest } from "./remote-interest.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -64,7 +64,7 @@ export abstract class LeafSession extends CompressibleSession {
   readonly rows: OwnedRows;
   readonly #replyInterest: ReplyInterest;
   readonly #awayQueues: AwayQueues;
-  protected readonly interestSender: LeafInterestSender;
+  readonly interestSender: LeafInterestSender;
 
   constructor(connection: Connection, { limits, core, host }: LeafContext, isHub: boolean) {
     super(connection, limits, core, LEAF);
@@ -90,14 +90,10 @@ export abstract class LeafSession extends CompressibleSession {
   /** When the next step of the handshake must be done; else onHandshakeDue is called. */
   protected abstract get handshakeDeadline(): Millis;
   protected abstract onHandshakeDue(now: Millis): void;
-  /** Keeps no interest of the peer. */
-  get isStandby(): boolean {
-    return false;
-  }
 
   protected override fastPath(now: Millis): number {
     const { choices, fastPath } = this.core;
-    return choices.size > 0 ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
+    return choices.size > 0 || !this.ready ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
   }
 
   /** @hot */
@@ -106,6 +102,8 @@ export abstract class LeafSession extends CompressibleSession {
     const { buf, subjectFrom, subjectTo, size } = this.core.frame;
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += size;
+    // A standby has asked for no messages.
+    if (!this.ready) return;
     if (!this.in.isOpen && !this.#mayReceive(buf, subjectFrom, subjectTo)) return;
     if (isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo)) {
       this.counters[Count.Refused]!++;
@@ -149,8 +147,8 @@ export abstract class LeafSession extends CompressibleSession {
     }
   }
 
-  /** Called for interest that may be another server's mark; true if it is not kept as interest. */
-  onMark(_buf: Uint8Array, _from: number, _to: number, _isThere: boolean): boolean {
+  /** Returns true if the session handles this LS+ or LS- itself, in place of the interest store. */
+  takesInterest(_line: LeafInterestLine, _isThere: boolean): boolean {
     return false;
   }
 

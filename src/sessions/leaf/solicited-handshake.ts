@@ -11,8 +11,6 @@ import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-wr
 import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
 import { isPlain, type StreamOptions } from "../common/stream.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
-import type { HubLogin } from "./marks.ts";
-import type { Awaited } from "./pair-memory.ts";
 import type { LeafSession } from "./session.ts";
 import type { LeafSolicited } from "./solicited.ts";
 
@@ -64,13 +62,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
   /** The error if the deadline passes. */
   #whyLate = "no INFO from the hub";
 
-  constructor(
-    session: LeafSolicited,
-    /** The connection only replaces that of another server at this hub. */
-    private readonly replaced: HubLogin | null,
-    /** An active server waits for us to take over at its hub. */
-    private readonly awaited: Awaited | null,
-  ) {
+  constructor(session: LeafSolicited) {
     super(session, STEPS, "AwaitsInfo", session.startedAt + session.options.firstInfoTimeoutMillis);
   }
 
@@ -143,7 +135,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
         version: identity.version,
         serverId: identity.serverId,
         name: identity.serverName,
-        cluster: session.marks.place.cluster,
+        cluster: session.loginCluster,
         user: url.user,
         pass: url.password,
         authToken: isToken ? url.user : null,
@@ -179,14 +171,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     session.remoteName = info.serverName === "" ? info.serverId : info.serverName;
     session.proto = info.proto;
     session.remoteServerId = info.serverId;
-    // Two servers at one hub are given each message once, whatever its way through the cluster.
-    const { awaited } = this;
-    if (awaited !== null && awaited.hubsLeft > 0 && awaited.mark.hub !== info.serverId) {
-      return session.close("Standby Moves");
-    }
-    if (this.replaced !== null && this.replaced.hub !== info.serverId) return session.close("Client Closed");
-    const cluster = identity.loginCluster ?? identity.cluster;
-    session.marks.place = { hub: info.serverId, cluster };
+    if (session.fence?.isFor(info.serverId) === false) return session.close("Client Closed");
     session.remoteVersion = info.version;
     session.cluster = info.cluster;
     if (info.domain !== "") session.ownApi = bytesOf(`$JS.${info.domain}.API.`);
@@ -227,7 +212,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
       return session.refuse("Cluster Names Identical", `${text} "${session.cluster}"`, text);
     }
     session.remoteAccount = this.#info!.remoteAccount;
-    if (this.replaced !== null) return session.close("Client Closed");
+    if (session.fence !== null) return session.close("Client Closed");
     session.joined(now);
   }
 

@@ -2,14 +2,13 @@
 
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { digest } from "../../lib/digest.ts";
 import type { LeafInfo } from "../../protocol/leaf-documents.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { Connection } from "../common/session.ts";
 import type { CertificateNames } from "../common/transport.ts";
+import type { Fence } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { HubSession } from "./hub-session.ts";
-import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 import type { LeafDialRequest } from "./remotes.ts";
 import { LOOP_DELAY_MILLIS, SolicitedHandshake } from "./solicited-handshake.ts";
 
@@ -25,14 +24,15 @@ const EVERYTHING: Permission = { allow: null, deny: [] };
 export class LeafSolicited extends HubSession {
   /** Extra time before the next connection. Source: leafnode.md §10. */
   delayMillis: Millis = 0;
-  readonly url: LeafUrl;
+  /** The connection is only an attempt of this fence. */
+  readonly fence: Fence | null;
   protected readonly handshake: SolicitedHandshake;
 
-  constructor(connection: Connection, context: LeafContext, { remote, url, replaces }: LeafDialRequest) {
-    super(connection, context, remote, secretOf(remote.options, url));
+  constructor(connection: Connection, context: LeafContext, request: LeafDialRequest) {
+    super(connection, context, request);
     const { options, identity, limits } = this;
-    this.url = url;
-    this.handshake = new SolicitedHandshake(this, replaces ?? null, remote.pair.awaited);
+    this.fence = request.fence ?? null;
+    this.handshake = new SolicitedHandshake(this);
     this.imports = SubjectFilter.ALL.alsoDenying({ deny: options.denyImports });
     this.isolated = options.isolate;
     this.reader.payloadMax = identity.maxPayload;
@@ -47,8 +47,8 @@ export class LeafSolicited extends HubSession {
 
   protected onHandshakeDue(now: Millis): void {
     if (!this.handshake.isDone) this.handshake.on("Late", now);
-    else if (!this.isSettled(now))
-      this.fail("Stale Connection", "no PONG from the hub after its subscriptions");
+    else if (this.isStandby) this.checkHeartbeat(now);
+    else this.fail("Stale Connection", "no PONG from the hub after its subscriptions");
   }
 
   override tlsEstablished(_certificate: CertificateNames | null, now: Millis): void {
@@ -77,6 +77,11 @@ export class LeafSolicited extends HubSession {
     this.close(reason);
   }
 
+  protected override onClosing(): void {
+    super.onClosing();
+    this.fence?.attemptEnded(this.handshake.isDone);
+  }
+
   override closeForLoop(): void {
     this.delayMillis = LOOP_DELAY_MILLIS;
     super.closeForLoop();
@@ -92,10 +97,4 @@ export class LeafSolicited extends HubSession {
     this.core.stale(this.account);
     this.interestSender.again();
   }
-}
-
-/** What servers with the same configuration know, and clients of the cluster do not. */
-function secretOf({ credentials, nkeySeed }: LeafRemoteOptions, { user, password }: LeafUrl): string {
-  const login = credentials?.seed ?? nkeySeed ?? password ?? user;
-  return login === null ? "" : digest("isthmus mark", login);
 }

@@ -2,7 +2,7 @@
 // leafnode.md §5.2, §6, §10.
 
 import { describe, expect, test } from "bun:test";
-import type { Mark } from "../../../src/sessions/leaf/marks.ts";
+import { Fence } from "../../../src/sessions/leaf/fence.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { interest } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
@@ -195,10 +195,11 @@ test("interest that a hub sends before its second INFO is assigned to its cluste
   expect([first.received(), first.ended, second.ended]).toEqual([[], null, null]);
 });
 
-test("a failed dial that was to replace a silent server causes no second dial of the hub", () => {
+test("a failed dial of a fence causes no second dial of the hub", () => {
   const server = new TestServer({ leaf: { remotes: [{}] } });
   server.core.start(server.now);
-  server.core.leafDialFailed({ ...server.leafDials[0]!, replaces: {} as Mark }, "i/o timeout", server.now);
+  const fence = new Fence({ name: "other", cluster: "A/2(x)", hub: "" }, 1, () => {});
+  server.core.leafDialFailed({ ...server.leafDials[0]!, fence }, "i/o timeout", server.now);
   server.wait(3_000);
   expect(server.leafDials).toHaveLength(1);
 });

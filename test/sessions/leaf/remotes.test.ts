@@ -90,13 +90,13 @@ class Bench {
     return url.host;
   }
 
-  open(isReady = true, hasMet = false): string {
+  open(isReady = true): string {
     const { remote, url } = this.take();
     const times = { startedAt: this.now, lastActivity: this.now };
-    const fields = { ready: isReady, isStandby: false, standbys: [], cluster: "", hasMet, ...times };
+    const fields = { ready: isReady, isStandby: false, cluster: "", ...times };
     this.session = fields as Partial<LeafSolicited> as LeafSolicited;
     this.remotes.opened(remote, this.session);
-    if (isReady) this.remotes.ready(this.session, "isthmus-1", this.now);
+    if (isReady) this.remotes.ready(this.session, this.now);
     return url.host;
   }
 
@@ -215,36 +215,12 @@ describe("the delay before a dial", () => {
     inRange(lostPause(5_000), 6_000, 6_100);
   });
 
-  test("is short if another server of the cluster can be dialed, but a standby goes first", () => {
-    for (const [standbys, pause] of [
-      [[], 0],
-      [["isthmus-2"], 300],
-    ] as const) {
-      const bench = Bench.dialing(["nats://a", "nats://b"]);
-      bench.open();
-      Object.assign(bench.session, { standbys });
-      bench.wait(5_000);
-      bench.lose("Read Error");
-      inRange(bench.pause(), pause, pause + 50);
-    }
-  });
-
-  test("is not longer after a loop if another server of a pair was active: only one of them will be", () => {
-    const bench = Bench.dialing(["nats://a"]);
-    bench.open(true, true);
-    for (let i = 0; i < 2; i++) {
-      bench.lose("Loop Detected", "", 30_000);
-      inRange(bench.pause(), 1_000, 1_100);
-      bench.open();
-    }
-    bench.wait(60_000);
-    bench.lose("Region Already Joined");
-    bench.pause();
-    for (const pause of [1_000, 31_000]) {
-      bench.open();
-      bench.lose("Loop Detected", "", 30_000);
-      inRange(bench.pause(), pause, pause + 100);
-    }
+  test("is short if another server of the cluster can be dialed", () => {
+    const bench = Bench.dialing(["nats://a", "nats://b"]);
+    bench.open();
+    bench.wait(5_000);
+    bench.lose("Read Error");
+    inRange(bench.pause(), 0, 50);
   });
 
   test("after a failed dial is the interval plus a random part of up to the same length", () => {

@@ -1,0 +1,90 @@
+// The beat: what the servers of one region tell each other over their gateway connections, five times a
+// second and after each change. It is the only field of an INFO line.
+
+import type { Millis } from "../lib/clock.ts";
+import type { HubLogin } from "./mark.ts";
+import { ROLES } from "./roles.ts";
+import { CHANGE_REASONS, type ChangeCause, type RegionRole } from "./status.ts";
+
+/** What a server is connected to. */
+export interface Reach {
+  /** Its configured regions: those connected in both directions, and the others. */
+  readonly reaches: readonly string[];
+  readonly lacks: readonly string[];
+  /** Its configured connections to the cluster: the number that work, and of the others. */
+  readonly accounts: number;
+  readonly accountsLacked: number;
+}
+
+/** What a server says of itself. */
+export interface Standing extends Reach, HubLogin {
+  readonly role: RegionRole;
+  /** Grows with each take-over. */
+  readonly term: number;
+  /** Why it took its role. */
+  readonly cause: ChangeCause;
+  /** Leaving: the server that takes over, and the queue group as soon as that one may join it. Else "". */
+  readonly heir: string;
+  readonly group: string;
+  /** Joining: the cluster and the regions know it as a member of the group. */
+  readonly joined: boolean;
+  /** Proves its marks. Random, and new with each start. */
+  readonly key: string;
+}
+
+export interface Beat extends Standing {
+  /** The author's clock. It grows with each beat. */
+  readonly time: Millis;
+  /** The last `time` that the author has read on this connection; null before the first. */
+  readonly echo: Millis | null;
+}
+
+const isText = (value: unknown): value is string => typeof value === "string";
+const isTexts = (value: unknown): boolean => Array.isArray(value) && value.every(isText);
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+
+const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
+  role: (value) => isText(value) && Object.hasOwn(ROLES, value),
+  term: isCount,
+  cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
+  heir: isText,
+  group: (value) => isText(value) && /^\w{0,64}$/.test(value),
+  joined: (value) => typeof value === "boolean",
+  reaches: isTexts,
+  lacks: isTexts,
+  accounts: isCount,
+  accountsLacked: isCount,
+  name: isText,
+  cluster: isText,
+  key: isText,
+  time: Number.isFinite,
+  echo: (value) => value === null || Number.isFinite(value),
+};
+
+export const BEAT_FIELD = "isthmus_beat";
+
+export function beatLine(beat: Beat): string {
+  return `INFO ${JSON.stringify({ [BEAT_FIELD]: beat })}\r\n`;
+}
+
+/** Returns the beat in a value of BEAT_FIELD, or the name of its first invalid field. */
+export function readBeat(value: unknown): Beat | string {
+  const fields: Record<string, unknown> = Object(value);
+  return Object.entries(CHECKS).find(([name, isValid]) => !isValid(fields[name]))?.[0] ?? (value as Beat);
+}
+
+/** Positive if `one` lacks more than `other`, negative if it lacks less. */
+export function compareReach(one: Reach, other: Reach): number {
+  return shortfall(one, other) - shortfall(other, one);
+}
+
+/** Rule 9: only what both have configured counts, because a reload reaches one server before the other. */
+function shortfall(one: Reach, other: Reach): number {
+  const accounts = Math.min(other.accounts - one.accounts, one.accountsLacked - other.accountsLacked);
+  return regionsBehind(one, other).length + Math.max(0, accounts);
+}
+
+/** The regions that `one` lacks and `other` reaches. */
+export function regionsBehind(one: Reach, other: Reach): readonly string[] {
+  return other.reaches.filter((region) => one.lacks.includes(region));
+}

@@ -1,0 +1,280 @@
+// Decides the role of this server in its region. It is given beats, signs at the cluster and the time, finds
+// the events of the table in roles.ts, and does no I/O: src/server/region.ts acts on the role. The numbered
+// rules are those of docs/develop/decisions/0016-one-active-server.md.
+
+import type { Millis } from "../lib/clock.ts";
+import { PARTNERS_MAX } from "../lib/limits.ts";
+import { type Beat, compareReach, type Reach, regionsBehind } from "./beat.ts";
+import type { MarkSign } from "./hub-marks.ts";
+import { Partner } from "./partner.ts";
+import { carries, type RegionEvent, ROLES } from "./roles.ts";
+import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
+import {
+  ABSENT_MILLIS,
+  DEFER_MILLIS,
+  DOUBT_MILLIS,
+  LACK_MILLIS,
+  OVERSLEPT_MILLIS,
+  PATIENCE_MILLIS,
+  QUESTIONS,
+  STEP_MILLIS_MAX,
+} from "./times.ts";
+
+const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
+
+/** What the server sees at one step. */
+export interface Situation {
+  readonly now: Millis;
+  readonly reach: Reach;
+  /** Number of other servers that the configuration lists for the region. */
+  readonly partnerCount: number;
+  /** A connection to the cluster carries, and the cluster answers on it. */
+  readonly isCarrying: boolean;
+  /** For a leaving server. withdrawing: it can no longer go back. */
+  readonly handOver: "running" | "withdrawing" | "over" | "stuck";
+  /** Whether the cluster has removed all marks of this server. */
+  isMarkGone(name: string): boolean;
+}
+
+export class Election {
+  role: RegionRole = "listening";
+  /** When and why this server took its role. */
+  since: Millis;
+  cause: ChangeCause = "start";
+  term = 0;
+  readonly partners = new Map<string, Partner>();
+  /** The server that this one stands by for, or joins. */
+  leader: Partner | null = null;
+  /** The server to which this one hands over. */
+  heir: Partner | null = null;
+  /** Rule 1: the server to fence, on each connection to the cluster before it carries. */
+  replaced: Partner | null = null;
+  #steppedAt: Millis;
+  /** Time for which the leader was silent, this server lacked something, and it left a vacancy to others. */
+  #silentMillis = 0;
+  #lackMillis = 0;
+  #vacantMillis = 0;
+  #unansweredQuestions = 0;
+  /** The last sign of life of any partner, and the last question of one that goes before this server. */
+  #signAt = LONG_AGO;
+  #precededAt = LONG_AGO;
+  /** The last step at which this server carried. */
+  #carriedAt = LONG_AGO;
+  #planned: PlannedCause | null = null;
+
+  /** `name`: the gateway name of this server. */
+  constructor(
+    readonly name: string,
+    now: Millis,
+  ) {
+    this.since = this.#steppedAt = now;
+  }
+
+  onBeat(name: string, beat: Beat, now: Millis): void {
+    const partner = this.#partner(name);
+    partner.isLinked = true;
+    partner.onBeat(beat, now);
+    this.#signAt = now;
+  }
+
+  onSign(sign: MarkSign, now: Millis): void {
+    const { gateway, mark, isProved } = sign;
+    this.#signAt = now;
+    const isHeard = this.partners.get(gateway)?.heard(now) != null;
+    // Rule 8: a mark without a proof can only keep a server waiting that has no better source.
+    const isGuessing = this.role === "listening" || (this.role === "standby" && !this.leader?.isProved);
+    if (!isProved && (isHeard || !isGuessing)) return;
+    if (mark.term !== null) this.#partner(gateway).onAnswer(sign);
+    else if (!isHeard && gateway < this.name) this.#precededAt = now;
+  }
+
+  /** The cluster has read one more of our questions. */
+  onAsked(): void {
+    this.#unansweredQuestions++;
+  }
+
+  /** Rule 2: whether to ask at the cluster who is active, because no beat says it. */
+  asks(now: Millis): boolean {
+    if (this.role === "active" || this.role === "leaving") return false;
+    return this.leader?.carries !== true || this.leader.heard(now, DOUBT_MILLIS) === null;
+  }
+
+  /** Makes the next step begin a hand-over. Returns null, or why there can be none. */
+  yield(cause: PlannedCause, { now, reach }: Situation): string | null {
+    if (this.role === "leaving") return null;
+    if (this.role !== "active") {
+      const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
+      return `this server is not active${active}`;
+    }
+    const heir = this.#candidates(now)[0];
+    if (heir === undefined) return "there is no standby that is connected to this server and to the cluster";
+    const [lacked] = regionsBehind(heir.beat!, reach);
+    if (lacked !== undefined && cause !== "stop")
+      return `the standby "${heir.name}" does not reach "${lacked}"`;
+    this.#planned = cause;
+    return null;
+  }
+
+  /** Whether a partner gave a sign of life shortly before this time, or after it. */
+  hasCompany(at: Millis): boolean {
+    return this.#signAt >= at - ABSENT_MILLIS;
+  }
+
+  /** Rule 4: the time since the last step, without that in which this process slept. */
+  awakeMillis(now: Millis): Millis {
+    return Math.min(now - this.#steppedAt, STEP_MILLIS_MAX);
+  }
+
+  /** Makes at most one transition, and returns its event. Call it at least five times a second. */
+  step(seen: Situation): RegionEvent | null {
+    this.#observe(seen);
+    let happened: RegionEvent | null = null;
+    for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
+      const cause = this.#events[event](seen);
+      if (cause === null) continue;
+      this.#enter(role, cause, seen.now);
+      happened = event;
+      break;
+    }
+    this.#planned = null;
+    this.#steppedAt = seen.now;
+    if (seen.isCarrying) this.#carriedAt = seen.now;
+    return happened;
+  }
+
+  /** Each returns the cause if its event has happened, else null. */
+  readonly #events: Record<RegionEvent, (seen: Situation) => ChangeCause | null> = {
+    outranked: ({ now }) => (this.#isOutranked(now) ? "conflict" : null),
+    vacant: (seen) => (this.#isOurTurn(seen) ? this.#vacancy(seen) : null),
+    unsure: (seen) => this.#doubt(seen),
+    yields: (seen) => this.#planned ?? (this.#hasLacked && this.#isOutdone(seen) ? "lacks" : null),
+    named: (seen) => this.#invitation(seen),
+    left: ({ handOver }) => (handOver === "over" ? this.cause : null),
+    stuck: ({ handOver, now }) =>
+      handOver === "stuck" || (handOver === "running" && this.heir?.heard(now) === null) ? "silent" : null,
+  };
+
+  #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
+    const hasLeft = cause === "gone" || (this.role === "joining" && this.leader?.beat?.role === "standby");
+    this.replaced = role === "active" && !hasLeft ? (this.heir ?? this.leader) : null;
+    if (role === "active") this.term = Math.max(this.term, ...this.#all.map(({ term }) => term)) + 1;
+    if (role === "joining") this.term = this.leader!.term;
+    if (role === "standby") this.leader = this.#claimant(now) ?? this.heir;
+    else if (role !== "joining") this.leader = null;
+    this.heir = role === "leaving" ? this.#candidates(now)[0]! : null;
+    this.role = role;
+    this.cause = cause;
+    this.since = now;
+    this.#silentMillis = this.#lackMillis = this.#vacantMillis = this.#unansweredQuestions = 0;
+  }
+
+  /** Follows the server that carries, and lets the times run. */
+  #observe(seen: Situation): void {
+    const { now, reach } = seen;
+    const awake = this.awakeMillis(now);
+    if (this.role === "standby") this.leader = this.#claimant(now) ?? this.leader;
+    const { leader, replaced } = this;
+    this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.spokeAt ?? LONG_AGO));
+    const isAnswered = leader?.carries === true && now - leader.spokeAt < DOUBT_MILLIS;
+    if (isAnswered || reach.accounts === 0) this.#unansweredQuestions = 0;
+    this.#lackMillis = reach.accounts === 0 || this.#isOutdone(seen) ? this.#lackMillis + awake : 0;
+    this.#vacantMillis = carries(this.role) || this.#vacancy(seen) === null ? 0 : this.#vacantMillis + awake;
+    if (replaced?.carries === false && replaced.spokeAt > this.since + DOUBT_MILLIS) this.replaced = null;
+  }
+
+  /** Of two active servers, the later term stays, and then the smaller name. */
+  #isOutranked(now: Millis): boolean {
+    const other = this.#claimant(now);
+    if (other === null || this.role === "listening") return other !== null;
+    if (other.term !== this.term) return other.term > this.term;
+    // Both servers of a hand-over carry in one term.
+    return other !== this.heir && other !== this.leader && other.name < this.name;
+  }
+
+  /** Returns why no other server is active; null if one is, or may be. */
+  #vacancy({ now, reach, partnerCount, isMarkGone }: Situation): ChangeCause | null {
+    const { leader } = this;
+    if (reach.accounts === 0 || this.#all.some((each) => each !== leader && each.claims(now))) return null;
+    // Rule 5: silence counts only while the cluster reads our questions.
+    const hasAsked = this.#unansweredQuestions >= QUESTIONS;
+    if (leader === null) {
+      const heard = this.#all.filter((each) => each.heard(now) !== null && each.beatAt >= this.since);
+      return hasAsked || heard.length >= Math.max(1, partnerCount, this.partners.size) ? this.cause : null;
+    }
+    const said = leader.carries ? null : leader.heard(now);
+    // A leader that was outranked follows a server that we may not have heard yet.
+    if (said?.cause === "conflict") return hasAsked ? "silent" : null;
+    if (said !== null) return said.cause === "start" ? "gone" : said.cause;
+    if (!leader.isLinked && isMarkGone(leader.name)) return "gone";
+    return hasAsked && this.#silentMillis >= PATIENCE_MILLIS ? "silent" : null;
+  }
+
+  /** The server that lacks least goes first, and then the smaller name. */
+  #isOurTurn({ now, reach }: Situation): boolean {
+    if (this.role === "joining" || this.#vacantMillis >= DEFER_MILLIS) return true;
+    if (now - this.#precededAt < DOUBT_MILLIS) return false;
+    const [best] = this.#candidates(now);
+    return best === undefined || (compareReach(reach, best.beat!) || compareNames(this, best)) < 0;
+  }
+
+  /** Returns why this server must stop carrying and ask; null if it may go on. */
+  #doubt(seen: Situation): ChangeCause | null {
+    const { now, reach, isCarrying } = seen;
+    if (!this.hasCompany(Math.max(this.#carriedAt, this.since))) return null;
+    // What has waited in its sockets would arrive behind what the next server has carried.
+    if (now - this.#steppedAt >= OVERSLEPT_MILLIS) return "silent";
+    if (this.#hasLacked && (reach.accounts === 0 || reach.reaches.length === 0)) return "lacks";
+    // Rule 6: after all connections were lost, a new one carries only if all partners say that they do not.
+    const isBack = !isCarrying && reach.accounts > 0 && this.#carriedAt >= this.since;
+    const denies = (each: Partner): boolean => each.heard(now, DOUBT_MILLIS) !== null && !each.carries;
+    const present = this.#all.filter(({ spokeAt }) => spokeAt >= this.#carriedAt - ABSENT_MILLIS);
+    return isBack && !(present.length > 0 && present.every(denies)) ? "gone" : null;
+  }
+
+  /** Returns why the leader hands over to this server; null if it does not, or must wait for our logins. */
+  #invitation({ now, reach }: Situation): ChangeCause | null {
+    const beat = this.leader?.heard(now) ?? null;
+    if (beat?.role !== "leaving" || beat.heir !== this.name || beat.group === "") return null;
+    const isReady = reach.accounts > 0 && (beat.cause === "stop" || compareReach(reach, beat) <= 0);
+    return isReady ? beat.cause : null;
+  }
+
+  get #hasLacked(): boolean {
+    return this.#lackMillis >= LACK_MILLIS;
+  }
+
+  #isOutdone({ now, reach }: Situation): boolean {
+    const [best] = this.#candidates(now);
+    return best !== undefined && compareReach(reach, best.beat!) > 0;
+  }
+
+  /** The partner with the best claim to be active. */
+  #claimant(now: Millis): Partner | null {
+    const claiming = this.#all.filter((each) => each.claims(now));
+    return claiming.sort((a, b) => b.term - a.term || compareNames(a, b))[0] ?? null;
+  }
+
+  /** The partners that could take over, best first. */
+  #candidates(now: Millis): Partner[] {
+    const able = this.#all.filter((each) => !each.carries && (each.heard(now)?.accounts ?? 0) > 0);
+    return able.sort((a, b) => compareReach(a.beat!, b.beat!) || compareNames(a, b));
+  }
+
+  get #all(): Partner[] {
+    return [...this.partners.values()];
+  }
+
+  #partner(name: string): Partner {
+    const partner = this.partners.get(name) ?? new Partner(name);
+    if (!this.partners.has(name) && this.partners.size >= PARTNERS_MAX) {
+      const [least] = this.#all.sort((a, b) => Number(a.isLinked) - Number(b.isLinked));
+      this.partners.delete(least!.name);
+    }
+    this.partners.set(name, partner);
+    return partner;
+  }
+}
+
+function compareNames(one: { readonly name: string }, other: { readonly name: string }): number {
+  return one.name < other.name ? -1 : 1;
+}

@@ -1,0 +1,69 @@
+// What a server knows of a partner, another server of its region: from beats, and from answers at the
+// cluster.
+
+import type { Millis } from "../lib/clock.ts";
+import { regionOf } from "../lib/region-name.ts";
+import type { Beat } from "./beat.ts";
+import type { MarkSign } from "./hub-marks.ts";
+import type { HubLogin } from "./mark.ts";
+import { carries } from "./roles.ts";
+import { PATIENCE_MILLIS } from "./times.ts";
+
+/** Whether two gateway names are those of different servers of one region. */
+export function arePartners(one: string, other: string): boolean {
+  const region = regionOf(one);
+  return one !== other && region === regionOf(other) && one !== region && other !== region;
+}
+
+export class Partner {
+  /** Its newest beat. */
+  beat: Beat | null = null;
+  /** A gateway connection on which it has sent beats is open. */
+  isLinked = false;
+  /** It wrote that beat after this time of our clock. */
+  beatAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The same for its newest word, beat or answer. The fields below are from that word. */
+  spokeAt: Millis = Number.NEGATIVE_INFINITY;
+  carries = false;
+  term = 0;
+  isProved = false;
+  login: HubLogin = { name: "", cluster: "" };
+
+  /** `name`: its gateway name. */
+  constructor(readonly name: string) {}
+
+  onBeat(beat: Beat, now: Millis): void {
+    if (beat.echo === null) return;
+    // Rule 3: the echo says how old a beat is. After a cut, seconds of old beats arrive at once.
+    const at = Math.min(beat.echo, now);
+    // Two connections carry the same beats, and one of them may be from before a restart.
+    if (beat.key === this.beat?.key ? beat.time < this.beat.time : at < this.beatAt) return;
+    this.beat = beat;
+    this.beatAt = Math.max(this.beatAt, at);
+    if (this.beatAt < this.spokeAt) return;
+    this.spokeAt = this.beatAt;
+    this.carries = carries(beat.role);
+    this.term = beat.term;
+    this.isProved = true;
+    this.login = beat;
+  }
+
+  onAnswer({ mark, at, isProved }: MarkSign): void {
+    if (at <= this.spokeAt) return;
+    this.spokeAt = at;
+    this.carries = true;
+    this.term = isProved ? (mark.term ?? 0) : 0;
+    this.isProved = isProved;
+    this.login = mark;
+  }
+
+  /** Returns its beat if that is recent, and its connection is still open. */
+  heard(now: Millis, withinMillis = PATIENCE_MILLIS): Beat | null {
+    return this.isLinked && now - this.beatAt < withinMillis ? this.beat : null;
+  }
+
+  /** Whether it has recently said that it carries. */
+  claims(now: Millis): boolean {
+    return this.carries && now - this.spokeAt < PATIENCE_MILLIS;
+  }
+}

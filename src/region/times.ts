@@ -1,0 +1,37 @@
+// The times of the election. None adapts to the machine, see
+// docs/develop/decisions/0016-one-active-server.md.
+
+import type { Millis } from "../lib/clock.ts";
+
+/** Shortest interval of beats, of questions and of PINGs to the cluster. The timer rounds it up to 200. */
+export const BEAT_MILLIS: Millis = 150;
+
+/** After this silence a standby asks at the cluster, and a connection to the cluster no longer counts. */
+export const DOUBT_MILLIS: Millis = 1_000;
+
+/** Rule 7: after this silence a standby takes over. Half of it gives false alarms on a busy machine. */
+export const PATIENCE_MILLIS: Millis = 2_000;
+
+/** Questions in a row that the cluster must have read, and no server answered. They take about a second. */
+export const QUESTIONS = 5;
+
+/** If more time passes between two steps, this process slept for the rest. */
+export const STEP_MILLIS_MAX: Millis = 300;
+
+/** After a sleep of this length, a standby may have taken over: its last beat was not quite new. */
+export const OVERSLEPT_MILLIS: Millis = 1_600;
+
+/** How long the active server may lack what a standby has. */
+export const LACK_MILLIS: Millis = 1_000;
+
+/** How long a server leaves a vacancy to a better one. */
+export const DEFER_MILLIS: Millis = 3_000;
+
+/** A server that gave no sign of life for this time is not expected to take over. */
+export const ABSENT_MILLIS: Millis = 8_000;
+
+/** A hand-over is given up when one of its steps takes this long. */
+export const STUCK_MILLIS: Millis = 5_000;
+
+/** Time in which a cluster forgets the interest of a connection that has ended. */
+export const FORGET_MILLIS: Millis = 1_000;

@@ -1,0 +1,210 @@
+// An orderly hand-over from the active server to its heir, in which no message is lost or doubled.
+//
+// For a moment both carry, and the cluster gets their interest only as that of one queue group. So the server
+// at which a message is published chooses one of them, and names the group in the message line. Each of them
+// carries only what names the group. What one sends into the cluster does not name it, and so does not come
+// back through the other. Neither does interest, because both ignore that of the group.
+
+import { bytesOf } from "../lib/bytes.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import type { Situation } from "../region/election.ts";
+import { PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
+import type { Choice, GroupChange } from "../sessions/common/choice.ts";
+import type { Session } from "../sessions/common/session.ts";
+import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import type { Core } from "./core.ts";
+
+/** Time in which a change of interest reaches the other servers of a cluster, after one has read it. On busy
+ *  machines it is longer: twice the time in which all peers have answered. */
+const SPREAD_MILLIS = 150;
+const SPREAD_MILLIS_MAX = 1_000;
+
+/** The weight of the heir in the group. The leaving server has weight 1 and gets few of the last messages:
+ *  a nats-server can lose one that it gives to a member in the moment in which that one leaves. */
+const WEIGHT = 100;
+
+type LeavingStep = "shares" | "clears" | "opens" | "withdraws" | "drains" | "left";
+type HandOverStep = LeavingStep | "joins" | "waits" | "replaces" | "ends" | "ended";
+
+/** known: the cluster and the regions know what the step has changed. joined: the heir's beat says so.
+ *  alone: the election has made this server active. */
+type HandOverEvent = "known" | "joined" | "alone";
+
+/** An empty cell waits. `#enter` has what each step does. */
+const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOverStep>>>> = {
+  // The leaving server.
+  shares: { known: "clears", alone: "replaces" },
+  clears: { known: "opens", alone: "replaces" },
+  opens: { joined: "withdraws", alone: "replaces" },
+  withdraws: { known: "drains" },
+  drains: { known: "left" },
+  left: {},
+  // Its heir, which begins during `opens`.
+  joins: { known: "waits", alone: "replaces" },
+  waits: { alone: "replaces" },
+  // The one that carries in the end.
+  replaces: { known: "ends" },
+  ends: { known: "ended" },
+  ended: {},
+};
+
+export interface HandOverPlan {
+  readonly side: "leaving" | "joining";
+  /** The name of the queue group. */
+  readonly group: string;
+  readonly hubs: readonly HubSession[];
+  /** For the marks of the heir. */
+  readonly term: number;
+}
+
+export class HandOver {
+  step: HandOverStep;
+  readonly group: string;
+  readonly #choice: Choice;
+  #hubs: readonly HubSession[];
+  #enteredAt: Millis = 0;
+  /** When we asked the peers whether they have read the change, and when all servers will know it. */
+  #askedAt: Millis = NEVER;
+  #knownAt: Millis = NEVER;
+  /** Connections to regions that did not answer in time. Later steps do not wait for them. */
+  readonly #late = new WeakSet<Session>();
+
+  constructor(
+    private readonly core: Core,
+    { side, group, hubs, term }: HandOverPlan,
+    now: Millis,
+  ) {
+    const joins = side === "joining";
+    this.group = group;
+    this.#choice = { group: bytesOf(group), id: core.queues.intern(group), isExclusive: joins };
+    // In these accounts the server itself subscribes. They change over when the leaving server disconnects.
+    const isPlain = (account: number) =>
+      !core.isSystem(account) && core.traffic.streamsOf(account) === undefined;
+    this.#hubs = hubs.filter(({ account }) => isPlain(account));
+    for (const { account, marks } of this.#hubs) {
+      core.choices.set(account, this.#choice);
+      core.stale(account);
+      if (joins) marks?.show(term);
+    }
+    this.#tellRegions("add");
+    this.step = joins ? "joins" : "shares";
+    this.#enter(now);
+  }
+
+  tick(hasJoined: boolean, now: Millis): void {
+    if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
+    if (hasJoined) this.#on("joined", now);
+  }
+
+  carryAlone(now: Millis): void {
+    this.#on("alone", now);
+  }
+
+  progress(now: Millis): Situation["handOver"] {
+    const { step } = this;
+    const isStuck = now - this.#enteredAt >= STUCK_MILLIS;
+    if (step === "withdraws" || step === "drains") return isStuck ? "over" : "withdrawing";
+    if (step === "left") return "over";
+    return isStuck && step !== "ended" ? "stuck" : "running";
+  }
+
+  /** Whether the region has read all messages that the leaving server has carried to it. */
+  hasDrained(outbound: Session): boolean {
+    return this.step === "left" && this.#waitsFor(outbound);
+  }
+
+  /** Stops sharing, at any step. */
+  end(): void {
+    for (const { account } of this.#hubs) {
+      this.core.choices.delete(account);
+      this.core.stale(account);
+    }
+    this.#tellRegions("remove");
+    this.step = "ended";
+    this.#hubs = [];
+  }
+
+  /** Frees the name of the group. Lists of interest need it for a while after the end. */
+  release(): void {
+    this.core.queues.release(this.#choice.id);
+  }
+
+  #on(event: HandOverEvent, now: Millis): void {
+    const next = STEPS[this.step][event];
+    if (next === undefined) return;
+    this.step = next;
+    this.#enter(now);
+  }
+
+  /** Makes the change of interest with which the current step begins. */
+  #enter(now: Millis): void {
+    const { id: group } = this.#choice;
+    this.#enteredAt = now;
+    this.#askedAt = this.#knownAt = NEVER;
+    switch (this.step) {
+      case "shares":
+        return this.#tellHubs(true, group);
+      case "clears":
+        this.#choice.isExclusive = true;
+        // Else the heir would take the regions' interest for the cluster's, and return it to them.
+        return this.#tellHubs(false, group);
+      case "withdraws":
+        this.#tellHubs(false, 0);
+        return this.#tellRegions("withdraw");
+      case "joins":
+        for (const hub of this.#hubs) {
+          hub.interestSender.startAs(group, WEIGHT);
+          hub.carry(now);
+        }
+        return;
+      case "replaces":
+        this.#choice.isExclusive = false;
+        return this.#tellHubs(true, group);
+      case "ends":
+        this.#tellHubs(true, 0);
+        return this.#tellRegions("remove");
+      case "ended":
+        return this.end();
+    }
+  }
+
+  /** Follows the last change: it is written, then read by all peers, and then spreads in their clusters. */
+  #isKnown(now: Millis): boolean {
+    if (this.#knownAt !== NEVER) return now >= this.#knownAt;
+    const drains = this.step === "drains";
+    const hubs = this.#hubs.filter(({ closing }) => closing === null);
+    const regions = [...(drains ? this.core.outbounds : this.core.inbounds)].filter(
+      (each) => each.ready && this.#waitsFor(each) && !this.core.sidecar.isPartner(each.gateway),
+    );
+    const hasAsked = this.#askedAt !== NEVER;
+    // A PING would pass the messages that wait in lanes.
+    const isWritten = (peer: Session) => (drains ? (peer.egress.lanes?.bytes ?? 0) === 0 : peer.isListed);
+    const isDone = (peer: Session): boolean => (hasAsked ? peer.isSynced : isWritten(peer));
+    // A hub needs each list to its end, because the next change begins another one in its place.
+    if (!hubs.every(isDone)) return false;
+    const slow = regions.filter((each) => !isDone(each));
+    if (slow.length > 0 && now - (hasAsked ? this.#askedAt : this.#enteredAt) < PATIENCE_MILLIS) return false;
+    for (const each of slow) this.#late.add(each);
+    if (hasAsked) {
+      const spread = Math.max(SPREAD_MILLIS, slow.length > 0 ? 0 : 2 * (now - this.#askedAt));
+      this.#knownAt = now + Math.min(SPREAD_MILLIS_MAX, spread);
+      return drains;
+    }
+    for (const peer of [...hubs, ...regions]) peer.sync();
+    this.#askedAt = now;
+    return false;
+  }
+
+  #waitsFor(region: Session): boolean {
+    return region.awaySince === NEVER && !this.#late.has(region);
+  }
+
+  #tellHubs(isOwn: boolean, group: number): void {
+    for (const hub of this.#hubs) if (hub.closing === null) hub.interestSender.tellAs(isOwn, group);
+  }
+
+  #tellRegions(what: GroupChange): void {
+    for (const region of this.core.inbounds)
+      for (const { account } of this.#hubs) region.tellAs(account, this.#choice.id, what);
+  }
+}

@@ -1,0 +1,192 @@
+// What a server of a region does on its connections to the cluster: it checks that the cluster answers, asks
+// who is active, fences, and lets the connections carry. The rules are those of src/region/election.ts.
+
+import { type Millis, NEVER } from "../lib/clock.ts";
+import type { Election } from "../region/election.ts";
+import { type Claim, type HubMarks, isCredible } from "../region/hub-marks.ts";
+import { BEAT_MILLIS, DOUBT_MILLIS, FORGET_MILLIS } from "../region/times.ts";
+import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import type { FenceTarget, Sidecar } from "./sidecar.ts";
+
+/** Questions go out in this many accounts. */
+const WITNESSES = 4;
+/** Marks for which one connection fences at a time. */
+const FENCES_MAX = 4;
+/** While messages arrive, a PONG may be this late: it waits behind them. */
+const BUSY_MILLIS: Millis = 3_000;
+/** After this time without a PONG, a standby tries another hub. */
+const ABANDON_MILLIS: Millis = 5_000;
+
+interface WatchedHub {
+  readonly session: HubSession;
+  readonly marks: HubMarks;
+  probedAt: Millis;
+  /** How long we have been awake since then without an answer, and without any input. */
+  waitedMillis: Millis;
+  quietMillis: Millis;
+  /** The round of questions that the probe follows; 0 for none. */
+  round: number;
+  /** The term for which its fence has begun. */
+  fencedTerm: number;
+  /** Since when the mark of another active server is there. */
+  rivalSince: Millis;
+  withholdsUntil: Millis;
+}
+
+export class RegionHubs {
+  readonly #hubs = new Map<HubSession, WatchedHub>();
+  /** The round of questions that the cluster has not confirmed yet. */
+  #round = 1;
+  #askedAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly sidecar: Sidecar,
+    private readonly election: Election,
+    private readonly changed: () => void,
+  ) {}
+
+  add(session: HubSession, now: Millis): void {
+    const probe = { probedAt: now, waitedMillis: 0, quietMillis: 0, round: 0 };
+    const fence = { fencedTerm: 0, rivalSince: NEVER, withholdsUntil: 0 };
+    this.#hubs.set(session, { session, marks: session.marks!, ...probe, ...fence });
+    if (this.election.role !== "active") session.host.remotes.standsBy(session, "", now);
+    this.changed();
+  }
+
+  remove(session: HubSession): void {
+    if (this.#hubs.delete(session)) this.changed();
+  }
+
+  /** The connections on which the cluster answers. */
+  get answering(): HubSession[] {
+    return this.#all.filter(answers).map(({ session }) => session);
+  }
+
+  shows(gateway: string): boolean {
+    return this.#all.some(({ marks }) => marks.shows(gateway));
+  }
+
+  /** A new connection that has no mark proves nothing: a hub may not list marks. */
+  isMarkGone(gateway: string): boolean {
+    return !this.shows(gateway) && this.#all.some(({ marks }) => marks.removed.has(gateway));
+  }
+
+  /** Lets time pass for the probes that are not answered. */
+  wait(awakeMillis: Millis, now: Millis): void {
+    for (const hub of this.#all) {
+      const { session } = hub;
+      if (!session.isProbing) continue;
+      hub.waitedMillis += awakeMillis;
+      hub.quietMillis = Math.min(hub.quietMillis + awakeMillis, now - session.lastActivity);
+      if (!session.ready && hub.waitedMillis >= ABANDON_MILLIS) session.close("Stale Connection", null, true);
+    }
+  }
+
+  /** Sends the questions and probes that are due: at most a thousand probes a second. */
+  probe(now: Millis): void {
+    const idle = this.#all.filter(({ session }) => !session.isProbing);
+    const witnesses = this.#witnesses(idle, now);
+    for (const hub of idle) {
+      const asks = witnesses.includes(hub);
+      if (!asks && now - hub.probedAt < Math.max(BEAT_MILLIS, this.#hubs.size)) continue;
+      if (asks) hub.marks.ask(now);
+      hub.round = asks ? this.#round : 0;
+      hub.probedAt = now;
+      hub.session.probe();
+    }
+  }
+
+  /** Prefers accounts in which another server has answered or proved its mark. */
+  #witnesses(idle: readonly WatchedHub[], now: Millis): readonly WatchedHub[] {
+    if (idle.length === 0 || now - this.#askedAt < BEAT_MILLIS || !this.election.asks(now)) return [];
+    this.#askedAt = now;
+    const marked = idle.filter(({ marks }) => marks.claims.some(isCredible));
+    return [...new Set([...marked, ...idle])].slice(0, WITNESSES);
+  }
+
+  probed(session: HubSession): void {
+    const hub = this.#hubs.get(session);
+    if (hub === undefined) return;
+    if (!answers(hub)) this.changed();
+    hub.waitedMillis = hub.quietMillis = 0;
+    if (hub.round !== this.#round) return;
+    this.#round++;
+    this.election.onAsked();
+  }
+
+  /** For the active server: each connection carries as soon as its fence is done. */
+  carry(now: Millis): void {
+    const { term } = this.election;
+    for (const hub of this.#all) {
+      const { session, marks } = hub;
+      const rivals = this.#rivalsAt(hub, now);
+      hub.rivalSince = rivals.length === 0 ? NEVER : Math.min(hub.rivalSince, now);
+      if (hub.fencedTerm !== term) this.#fenceFirst(hub, rivals, now);
+      else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
+      if (!session.ready && (hub.fencedTerm !== term || this.sidecar.isFencing(session))) continue;
+      const takesOver = !session.ready && (this.election.replaced !== null || marks.hasMet);
+      if (takesOver || rivals.some(isCredible)) hub.withholdsUntil = now + FORGET_MILLIS;
+      session.withhold(now < hub.withholdsUntil);
+      if (marks.term !== term) marks.show(term);
+      if (!session.ready) session.carry(now);
+    }
+  }
+
+  /** Rule 1: fences the replaced server, and any other whose mark is there. */
+  #fenceFirst(hub: WatchedHub, rivals: readonly Claim[], now: Millis): void {
+    const { replaced, term } = this.election;
+    // A server that says that it has left needs no fence, if its mark goes in a moment.
+    const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
+    if (haveLeft && now - hub.rivalSince < BEAT_MILLIS) return;
+    hub.fencedTerm = term;
+    const targets: FenceTarget[] = [...rivals];
+    if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {
+      const isOut = this.#hasLeft(replaced.name, now) && hub.marks.removed.has(replaced.name);
+      if (!isOut) targets.push({ mark: { ...replaced.login, hub: "" }, isFenced: false });
+    }
+    this.#fence(hub, rivals, targets, now);
+  }
+
+  /** Rules 1 and 8: fences each second while the mark of another active server stays. With proofs, one of the
+   *  two has left before that. Without, the smaller name fences first. */
+  #fenceAgain(hub: WatchedHub, rivals: readonly Claim[], now: Millis): void {
+    const goesFirst = ({ hasAnswered, isProved, gateway }: Claim): boolean =>
+      hasAnswered && !isProved && this.election.name < gateway;
+    const isDue = now - hub.rivalSince >= DOUBT_MILLIS || rivals.some(goesFirst);
+    if (isDue && this.sidecar.mayFenceAgain(hub.session, now)) this.#fence(hub, rivals, rivals, now);
+  }
+
+  #fence({ session }: WatchedHub, rivals: readonly Claim[], targets: readonly FenceTarget[], now: Millis) {
+    // A mark that any client can have invented gets one attempt.
+    for (const claim of rivals) claim.isFenced = !isCredible(claim);
+    if (targets.length > 0) this.sidecar.fence(session, targets, now);
+  }
+
+  /** The marks of partners that need a fence, credible ones first. */
+  #rivalsAt({ marks }: WatchedHub, now: Millis): Claim[] {
+    const isForged = ({ gateway, isProved }: Claim): boolean => !isProved && this.#hasLeft(gateway, now);
+    return marks.claims
+      .filter((claim) => this.sidecar.isPartner(claim.gateway) && !claim.isFenced && !isForged(claim))
+      .sort((a, b) => Number(isCredible(b)) - Number(isCredible(a)))
+      .slice(0, FENCES_MAX);
+  }
+
+  #hasLeft(gateway: string, now: Millis): boolean {
+    const partner = this.election.partners.get(gateway);
+    return partner !== undefined && !partner.carries && partner.heard(now) !== null;
+  }
+
+  /** Closes the connections that carry; the next ones are standbys. `drops`: also drops what waits in
+   *  them. */
+  standDown(drops: boolean): void {
+    for (const { session } of this.#all) if (session.ready) session.close("Standby", null, drops);
+  }
+
+  get #all(): WatchedHub[] {
+    return [...this.#hubs.values()];
+  }
+}
+
+function answers({ waitedMillis, quietMillis }: WatchedHub): boolean {
+  return quietMillis < DOUBT_MILLIS && waitedMillis < BUSY_MILLIS;
+}

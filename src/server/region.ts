@@ -1,0 +1,253 @@
+// This server as one of several in its region. It tells src/region/election.ts what it sees, and acts on the
+// role: at the cluster (region-hubs.ts), towards its partners (region-links.ts) and towards all other peers.
+
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { base62 } from "../lib/random.ts";
+import { isOwnRegion } from "../lib/region-name.ts";
+import { type Reach, readBeat, type Standing } from "../region/beat.ts";
+import { Election, type Situation } from "../region/election.ts";
+import type { MarkSign } from "../region/hub-marks.ts";
+import { RegionRecord } from "../region/record.ts";
+import { carries, type RegionEvent } from "../region/roles.ts";
+import type { PlannedCause, RegionRole, RegionStatus } from "../region/status.ts";
+import type { Session } from "../sessions/common/session.ts";
+import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
+import type { Core } from "./core.ts";
+import type { Gateways } from "./gateways.ts";
+import { HandOver } from "./hand-over.ts";
+import { RegionHubs } from "./region-hubs.ts";
+import { type PartnerSession, RegionLinks } from "./region-links.ts";
+
+/** Longest time between two steps, and the same during a hand-over. */
+const STEP_MILLIS: Millis = 100;
+const HAND_OVER_STEP_MILLIS: Millis = 10;
+
+const GROUP_CHARACTERS = 22;
+
+/** How late an active server with a standby answers PINGs: more than the distances of the two differ, and
+ *  less than those of most regions. Isthmus gets less, because it compresses links above 5 ms. */
+const LATE_PONG_MILLIS = { plain: 20, stream: 2 } as const;
+
+/** By then, nats-servers have closed their connections to a silent server. */
+const SILENT_CLOSED_MILLIS: Millis = 60_000;
+
+export class Region {
+  readonly election: Election;
+  readonly hubs: RegionHubs;
+  /** When to call tick() next. */
+  deadline: Millis = NEVER;
+  readonly #links = new RegionLinks();
+  readonly #record: RegionRecord;
+  /** The current hand-over, or the last one. */
+  #handOver: HandOver | null = null;
+  #wakesAt: Millis = NEVER;
+
+  constructor(
+    private readonly core: Core,
+    private readonly gateways: Gateways,
+  ) {
+    this.election = new Election(gateways.options.identity.gateway, core.now());
+    this.hubs = new RegionHubs(core.sidecar, this.election, () => this.stepSoon());
+    this.#record = new RegionRecord(this.election, core.world.log);
+  }
+
+  start(now: Millis): void {
+    this.deadline = now;
+  }
+
+  stop(): void {
+    this.deadline = NEVER;
+  }
+
+  get status(): RegionStatus {
+    return this.#record.status(this.#reach, this.core.now());
+  }
+
+  /** Begins a hand-over. Returns null, or a sentence that says why there can be none. */
+  yield(cause: PlannedCause, now: Millis): string | null {
+    const refusal = this.election.yield(cause, this.#situation(now));
+    this.tick(now);
+    return refusal;
+  }
+
+  /** Whether a hand-over from or to this server is under way. */
+  get isHandingOver(): boolean {
+    const { role, leader } = this.election;
+    if (this.deadline === NEVER) return false;
+    return role === "leaving" || role === "joining" || leader?.heard(this.core.now())?.role === "joining";
+  }
+
+  // ---- steps ----
+
+  /** Lets the election decide, and acts on its role. Early calls are harmless. */
+  tick(now: Millis): void {
+    if (this.deadline === NEVER) return;
+    const { election, hubs } = this;
+    this.deadline = now + STEP_MILLIS;
+    if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
+    hubs.wait(election.awakeMillis(now), now);
+    this.#handOver?.tick(election.heir?.heard(now)?.joined === true, now);
+    const before = election.role;
+    const event = election.step(this.#situation(now));
+    if (event !== null) this.#roleChanged(before, event, now);
+    const { role, leader } = election;
+    if (role === "active") hubs.carry(now);
+    // The hand-over to this server ends before the next one begins.
+    if (role === "leaving" && !this.#isSharing) this.#beginHandOver("leaving", this.#newGroup(), now);
+    hubs.probe(now);
+    const reach = this.#reach;
+    this.#links.send(this.#standing(reach), now);
+    this.#record.update(reach, leader !== null && hubs.shows(leader.name), now);
+    if (this.#isSharing) this.stepSoon(HAND_OVER_STEP_MILLIS);
+  }
+
+  /** Plans one step for all that happens until then. */
+  stepSoon(millis: Millis = 0): void {
+    const at = this.core.now() + millis;
+    if (this.deadline === NEVER) return;
+    this.deadline = Math.min(this.deadline, at);
+    if (at >= this.#wakesAt) return;
+    this.#wakesAt = at;
+    this.core.world.wakeIn?.(millis);
+  }
+
+  #roleChanged(before: RegionRole, event: RegionEvent, now: Millis): void {
+    const { role, leader } = this.election;
+    if (role === "joining") this.#beginHandOver("joining", leader!.beat!.group, now);
+    if (role === "active") this.#handOver?.carryAlone(now);
+    if (carries(before) && !carries(role)) this.#standDown(event === "left");
+    if (role === "standby" || role === "leaving") this.#closeOwnPeers();
+    // What a region has kept for us is older than what it has sent to another server meanwhile.
+    if (carries(before) !== carries(role))
+      for (const session of this.core.inbounds) if (session.awaySince !== NEVER) drop(session);
+    this.stepSoon();
+  }
+
+  /** Messages that still wait for a region would arrive behind those of the next server, so they are dropped
+   *  and counted. Some may wait in the kernel, where only a reset reaches them. */
+  #standDown(isOrderly: boolean): void {
+    this.hubs.standDown(!isOrderly);
+    for (const session of [...this.core.outbounds]) {
+      if (!session.isPartner && !(isOrderly && this.#handOver!.hasDrained(session))) drop(session);
+    }
+    this.#handOver?.end();
+  }
+
+  #beginHandOver(side: "leaving" | "joining", group: string, now: Millis): void {
+    this.#handOver?.release();
+    const hubs = this.hubs.answering.filter(({ ready }) => ready === (side === "leaving"));
+    this.#handOver = new HandOver(this.core, { side, group, hubs, term: this.election.term }, now);
+  }
+
+  /** Random, so that no client of the cluster can join the group. */
+  #newGroup(): string {
+    return `_ISTHMUS_${base62(this.core.random, GROUP_CHARACTERS)}`;
+  }
+
+  get #isSharing(): boolean {
+    return this.#handOver !== null && this.#handOver.step !== "ended";
+  }
+
+  get #reach(): Reach {
+    const remotes = this.core.leafs?.remotes.all ?? [];
+    const configured = remotes.filter(({ options, state }) => !options.hub && state !== "disabled").length;
+    const accounts = this.hubs.answering.length;
+    return {
+      ...this.gateways.regions.configured,
+      accounts,
+      accountsLacked: Math.max(0, configured - accounts),
+    };
+  }
+
+  #situation(now: Millis): Situation {
+    const { name } = this.election;
+    const own = this.gateways.options.remotes.filter((entry) => isOwnRegion(name, entry.name));
+    const others = own.map((entry) =>
+      entry.name.includes("/") ? Number(entry.name !== name) : entry.urls.length - 1,
+    );
+    return {
+      now,
+      reach: this.#reach,
+      partnerCount: others.reduce((sum, count) => sum + count, 0),
+      isCarrying: this.hubs.answering.some(({ ready }) => ready),
+      handOver: this.#handOver?.progress(now) ?? "running",
+      isMarkGone: (gateway) => this.hubs.isMarkGone(gateway),
+    };
+  }
+
+  #standing(reach: Reach): Standing {
+    const { role, term, cause, heir } = this.election;
+    const { serverName = "", cluster = "", loginCluster = cluster } = this.core.options.leaf?.identity ?? {};
+    const handOver = this.#handOver;
+    const group = handOver?.step === "opens" ? handOver.group : "";
+    const steps = { heir: heir?.name ?? "", group, joined: handOver?.step === "waits" };
+    const login = { name: serverName, cluster: loginCluster };
+    return { role, term, cause, ...reach, ...steps, ...login, key: this.core.sidecar.key };
+  }
+
+  // ---- partners ----
+
+  linked(session: PartnerSession): void {
+    if (!this.core.sidecar.isPartner(session.gateway)) return;
+    this.#links.add(session);
+    this.stepSoon();
+  }
+
+  unlinked(session: PartnerSession): void {
+    const partner = this.election.partners.get(session.gateway);
+    if (!this.#links.remove(session) || partner === undefined) return;
+    partner.isLinked = this.#links.has(partner.beat?.key);
+    this.stepSoon();
+  }
+
+  /** `value`: the beat as JSON has it. */
+  onBeat(session: PartnerSession, value: unknown, now: Millis): void {
+    const { sidecar } = this.core;
+    const { gateway } = session;
+    const beat = readBeat(value);
+    if (typeof beat === "string") {
+      const why = `the beat of "${gateway}" has an invalid "${beat}"; run the same version on both servers`;
+      return session.refuse("Protocol Violation", why);
+    }
+    if (!this.#links.received(session, beat)) return;
+    const key = sidecar.keyOf(gateway);
+    this.election.onBeat(gateway, beat, now);
+    if (key !== sidecar.keyOf(gateway)) for (const { marks } of sidecar.sessions) marks?.proveAgain();
+    this.tick(now);
+  }
+
+  onSign(sign: MarkSign, now: Millis): void {
+    this.election.onSign(sign, now);
+    if (sign.mark.term !== null && this.election.role !== "standby") this.stepSoon();
+  }
+
+  // ---- other peers ----
+
+  /** Refuses a new client or leaf node if another server is active, so that it goes on to its next URL. */
+  admit(session: Session): void {
+    const { role, leader, heir } = this.election;
+    const other = role === "leaving" ? heir : leader;
+    if (other === null || (role === "standby" && !other.claims(this.core.now()))) return;
+    session.close("Standby", `Standby: "${other.name}" is active`);
+  }
+
+  /** Without -ERR, after which some client libraries would not reconnect. */
+  #closeOwnPeers(): void {
+    for (const client of this.core.clients.all) client.close("Standby");
+    for (const leaf of this.core.leafs?.all ?? []) if (!leaf.solicited) leaf.close("Standby");
+  }
+
+  /** How late to answer a PING. A region sends a message for a queue group to the gateway that answered
+   *  fastest, and goes on for up to 46 seconds when that one freezes. The delay makes the standby the nearer
+   *  one, so that it gets these messages as soon as it takes over. */
+  pongDelayOf({ heartbeat, login }: GatewayInbound, now: Millis): Millis {
+    const { role, cause, since } = this.election;
+    const hasReplaced = cause === "silent" && now - since < SILENT_CLOSED_MILLIS;
+    if (role !== "active" || hasReplaced || heartbeat.owesPong || !this.election.hasCompany(now)) return 0;
+    return LATE_PONG_MILLIS[login !== null && login.asked.streamVersion > 0 ? "stream" : "plain"];
+  }
+}
+
+function drop(session: Session): void {
+  session.close("Standby", null, true);
+}

@@ -1,0 +1,128 @@
+// The connections of a server with gateways to the cluster beside it. A connection carries only when no other
+// server does. strangers.ts first checks that for the servers of other regions. Then a server that is alone
+// in its region carries at once, and any other leaves the decision to region.ts.
+
+import type { Millis } from "../lib/clock.ts";
+import { base62, type Random } from "../lib/random.ts";
+import type { HubSeat } from "../region/mark.ts";
+import { OLD_MARK_PREFIX } from "../region/old-mark.ts";
+import { arePartners } from "../region/partner.ts";
+import { DOUBT_MILLIS } from "../region/times.ts";
+import type { SidecarHost } from "../sessions/leaf/host.ts";
+import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import type { Core } from "./core.ts";
+import { Strangers } from "./strangers.ts";
+
+const KEY_CHARACTERS = 32;
+
+/** A connection to fence. */
+export interface FenceTarget {
+  readonly mark: HubSeat;
+  isFenced: boolean;
+}
+
+export class Sidecar implements SidecarHost {
+  readonly random: Random;
+  /** The connections that have logged in. */
+  readonly sessions = new Set<HubSession>();
+  readonly strangers: Strangers;
+  readonly #fences = new WeakMap<HubSession, { readonly at: Millis; running: number }>();
+  #key = "";
+
+  constructor(private readonly core: Core) {
+    this.random = core.random;
+    this.strangers = new Strangers(core, this);
+  }
+
+  get key(): string {
+    this.#key ||= base62(this.random, KEY_CHARACTERS);
+    return this.#key;
+  }
+
+  keyOf(gateway: string): string | null {
+    return this.core.region?.election.partners.get(gateway)?.beat?.key ?? null;
+  }
+
+  isPartner(gateway: string): boolean {
+    return arePartners(this.core.options.gateway!.identity.gateway, gateway);
+  }
+
+  // ---- called by sessions ----
+
+  loggedIn(session: HubSession, now: Millis): void {
+    const marks = session.marks!;
+    this.sessions.add(session);
+    marks.regions = this.core.gateways!.regions.hashesOf(session.account);
+    // Without a region, there is nothing that two servers could carry twice.
+    if (marks.regions.length === 0) return session.carry(now);
+    this.strangers.begin(session);
+    marks.ask(now);
+    session.probe();
+  }
+
+  probed(session: HubSession, now: Millis): void {
+    this.strangers.review(session, now);
+    this.core.region?.hubs.probed(session);
+  }
+
+  onMark(session: HubSession, subject: string, isThere: boolean): void {
+    const { region } = this.core;
+    const now = session.lastActivity;
+    if (subject.startsWith(OLD_MARK_PREFIX)) return this.strangers.onOldMark(session, subject, isThere);
+    if (!isThere) return session.marks!.remove(subject) ? region?.stepSoon() : undefined;
+    const sign = session.marks!.add(subject, now);
+    if (sign === null) return;
+    if (this.isPartner(sign.gateway)) region?.onSign(sign, now);
+    else if (sign.mark.term !== null) this.strangers.review(session, now);
+  }
+
+  closing(session: HubSession): void {
+    this.sessions.delete(session);
+    this.strangers.forget(session);
+    this.core.region?.hubs.remove(session);
+  }
+
+  // ---- called by the server ----
+
+  /** No server of another region carries the connection's account. */
+  cleared(session: HubSession, now: Millis): void {
+    const { region } = this.core;
+    if (region !== null) return region.hubs.add(session, now);
+    session.marks!.show(0);
+    session.carry(now);
+  }
+
+  /** Call it when a region connects or disconnects, or a reload changes the list of regions. */
+  regionsChanged(): void {
+    for (const { marks, account, ready } of this.sessions) {
+      const regions = this.core.gateways!.regions.hashesOf(account);
+      if (marks === null || regions.join() === marks.regions.join()) continue;
+      marks.regions = regions;
+      if (!ready) continue;
+      marks.show(marks.term ?? 0);
+      marks.ask(this.core.now());
+    }
+  }
+
+  /** Makes the cluster close these connections, in the account of `session`. */
+  fence(session: HubSession, targets: readonly FenceTarget[], now: Millis): void {
+    const fences = { at: now, running: targets.length };
+    this.#fences.set(session, fences);
+    for (const target of targets) {
+      session.host.remotes.fence(session.entry, target.mark, (hasLoggedIn) => {
+        target.isFenced ||= hasLoggedIn;
+        if (--fences.running === 0) this.core.region?.stepSoon();
+      });
+    }
+  }
+
+  isFencing(session: HubSession): boolean {
+    return (this.#fences.get(session)?.running ?? 0) > 0;
+  }
+
+  /** Limits the logins that marks can cause. */
+  mayFenceAgain(session: HubSession, now: Millis): boolean {
+    const last = this.#fences.get(session);
+    return last === undefined || (last.running === 0 && now - last.at >= DOUBT_MILLIS);
+  }
+}

@@ -1,0 +1,163 @@
+// Keeps this server from carrying beside a stranger: an Isthmus server at the same cluster that shares a
+// region with it, but is not its partner. That is a mistake in the names, or version 0.3 during an upgrade.
+//
+// Strangers have no key of each other, so a mark counts only if it answers a question, which clients of the
+// cluster do not see. A new connection waits while such a mark is there. Of two that carry, one fences the
+// other, whose next connection then waits.
+
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { MARKS_MAX } from "../lib/limits.ts";
+import { namesServer, regionOf } from "../lib/region-name.ts";
+import type { Claim } from "../region/hub-marks.ts";
+import { authorOfOldMark } from "../region/old-mark.ts";
+import { BEAT_MILLIS, DOUBT_MILLIS } from "../region/times.ts";
+import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import type { Core } from "./core.ts";
+import type { Sidecar } from "./sidecar.ts";
+
+/** Time for an answer, if the hub's list leaves it open whether there is a stranger. */
+const ANSWER_MILLIS: Millis = 250;
+
+/** Time in which a stranger that has left the cluster withdraws the cluster's interest from its gateways. */
+const WITHDRAW_MILLIS: Millis = 500;
+
+const REVIEW_MILLIS: Millis = 50;
+
+/** A new connection, until it is cleared. */
+interface Waiting {
+  /** Gateway names by the subjects of marks of version 0.3. */
+  readonly oldMarks: Map<string, string>;
+  /** The stranger's gateway name, and when it was last there; "" before there is one. */
+  stranger: string;
+  strangerAt: Millis;
+  problem: string | null;
+}
+
+export class Strangers {
+  readonly #waiting = new Map<HubSession, Waiting>();
+  /** Connections that carry beside a stranger, and since when. */
+  readonly #contested = new Map<HubSession, Millis>();
+  /** Accounts in which a connection was cleared. Marks of 0.3 count only before: clients can copy them. */
+  readonly #upgraded = new Set<number>();
+  #reviewedAt: Millis = 0;
+
+  constructor(
+    private readonly core: Core,
+    private readonly sidecar: Sidecar,
+  ) {}
+
+  /** The mistake for which a connection carries nothing, and what to do; null if there is none. */
+  get problem(): string | null {
+    return [...this.#waiting.values()].find(({ problem }) => problem !== null)?.problem ?? null;
+  }
+
+  /** The gateway name of the stranger for which this connection waits; "" for none. */
+  strangerOf(session: HubSession): string {
+    return this.#waiting.get(session)?.stranger ?? "";
+  }
+
+  begin(session: HubSession): void {
+    const strangerAt = Number.NEGATIVE_INFINITY;
+    this.#waiting.set(session, { oldMarks: new Map(), stranger: "", strangerAt, problem: null });
+  }
+
+  forget(session: HubSession): void {
+    this.#waiting.delete(session);
+    this.#contested.delete(session);
+  }
+
+  onOldMark(session: HubSession, subject: string, isThere: boolean): void {
+    const oldMarks = this.#waiting.get(session)?.oldMarks;
+    if (oldMarks === undefined || this.#upgraded.has(session.account)) return;
+    if (!isThere) return void oldMarks.delete(subject);
+    const { options, url } = session;
+    const secret = options.credentials?.seed ?? options.nkeySeed ?? url.password ?? url.user;
+    const author = authorOfOldMark(subject, secret);
+    if (author !== null && oldMarks.size < MARKS_MAX) oldMarks.set(subject, author);
+  }
+
+  get deadline(): Millis {
+    return this.#waiting.size + this.#contested.size === 0 ? NEVER : this.#reviewedAt + REVIEW_MILLIS;
+  }
+
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.#reviewedAt = now;
+    for (const session of [...this.#waiting.keys(), ...this.#contested.keys()]) this.review(session, now);
+    this.#sendRegionsToNamesake();
+  }
+
+  review(session: HubSession, now: Millis): void {
+    const waiting = this.#waiting.get(session);
+    if (session.ready) this.#contest(session, now);
+    else if (waiting !== undefined && session.isStandby) this.#wait(session, waiting, now);
+  }
+
+  #wait(session: HubSession, waiting: Waiting, now: Millis): void {
+    const claims = this.#claimsAt(session);
+    const [old] = waiting.oldMarks.values();
+    const stranger = old ?? claims.find(({ hasAnswered }) => hasAnswered)?.gateway;
+    if (stranger !== undefined) {
+      if (stranger !== waiting.stranger) this.#report(session, waiting, stranger, now);
+      waiting.strangerAt = now;
+      return;
+    }
+    if (claims.length > 0 && now - session.marks!.askedAt >= BEAT_MILLIS) session.marks!.ask(now);
+    // To a user with permissions a hub lists no marks, but it passes on answers.
+    const isOpen = claims.length > 0 || !session.in.isOpen || !session.out.isOpen || session.entry.wasFenced;
+    if (now < Math.max(session.listedAt + (isOpen ? ANSWER_MILLIS : 0), waiting.strangerAt + WITHDRAW_MILLIS))
+      return;
+    this.#waiting.delete(session);
+    this.#upgraded.add(session.account);
+    this.sidecar.cleared(session, now);
+  }
+
+  /** The server with the smaller name fences first, so that they do not both reconnect. */
+  #contest(session: HubSession, now: Millis): void {
+    const rival = this.#claimsAt(session).find(({ hasAnswered, isFenced }) => hasAnswered && !isFenced);
+    if (rival === undefined) return void this.#contested.delete(session);
+    const since = this.#contested.get(session) ?? now;
+    this.#contested.set(session, since);
+    const isOurTurn = session.loginCluster < rival.mark.cluster || now - since >= DOUBT_MILLIS;
+    if (isOurTurn && this.sidecar.mayFenceAgain(session, now)) this.sidecar.fence(session, [rival], now);
+  }
+
+  #claimsAt({ marks }: HubSession): Claim[] {
+    const sharesRegion = ({ mark }: Claim): boolean =>
+      mark.regions.some((one) => marks!.regions.includes(one));
+    return marks!.claims.filter((claim) => !this.sidecar.isPartner(claim.gateway) && sharesRegion(claim));
+  }
+
+  #report(session: HubSession, waiting: Waiting, stranger: string, now: Millis): void {
+    const own = this.#name;
+    const isOld = waiting.oldMarks.size > 0;
+    const who = stranger === own ? `Another server named "${own}"` : `"${stranger}"`;
+    const fact = `${who}${isOld ? " of version 0.3" : ""} carries the messages of this cluster`;
+    // The servers of a cluster share their name, and reach the hub through the one that carries.
+    const isIntended = (isOld && namesServer(own)) || (stranger === own && this.core.options.route != null);
+    const region = namesServer(own) || !namesServer(stranger) ? stemOf(own) : regionOf(stranger);
+    const advice = `write gateway.name "${region}/1" on one and "${region}/2" on the other`;
+    const problem = isIntended ? null : `${fact}, so this server carries none: ${advice}`;
+    if (problem !== null && problem !== this.problem) this.core.world.log.error(problem, { kind: "leaf" });
+    waiting.stranger = stranger;
+    waiting.problem = problem;
+    session.host.remotes.standsBy(session, problem ?? fact, now);
+  }
+
+  /** A server of another region has one connection for our name, which must lead to the one that carries. */
+  #sendRegionsToNamesake(): void {
+    const all = [...this.#waiting.values()];
+    if (all.length === 0 || all.length < this.sidecar.sessions.size) return;
+    if (!all.every(({ stranger, problem }) => stranger === this.#name && problem !== null)) return;
+    for (const inbound of this.core.inbounds) inbound.close("Cluster Name Conflict");
+  }
+
+  get #name(): string {
+    return this.core.options.gateway!.identity.gateway;
+  }
+}
+
+/** Guesses the region in a name like `east/1`, `east-1` or `east-gw-1`. */
+function stemOf(gateway: string): string {
+  return namesServer(gateway) ? regionOf(gateway) : gateway.replace(/(?<=.)(-gw)?-\d+$/, "");
+}
