@@ -28,6 +28,19 @@ const SLOWEST = [
   "test/config/",
   "test/monitoring/",
   "test/sessions/",
+  "test/interop/delivery.test.ts",
+  "test/interop/leaf-standby.test.ts",
+  "test/interop/password-change.test.ts",
+  "test/interop/failure-tour.test.ts",
+  "test/interop/slow-link.test.ts",
+  "test/interop/leaf-facing.test.ts",
+  "test/packaging/pages.test.ts",
+  "test/interop/demo.test.ts",
+  "test/interop/leaf-compression.test.ts",
+  "test/interop/processes-streams.test.ts",
+  "test/interop/bench.test.ts",
+  "test/interop/jetstream-region.test.ts",
+  "test/packaging/compiled-code.test.ts",
 ];
 
 /** Tests are too short for the engine's last optimizer to pay: without it they take a third less processor
