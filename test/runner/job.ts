@@ -45,7 +45,8 @@ export async function runJob(job: Job, env: Environment): Promise<JobResult> {
   };
   if (code === 0 && result.failed === 0) return result;
   console.log(`\n── ${job.title}\n${out}${err}`);
-  if (result.failed > 0) return result;
-  // Types, lint, and a test process that ended before its summary count as one failure.
-  return { ...result, failed: 1, notes: [...result.notes, `(fail) ${job.title} ended with ${code}`] };
+  if (result.failed > 0 && result.notes.some((note) => note.startsWith("(fail)"))) return result;
+  // Types, lint, and a test process that failed outside of a test count as one failure.
+  const notes = [...result.notes, `(fail) ${job.title} ended with ${code}`];
+  return { ...result, failed: Math.max(1, result.failed), notes };
 }
