@@ -14,7 +14,7 @@ const CHECK_MILLIS = 1_000;
 /** Maximum number of connections in one check, which then takes less than a millisecond. */
 const CHECKED_MAX = 100;
 
-interface Mark {
+interface Advertisement {
   /** Digest of the account and the cluster. */
   readonly name: string;
   /** The interest row by which other regions see the connection. */
@@ -32,9 +32,9 @@ export class DuplicateLinks {
   /** Leaf nodes whose cluster has a connection to another region too, with the name of that region. */
   readonly regions = new Map<LeafSession, string>();
   /** All connected leaf nodes that other regions can see. */
-  readonly #marks = new Map<LeafSession, Mark>();
+  readonly #advertised = new Map<LeafSession, Advertisement>();
   /** The next connections to look at. */
-  #round = this.#marks.entries();
+  #round = this.#advertised.entries();
   #lookAt: Millis = 0;
 
   constructor(
@@ -51,14 +51,14 @@ export class DuplicateLinks {
     if (cluster === "" || !isHub || !core.hasGateways || core.system.events === null) return;
     const name = digest(core.accounts.text(account), cluster);
     const row = core.system.advertise(subjectOf(core.options.client.serverId, name));
-    this.#marks.set(session, { name, row });
+    this.#advertised.set(session, { name, row });
   }
 
   left(session: LeafSession): void {
-    const mark = this.#marks.get(session);
-    if (mark === undefined) return;
-    this.core.interest.remove(mark.row);
-    this.#marks.delete(session);
+    const entry = this.#advertised.get(session);
+    if (entry === undefined) return;
+    this.core.interest.remove(entry.row);
+    this.#advertised.delete(session);
     this.regions.delete(session);
   }
 
@@ -70,7 +70,7 @@ export class DuplicateLinks {
     for (let i = 0; i < CHECKED_MAX; i++) {
       const { done, value } = this.#round.next();
       if (done === true) {
-        this.#round = this.#marks.entries();
+        this.#round = this.#advertised.entries();
         return;
       }
       this.#look(value[0], this.#regionWith(value[0].account, value[1].name));

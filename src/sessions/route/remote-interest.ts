@@ -26,7 +26,7 @@ const SOURCES_MAX = 65_536;
 /** Maximum length of their names. Interest of those with longer ones is ignored. */
 const ORIGIN_LENGTH_MAX = 1_024;
 
-export class RemoteInterest {
+export class RouteInterest {
   readonly #rows: OwnedRows;
   readonly #sources = new Map<string, InterestSource>();
   /** The accounts of all rows so far. */

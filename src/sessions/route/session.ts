@@ -33,7 +33,7 @@ import type { RouteHost, RouteLogin } from "./host.ts";
 import { RouteInterestSender } from "./interest-sender.ts";
 import type { RouteOptions, RouteUrl } from "./options.ts";
 import { PoolShare } from "./pool.ts";
-import { RemoteInterest, UNNAMED } from "./remote-interest.ts";
+import { RouteInterest, UNNAMED } from "./remote-interest.ts";
 
 /** How this server came to open a route. */
 export interface Solicited {
@@ -76,7 +76,7 @@ export class RouteSession extends CompressibleSession {
   /** Subjects that the other server may send, and that it may get. */
   readonly in: SubjectFilter;
   readonly out: SubjectFilter;
-  readonly interest: RemoteInterest;
+  readonly interest: RouteInterest;
   readonly interestSender: RouteInterestSender;
   readonly #replyInterest: ReplyInterest;
   /** Kinds of names that exceeded a limit and are already in the log. */
@@ -100,7 +100,7 @@ export class RouteSession extends CompressibleSession {
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.in = new SubjectFilter(options.import);
     this.out = new SubjectFilter(options.export);
-    this.interest = new RemoteInterest(core, host, this);
+    this.interest = new RouteInterest(core, host, this);
     this.interestSender = new RouteInterestSender(core, this);
     this.prefixed = host.prefixed;
     this.#replyInterest = new ReplyInterest(
