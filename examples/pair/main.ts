@@ -1,61 +1,130 @@
-// `bun run pair`: kills, stops and freezes the active of two Isthmus servers beside a cluster, and shows what
-// becomes of the messages. `--failures` also cuts connections.
+// `bun run pair`: kills, stops and freezes the active of two Isthmus servers beside a cluster, and prints
+// what becomes of the messages as a Markdown table. Exits with 1 if a promise of the guide is broken.
+//   --failures       also cuts connections, and repeats some steps with a pair in the other region
+//   --accounts N     a cluster with so many accounts
+//   --watch MINUTES  does nothing to the servers: keep the machine busy, and see that the active one stays
+//   --only PATTERN   only the steps whose name matches
 
-import { table } from "../../src/cli/output.ts";
+import { loadavg } from "node:os";
+import { parseArgs } from "node:util";
 import { whyMissing } from "../../test/support/nats-server.ts";
-import type { Delivery } from "../../test/support/steady-traffic.ts";
 import { green, red } from "../terminal.ts";
+import * as cuts from "./cuts.ts";
+import { CABLED, FACING, type Layout } from "./layout.ts";
+import { brokenPromises, type Outcome } from "./outcome.ts";
 import { Pair, type Step } from "./pair.ts";
-import { CUTS, FACING_STEPS, START, STEPS } from "./steps.ts";
+import * as steps from "./steps.ts";
 
-const HEAD = ["", "sent", "lost", "doubled", "out of order", "longest gap"];
-
-interface Outcome {
-  readonly cells: string[];
-  readonly doubled: number;
+/** Each step follows on the one before. */
+interface Scene {
+  readonly layout: Layout;
+  readonly steps: readonly Step[];
+  /** Begins the name of each row. */
+  readonly prefix?: string;
 }
+
+const UNCABLED: Layout = { ...CABLED, cabled: false };
+const BASICS = [steps.YIELD, steps.UPGRADE, steps.NEW_RULE, steps.KILL, steps.RETURN, steps.FREEZE];
+
+const FAILURES: readonly Scene[] = [
+  {
+    layout: UNCABLED,
+    steps: [
+      ...BASICS,
+      steps.CRASH,
+      steps.STANDBY_FREEZES,
+      steps.HUB_KILLED,
+      steps.KILL_WITH_COPIED_MARKS,
+      steps.STOP,
+    ],
+  },
+  {
+    layout: CABLED,
+    steps: [
+      cuts.NO_NETWORK,
+      cuts.NO_CLUSTER,
+      cuts.oneWayCut("forth"),
+      cuts.oneWayCut("back"),
+      cuts.CLUSTER_RESET,
+      cuts.BOTH_RESET,
+      cuts.directLinkCut("sever", 3),
+      cuts.directLinkCut("unplug", 20),
+      cuts.REGION_LOST,
+      cuts.ACCOUNT_REFUSED,
+      cuts.STANDBY_NO_NETWORK,
+      cuts.CLUSTER_SPLIT,
+      cuts.SITES_APART,
+    ],
+  },
+  {
+    layout: FACING,
+    prefix: "two pairs: ",
+    steps: [steps.BOTH_YIELD, steps.UPGRADE, steps.FREEZE, cuts.NO_NETWORK, cuts.REGION_LOST, steps.KILL],
+  },
+];
+
+const OPTIONS = {
+  failures: { type: "boolean" },
+  accounts: { type: "string" },
+  watch: { type: "string" },
+  only: { type: "string", default: "" },
+} as const;
 
 async function main(): Promise<number> {
+  const { values } = parseArgs({ options: OPTIONS });
+  const scenes = scenesOf(values);
   const missing = whyMissing("2.15");
   if (missing !== undefined) throw new Error(missing);
-  console.log("A cluster of three nats-servers, two Isthmus servers beside it, and another region.");
-  console.log("A message every 5 ms in each direction:\n");
-  const begin = (): Promise<Pair> => Pair.start("2.15");
-  const outcomes = await run(STEPS, begin);
-  if (process.argv.includes("--failures")) {
-    outcomes.push(...(await run([START, ...CUTS], begin)).slice(1));
-    outcomes.push(
-      ...(await run(FACING_STEPS, Pair.startFacing, "two pairs that face each other: ")).slice(1),
-    );
-  }
-  const doubled = outcomes.reduce((sum, outcome) => sum + outcome.doubled, 0);
-  console.log(`\n${table([HEAD, ...outcomes.map(({ cells }) => cells)], 1).join("\n")}\n`);
-  console.log(doubled === 0 ? green("Nothing arrived twice.") : red(`${doubled} messages arrived twice.`));
-  return doubled === 0 ? 0 : 1;
-}
-
-/** Starts a new pair for these steps. */
-async function run(steps: readonly Step[], begin: () => Promise<Pair>, prefix = ""): Promise<Outcome[]> {
-  if (steps.length === 0) return [];
-  const pair = await begin();
-  const outcomes: Outcome[] = [];
-  try {
-    for (const step of steps) {
-      outcomes.push(outcomeOf(prefix + step.name, await pair.run(step), step));
-      console.log(`  ${prefix}${step.name}; active: ${pair.active.name}`);
+  console.log("A cluster of nats-servers, two Isthmus servers beside it, and another region.");
+  console.log("A message every 5 ms in each direction, in two accounts:\n");
+  console.log("| | longest gap | sent | lost | doubled | overtaken | changes |");
+  console.log("| --- | ---: | ---: | ---: | ---: | ---: | ---: |");
+  const broken: string[] = [];
+  let machineMillis = 0;
+  for (const { layout, steps, prefix = "" } of scenes) {
+    const chosen = steps.filter(({ name }) => RegExp(values.only).test(prefix + name));
+    if (chosen.length === 0) continue;
+    await using pair = await Pair.start(layout);
+    for (const step of chosen) {
+      const outcome = await pair.run(step);
+      console.log(rowOf(prefix + step.name, outcome));
+      broken.push(...brokenPromises(step, outcome).map((text) => `${prefix}${step.name}: ${text}`));
+      machineMillis = Math.max(machineMillis, outcome.machineMillis);
     }
-  } finally {
-    await pair.close();
   }
-  return outcomes;
+  const load = loadavg().map((each) => each.toFixed(1));
+  console.log(`\nTimers of this machine were up to ${machineMillis} ms late. Load: ${load.join(", ")}.`);
+  console.log(broken.length === 0 ? green("All promises held.") : red(broken.join("\n")));
+  return broken.length === 0 ? 0 : 1;
 }
 
-function outcomeOf(name: string, deliveries: readonly Delivery[], { cutsCluster }: Step): Outcome {
-  const sum = (of: "sent" | "lost" | "doubled" | "reordered"): number =>
-    deliveries.reduce((total, each) => total + each[of], 0);
-  const gap = Math.max(...deliveries.map(({ longestGapMillis }) => longestGapMillis));
-  const counts = [sum("sent"), sum("lost"), sum("doubled"), sum("reordered")].map(String);
-  return { cells: [name, ...counts, `${gap} ms`], doubled: cutsCluster === true ? 0 : sum("doubled") };
+function scenesOf(asked: { failures?: boolean; accounts?: string; watch?: string }): readonly Scene[] {
+  if (asked.watch !== undefined) {
+    const minutes = countOf("--watch", asked.watch);
+    const act = () => Bun.sleep(minutes * 60_000);
+    return [{ layout: UNCABLED, steps: [{ name: `no fault for ${minutes} min`, ...steps.UNNOTICED, act }] }];
+  }
+  if (asked.accounts !== undefined) {
+    const accounts = Array.from({ length: countOf("--accounts", asked.accounts) }, (_, i) => `A${i}`);
+    const chosen = [steps.YIELD, steps.KILL, steps.RETURN, steps.FREEZE];
+    return [{ layout: { ...UNCABLED, accounts }, prefix: `${accounts.length} accounts: `, steps: chosen }];
+  }
+  return asked.failures ? FAILURES : [{ layout: UNCABLED, steps: BASICS }];
+}
+
+function countOf(option: string, text: string): number {
+  if (!/^[1-9]\d{0,3}$/.test(text)) throw new Error(`${option} takes a number from 1 to 9999, not "${text}"`);
+  return Number(text);
+}
+
+function rowOf(name: string, outcome: Outcome): string {
+  const { longestGapMillis, sent, lost, doubled, overtaken, overtakenByMillis, changes } = outcome;
+  const late = overtaken === 0 ? 0 : `${overtaken}, by ${timeText(overtakenByMillis)}`;
+  return `| ${[name, timeText(longestGapMillis), sent, lost, doubled, late, changes].join(" | ")} |`;
+}
+
+function timeText(millis: number): string {
+  return millis < 1_000 ? `${millis} ms` : `${(millis / 1_000).toFixed(1)} s`;
 }
 
 try {

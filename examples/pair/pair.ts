@@ -1,225 +1,176 @@
-// A cluster of three nats-servers, two Isthmus servers beside it, and another region, which may have such a
-// pair too. Each step does something to one of the two and measures what becomes of messages in both
+// The running servers of a layout. Finds the active one, and measures what a step does to messages in both
 // directions.
 
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { RegionStatus } from "../../src/region/status.ts";
 import { monitor } from "../../test/support/gatewayz.ts";
-import {
-  type Cables,
-  type LeafClusterSpec,
-  type LeafLink,
-  LeafWorld,
-} from "../../test/support/leaf-world.ts";
-import type { LinkTap } from "../../test/support/link-tap.ts";
-import type { Kind, Member } from "../../test/support/member.ts";
-import { type Delivery, SteadyTraffic } from "../../test/support/steady-traffic.ts";
+import { LeafWorld } from "../../test/support/leaf-world.ts";
+import type { Member } from "../../test/support/member.ts";
+import { SteadyTraffic } from "../../test/support/steady-traffic.ts";
 import { until } from "../../test/support/wait.ts";
-
-const CLUSTER = "CLUSTER";
-const REGION = "REGION";
-const SERVERS = ["isthmus-1", "isthmus-2"] as const;
-const FACING = ["facing-1", "facing-2"] as const;
-
-const ACCOUNTS = ["APP", "BILLING"] as const;
-
-const isthmus = (name: string, gateways: readonly string[]) =>
-  ({ name, kind: "isthmus", gateways, top: { admin: socketOf(name) } }) as const;
-
-const socketOf = (name: string): string => join(tmpdir(), `${name}-${process.pid}.sock`);
+import { descriptionOf, type Layout, SMALLEST, socketOf } from "./layout.ts";
+import { type Outcome, type Promises, totalOf } from "./outcome.ts";
 
 /** Messages before and after a step, in each direction. */
-const MESSAGES = 100;
+const MESSAGES = 30;
+const WITHIN_MILLIS = 25_000;
+const TIMER_MILLIS = 10;
+const LOOP = /^.*(?:Loop detected|Subscription Violation|Permissions Violation).*$/gim;
 
-/** How many messages one direction may lose in a hand-over: a nats-server can lose one that it gives to a
- *  connection in the moment in which that one withdraws. */
-export const LOST_MAX = 1;
-
-export interface Step {
+export interface Step extends Promises {
   readonly name: string;
-  /** No message is lost, save as LOST_MAX says. */
-  readonly isLossless?: boolean;
-  /** Two parts of the cluster are served by one server each. Until they have noticed each other again, a few
-   *  messages may arrive twice. */
+  /** Clients are in both parts of the cluster. */
   readonly cutsCluster?: boolean;
-  /** Returns when the step is over; messages may be interrupted then. */
-  act(pair: Pair): Promise<void>;
-}
-
-export interface Remote {
-  readonly state: string;
-  readonly reason?: string;
-  readonly last_error?: string;
-}
-
-interface Leafz {
-  readonly leafs: readonly { readonly name: string }[];
-  readonly remotes: readonly Remote[];
+  /** Runs before the measurement. */
+  prepare?(pair: Pair): Promise<unknown>;
+  /** Returns when the fault is over. Messages need not flow yet. */
+  act(pair: Pair): Promise<unknown>;
 }
 
 export class Pair {
-  #active = 0;
-  /** The pair beside the region's cluster; null if the region has gateways. */
-  facing: Pair | null = null;
+  /** The server that was active when `settled` last returned. */
+  active: Member;
+  readonly servers: readonly Member[];
+  /** The servers beside WEST; null if it has none. */
+  readonly facing: Pair | null;
 
   private constructor(
     readonly world: LeafWorld,
-    private readonly servers: readonly string[],
-    private readonly accounts: readonly (string | undefined)[] = [undefined],
-  ) {}
-
-  /** Starts everything but the standby. `kind`: the release of the nats-servers in the cluster. */
-  static async start(kind: Kind): Promise<Pair> {
-    const world = await LeafWorld.start({
-      clusters: [
-        { name: CLUSTER, kind, servers: 3, cabled: true },
-        { name: REGION, kind: "2.15", gateways: [SERVERS[0]], cabled: true },
-        ...SERVERS.map((name): LeafClusterSpec => ({ ...isthmus(name, [REGION]), cabled: true })),
-      ],
-      links: SERVERS.map((from) => ({ from, to: CLUSTER })),
-    });
-    return new Pair(world, SERVERS).#withoutStandby();
+    private readonly layout: Layout,
+  ) {
+    const { east, west } = layout;
+    this.servers = east.map((name) => world.member(name));
+    this.active = this.servers[0]!;
+    this.facing = west.length === 0 ? null : new Pair(world, { ...layout, east: west, west: [] });
   }
 
-  /** The same with a pair beside the region's cluster too, two accounts, and a JetStream domain in each
-   *  cluster. */
-  static async startFacing(regionKind: Kind = "2.10"): Promise<Pair> {
-    const cluster = (name: string, kind: Kind): LeafClusterSpec => {
-      return { name, kind, servers: 2, accounts: ACCOUNTS, jetstream: true, domain: name };
-    };
-    const links = (servers: readonly string[], to: string): LeafLink[] =>
-      servers.flatMap((from) => ACCOUNTS.map((account) => ({ from, to, account })));
-    const world = await LeafWorld.start({
-      clusters: [
-        cluster(CLUSTER, "2.15"),
-        cluster(REGION, regionKind),
-        ...SERVERS.map((name) => ({ ...isthmus(name, FACING), accounts: ACCOUNTS })),
-        ...FACING.map((name) => ({ ...isthmus(name, SERVERS), accounts: ACCOUNTS })),
-      ],
-      links: [...links(SERVERS, CLUSTER), ...links(FACING, REGION)],
-    });
-    const pair = new Pair(world, SERVERS, ACCOUNTS);
-    pair.facing = new Pair(world, FACING, ACCOUNTS);
-    // Servers of a pair should start one after the other.
-    await pair.facing.#withoutStandby();
-    await pair.#withoutStandby();
-    await pair.facing.standby.start();
-    await pair.settled();
-    return pair;
+  /** Starts the clusters, and then all Isthmus servers at once. */
+  static async start(changes: Partial<Layout> = {}): Promise<Pair> {
+    const layout = { ...SMALLEST, ...changes };
+    return new Pair(await LeafWorld.start(descriptionOf(layout)), layout);
   }
 
-  async #withoutStandby(): Promise<Pair> {
-    await this.standby.stop();
-    await this.settled();
-    return this;
-  }
-
-  /** The server that is active in the first account. */
-  get active(): Member {
-    return this.world.member(this.servers[this.#active]!);
-  }
-
+  /** The first of the other servers, running or not. */
   get standby(): Member {
-    return this.world.member(this.servers[1 - this.#active]!);
+    return this.servers.find((server) => server !== this.active)!;
   }
 
-  /** Where the cables of the active server can be pulled out. */
-  get cables(): Cables {
-    return this.world.cables(this.active.name);
-  }
-
-  /** The taps on its gateways, to and from the region. */
-  get regionCables(): readonly (readonly [LinkTap, dialer: string])[] {
-    return [
-      [this.world.cables(REGION).gateways[0]!, this.active.name],
-      [this.cables.gateways[0]!, REGION],
-    ];
-  }
-
-  /** The connection to the cluster, as /leafz shows it. */
-  async remoteOf(member: Member): Promise<Remote> {
-    return (await leafzOf(member)).remotes[0]!;
-  }
-
-  /** The server of the cluster to which the active one is connected, by its index. */
+  /** The index of the nats-server to which the active server is connected in its first account. */
   async hub(): Promise<number> {
-    const name = (await leafzOf(this.active)).leafs[0]?.name;
-    return Math.max(
-      0,
-      this.world.members(CLUSTER).findIndex((member) => member.name === name),
-    );
+    const { leafs } = await monitor<{ leafs: { name: string }[] }>(this.active, "leafz");
+    return this.world.members("EAST").findIndex(({ name }) => name === leafs[0]?.name);
   }
 
-  async yield(): Promise<void> {
-    const answer = await fetch("http://isthmus/-/yield", {
-      unix: socketOf(this.active.name),
+  /** Throws the status and the answer if the server refuses. */
+  async yield(server = this.active, query = ""): Promise<unknown> {
+    const answer = await fetch(`http://isthmus/-/yield${query}`, {
+      unix: socketOf(server.name),
       method: "POST",
     });
-    if (!answer.ok) throw new Error(await answer.text());
+    const body = (await answer.json()) as { error?: string };
+    if (!answer.ok) throw new Error(`${answer.status} ${body.error}`);
+    return body;
   }
 
-  /** Waits until in each account one of the two is active and the other its standby, or not running. */
+  /** Waits until the standby says that it is active. */
+  async takenOver(): Promise<void> {
+    const { standby } = this;
+    const isActive = async (): Promise<boolean> => (await regionAt(standby)).active === standby.name;
+    await until(`${standby.name} takes over`, isActive, WITHIN_MILLIS);
+  }
+
+  /** Waits until all running servers agree on the active one, hear each other and lack nothing. */
   async settled(): Promise<void> {
-    await until(
-      "one is active, the other is its standby",
-      async () => {
-        const states = await Promise.all(this.servers.map((name) => statesOf(this.world.member(name))));
-        this.#active = states.findIndex(([first]) => first === "connected");
-        return this.accounts.every((_, i) => {
-          const both = states.map((each) => each[i] ?? "stopped");
-          return (
-            both.includes("connected") && both.some((state) => state === "standby" || state === "stopped")
-          );
+    const running = this.servers.filter((server) => server.running);
+    const agreed = async (): Promise<Member> => {
+      const views = await Promise.all(running.map(regionAt));
+      const active = running.find(({ name }) => views.every((view) => view.active === name));
+      const isWhole = (server: Member): boolean =>
+        views.every(({ servers }) => {
+          const { role, link, lacks } = servers.find(({ name }) => name === server.name) ?? {};
+          return role === (server === active ? "active" : "standby") && link !== "down" && !lacks?.length;
         });
-      },
-      30_000,
-    );
+      if (active === undefined || !running.every(isWhole)) throw new Error(JSON.stringify(views));
+      return active;
+    };
+    this.active = await until("one is active, and the others are its standbys", agreed, WITHIN_MILLIS);
     await this.facing?.settled();
   }
 
-  /** Returns what became of messages between the cluster and the region, in each direction. */
-  async run({ cutsCluster = false, act }: Step): Promise<readonly Delivery[]> {
-    const { world } = this;
+  /** Measures a step from one settled state to the next. */
+  async run({ prepare, act, cutsCluster }: Omit<Step, "name">): Promise<Outcome> {
+    await this.settled();
+    await prepare?.(this);
+    await this.settled();
     const hub = await this.hub();
-    const at = cutsCluster ? [hub, hub + 1] : [hub + 1];
-    const traffic: SteadyTraffic[] = [];
-    for (const account of this.accounts) {
-      const login = account === undefined ? {} : { account };
-      const region = await world.client(REGION, login);
-      for (const index of at) {
-        const client = await world.client(CLUSTER, { index, ...login });
-        traffic.push(new SteadyTraffic(client, region), new SteadyTraffic(region, client));
-      }
-    }
+    return this.measure(() => act(this).then(() => this.settled()), cutsCluster ? [hub, hub + 1] : [hub + 1]);
+  }
+
+  /** Sends messages in the first and the last account before, during and after `act`. `hubs`: the
+   *  nats-servers of EAST that have clients. */
+  async measure(act: () => Promise<unknown>, hubs: readonly number[] = [0]): Promise<Outcome> {
+    const ends = await this.#clients(hubs);
+    const traffic = ends.flatMap(([a, b]) => [new SteadyTraffic(a, b), new SteadyTraffic(b, a)]);
+    const flow = () => Promise.all(traffic.map((each) => each.flows(MESSAGES, WITHIN_MILLIS)));
+    let [firedAt, machineMillis] = [performance.now(), 0];
+    const timer = setInterval(() => {
+      machineMillis = Math.max(machineMillis, Math.round(performance.now() - firedAt - TIMER_MILLIS));
+      firedAt = performance.now();
+    }, TIMER_MILLIS);
     try {
-      await flow(traffic);
-      await act(this);
-      await flow(traffic);
-      await this.settled();
-      return await Promise.all(traffic.map((each) => each.stop()));
+      await flow();
+      const logs = this.world.members().map((member) => ({ name: member.name, read: logFromNow(member) }));
+      await act();
+      await flow();
+      const total = totalOf(await Promise.all(traffic.map((each) => each.stop())));
+      const changes = logs.flatMap(
+        ({ name, read }) => read().match(RegExp(`"${name}" is active[,:]`, "g")) ?? [],
+      );
+      const loops = logs.flatMap(({ read }) => read().match(LOOP) ?? []);
+      return { ...total, changes: changes.length, loops, machineMillis };
     } finally {
+      clearInterval(timer);
       for (const each of traffic) each.stopPublishing();
-      await world.closeClients();
+      await Promise.all(ends.flat().map((client) => client.close()));
     }
   }
 
-  close(): Promise<void> {
-    return this.world.close();
+  async #clients(hubs: readonly number[]): Promise<[NatsConnection, NatsConnection][]> {
+    const { world, layout } = this;
+    const ends: [NatsConnection, NatsConnection][] = [];
+    for (const account of new Set([layout.accounts[0], layout.accounts.at(-1)])) {
+      const login = account === undefined ? {} : { account };
+      for (const index of hubs)
+        ends.push([await world.client("EAST", { index, ...login }), await world.client("WEST", login)]);
+    }
+    return ends;
+  }
+
+  /** Kills the servers: stopped together, they would try to hand over to each other. */
+  async close(): Promise<void> {
+    for (const server of [...this.servers, ...(this.facing?.servers ?? [])]) {
+      await server.kill();
+      rmSync(socketOf(server.name), { force: true });
+    }
+    await this.world.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }
 
-const leafzOf = (member: Member): Promise<Leafz> => monitor(member, "leafz");
+type RegionView = Pick<RegionStatus, "active" | "reason" | "servers"> & { readonly since: string };
 
-/** The state of its connection to the cluster in each account; empty if it is not running. */
-async function statesOf(member: Member): Promise<readonly string[]> {
-  if (!member.running) return [];
-  const { remotes } = await leafzOf(member);
-  return remotes.map(({ state }) => state);
+/** What a server says of its region in /gatewayz. */
+export async function regionAt(server: Member): Promise<RegionView> {
+  return (await monitor<{ region: RegionView }>(server, "gatewayz")).region;
 }
 
-/** Waits until more messages arrive in each direction. */
-function flow(traffic: readonly SteadyTraffic[]): Promise<true> {
-  const enough = traffic.map(({ count }) => count + MESSAGES);
-  const isFlowing = (): boolean => traffic.every(({ count }, i) => count >= enough[i]!);
-  return until("messages cross in both directions", isFlowing, 30_000);
+/** Returns a function that returns what the server has logged since this call, also after a restart. */
+function logFromNow(member: Member): () => string {
+  if (member.log === "") return () => member.log;
+  const { process, log } = member;
+  return () => process.log.slice(log.length) + (member.process === process ? "" : member.log);
 }

@@ -1,162 +1,127 @@
-// What can happen to the active one of two servers, and to what is around it.
+// What an operator does to the servers of a region, and what can happen to their processes.
 
-import { gatewaysLinked, monitor } from "../../test/support/gatewayz.ts";
-import type { LinkTap, Way } from "../../test/support/link-tap.ts";
-import type { JsonObject, Member } from "../../test/support/member.ts";
+import { MARK_PREFIX } from "../../src/region/mark.ts";
+import { monitor } from "../../test/support/gatewayz.ts";
+import type { Member } from "../../test/support/member.ts";
+import { withGateways } from "./layout.ts";
 import type { Pair, Step } from "./pair.ts";
 
-/** How long something is frozen or cut off. The cluster would keep the connection for minutes. */
-const OUTAGE_MILLIS = 3_000;
+/** How long the active server is frozen or cut off. The cluster would keep its connections for minutes. */
+export const OUTAGE_MILLIS = 3_000;
+/** The same for a standby. */
+export const LONG_OUTAGE_MILLIS = 5_000;
 
-export const START: Step = {
-  name: "the standby starts",
-  isLossless: true,
-  act: ({ standby }) => standby.start(),
+export const UNNOTICED = { isLossless: true, changes: 0 };
+export const HAND_OVER = { isLossless: true, changes: 1 };
+
+export const YIELD: Step = { name: "`isthmus yield`", ...HAND_OVER, act: (pair) => pair.yield() };
+export const STOP: Step = {
+  name: "the active server stops",
+  ...HAND_OVER,
+  act: ({ active }) => active.stop(),
 };
-const KILL: Step = { name: "the active server is killed", act: ({ active }) => active.kill() };
+export const KILL: Step = {
+  name: "the active server is killed",
+  changes: 1,
+  act: ({ active }) => active.kill(),
+};
+/** Follows STOP or KILL. */
+export const RETURN: Step = { name: "it comes back", ...UNNOTICED, act: ({ standby }) => standby.start() };
 
-/** Each step follows on the one before. */
-export const STEPS: readonly Step[] = [
-  START,
-  KILL,
-  { name: "it comes back", isLossless: true, act: ({ standby }) => standby.start() },
-  { name: "the active server stops", isLossless: true, act: ({ active }) => active.stop() },
-  { name: "it comes back", isLossless: true, act: ({ standby }) => standby.start() },
-  { name: "the active server yields", isLossless: true, act: (pair) => pair.yield() },
-  { name: "both servers are upgraded, one after the other", isLossless: true, act: upgrade },
-  {
-    name: "the active server freezes for 3 s",
-    act: async ({ active: { process } }) => {
-      process.freeze();
-      await Bun.sleep(OUTAGE_MILLIS);
-      process.thaw();
-    },
-  },
-];
+export const UPGRADE: Step = {
+  name: "both servers restart, the standby first",
+  ...HAND_OVER,
+  act: (pair) => inTurn(pair, (server) => server.restart()),
+};
 
-/** These begin with a standby. */
-export const CUTS: readonly Step[] = [
-  {
-    name: "the active server has no network for 3 s",
-    act: ({ cables, active, standby, world }) => {
-      const others = ["REGION", standby.name].flatMap((name) => world.cables(name).gateways);
-      return unplug([
-        ...[...cables.hubs, ...cables.gateways].map((tap): Cable => [tap]),
-        ...others.map((tap): Cable => [tap, active.name]),
-      ]);
-    },
+export const NEW_RULE: Step = {
+  name: "both servers reload with a new rule, the standby first",
+  ...HAND_OVER,
+  act: (pair) => {
+    const change = withGateways((entries) => [...entries, { name: "*", deny: ["internal.>"] }]);
+    return inTurn(pair, (server) => server.reload(change));
   },
-  {
-    name: "the active server has no network to the cluster for 3 s",
-    act: ({ cables }) => unplug(cables.hubs.map((tap) => [tap])),
-  },
-  {
-    name: "the cluster gets nothing from the active server for 3 s",
-    act: ({ cables }) => stall(cables.hubs, "forth"),
-  },
-  {
-    name: "the active server gets nothing from the cluster for 3 s",
-    act: ({ cables }) => stall(cables.hubs, "back"),
-  },
-  {
-    name: "its connection to the cluster is reset",
-    act: async ({ cables }) => {
-      for (const tap of cables.hubs) tap.cut();
-    },
-  },
-  {
-    name: "its server of the cluster is killed",
-    act: async (pair) => {
-      const server = pair.world.member("CLUSTER", await pair.hub());
-      await server.kill();
-      await Bun.sleep(OUTAGE_MILLIS);
-      await server.start();
-    },
-  },
-  {
-    name: "only the active server loses the region",
-    act: ({ regionCables }) => sever(regionCables),
-  },
-  {
-    name: "the cluster is cut in two for 3 s",
-    cutsCluster: true,
-    act: async (pair) => {
-      const { routes } = pair.world.cables("CLUSTER");
-      const hub = await pair.hub();
-      const { server_id } = await monitor<{ server_id: string }>(pair.world.member("CLUSTER", hub), "varz");
-      await sever(routes.map((tap, i) => (i === hub ? [tap] : [tap, server_id])));
-    },
-  },
-];
+};
 
-/** For two pairs that face each other. */
-export const FACING_STEPS: readonly Step[] = [
-  START,
-  {
-    name: "the active servers of both regions yield",
-    isLossless: true,
-    act: async (pair) => void (await Promise.all([pair.yield(), pair.facing!.yield()])),
-  },
-  { name: "the rules of a pair change", isLossless: true, act: changeRules },
-  { name: "the other pair is upgraded", isLossless: true, act: ({ facing }) => upgrade(facing!) },
-  {
-    name: "a server of the cluster restarts",
-    act: async (pair) => pair.world.member("CLUSTER", await pair.hub()).restart(),
-  },
-  {
-    name: "the active server yields, and the other region has no standby",
-    isLossless: true,
-    act: async (pair) => {
-      await pair.facing!.standby.stop();
-      await pair.yield();
-    },
-  },
-  KILL,
-];
+export const BOTH_YIELD: Step = {
+  name: "the active servers of both regions yield at once",
+  isLossless: true,
+  changes: 2,
+  act: (pair) => Promise.all([pair.yield(), pair.facing!.yield()]),
+};
 
-/** As in docs/operate/upgrade.md. */
-async function upgrade(pair: Pair): Promise<void> {
-  const { active, standby } = pair;
-  await standby.restart();
-  await pair.settled();
-  await active.restart();
-}
+export const CRASH: Step = {
+  name: "the active server is killed and starts again at once",
+  changes: 1,
+  act: ({ active }) => active.kill().then(() => active.start()),
+};
 
-/** As in docs/guide/high-availability.md. */
-async function changeRules(pair: Pair): Promise<void> {
-  const change = async (server: Member): Promise<void> => {
-    await server.reload((config) => {
-      const gateway = config["gateway"] as JsonObject;
-      const gateways = [...(gateway["gateways"] as JsonObject[]), { name: "*", deny: ["internal.>"] }];
-      return { ...config, gateway: { ...gateway, gateways } };
-    });
-    for (const other of [pair.facing!.active, pair.facing!.standby]) {
-      await gatewaysLinked(server.name, [server], other.name, [other]);
-      await gatewaysLinked(other.name, [other], server.name, [server]);
+export const KILL_WITH_COPIED_MARKS: Step = {
+  name: "the active server is killed, and a client keeps its marks alive",
+  changes: 1,
+  async act(pair) {
+    for (const { subject, account } of await marksIn(pair)) {
+      const client = await pair.world.client("EAST", account === "$G" ? {} : { account });
+      client.subscribe(subject);
+      await client.flush();
     }
-  };
-  await change(pair.standby);
-  await pair.yield();
-  await pair.settled();
-  await change(pair.standby);
+    await pair.active.kill();
+    await pair.takenOver();
+    await pair.active.start();
+  },
+};
+
+export const FREEZE: Step = {
+  name: "the active server freezes for 3 s",
+  changes: 1,
+  act: (pair) => frozen(pair.active, outage(pair)),
+};
+
+export const STANDBY_FREEZES: Step = {
+  name: "the standby freezes for 5 s",
+  ...UNNOTICED,
+  act: ({ standby }) => frozen(standby, Bun.sleep(LONG_OUTAGE_MILLIS)),
+};
+
+export const HUB_KILLED: Step = {
+  name: "the nats-server of the active server is killed",
+  changes: 0,
+  async act(pair) {
+    const hub = pair.world.member("EAST", await pair.hub());
+    await hub.kill();
+    await Bun.sleep(OUTAGE_MILLIS);
+    await hub.start();
+  },
+};
+
+/** The time of a fault of the active server. It lasts longer if the standby has not taken over by then. */
+export function outage(pair: Pair): Promise<unknown> {
+  return Bun.sleep(OUTAGE_MILLIS).then(() => pair.takenOver());
 }
 
-type Cable = readonly [LinkTap, dialer?: string];
-
-async function unplug(cables: readonly Cable[]): Promise<void> {
-  for (const [tap, dialer] of cables) tap.unplug(dialer);
-  await Bun.sleep(OUTAGE_MILLIS);
-  for (const [tap] of cables) tap.mend();
+/** The marks that leaf nodes hold in the cluster. Throws if there is none. */
+export async function marksIn({ world }: Pair): Promise<{ subject: string; account: string }[]> {
+  type Leafz = { leafs: { account: string; subscriptions_list?: string[] }[] | null };
+  const pages = await Promise.all(world.members("EAST").map((hub) => monitor<Leafz>(hub, "leafz?subs=1")));
+  const marks = pages
+    .flatMap(({ leafs }) => leafs ?? [])
+    .flatMap(({ account, subscriptions_list = [] }) =>
+      subscriptions_list.map((subject) => ({ subject, account })),
+    )
+    .filter(({ subject }) => subject.startsWith(MARK_PREFIX));
+  if (marks.length === 0) throw new Error("the cluster has no mark");
+  return marks;
 }
 
-async function stall(taps: readonly LinkTap[], way: Way): Promise<void> {
-  for (const tap of taps) tap.stall(way);
-  await Bun.sleep(OUTAGE_MILLIS);
-  for (const tap of taps) tap.resume(way);
+/** Does something to the standby, and when that is ready again, to the active server. */
+export async function inTurn(pair: Pair, act: (server: Member) => Promise<unknown>): Promise<void> {
+  for (const server of [pair.standby, pair.active]) {
+    await act(server);
+    await pair.settled();
+  }
 }
 
-async function sever(cables: readonly Cable[]): Promise<void> {
-  for (const [tap, dialer] of cables) tap.sever(dialer);
-  await Bun.sleep(OUTAGE_MILLIS);
-  for (const [tap] of cables) tap.mend();
+function frozen({ process }: Member, time: Promise<unknown>): Promise<unknown> {
+  process.freeze();
+  return time.finally(() => process.thaw());
 }

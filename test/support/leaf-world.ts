@@ -2,6 +2,7 @@
 // nats-servers, with appliances, and with one in place of the other.
 
 import { join } from "node:path";
+import { regionOf } from "../../src/lib/region-name.ts";
 import { gatewaysLinked } from "./gatewayz.ts";
 import { leafsLinked } from "./leafz.ts";
 import { LinkTap } from "./link-tap.ts";
@@ -15,7 +16,8 @@ export interface LeafClusterSpec {
   /** Number of servers, connected by routes; an appliance is one server. A single server has the name of its
    *  cluster. */
   readonly servers?: 1 | 2 | 3;
-  /** Clusters that it has gateways to; these must list it too. None if absent. */
+  /** Clusters that it has gateways to; these must list it too. None if absent. `east` stands for all
+   *  `east/…` too. */
   readonly gateways?: readonly string[];
   /** An appliance is a member of this cluster by routes, and connects it to its gateways. */
   readonly bridgeOf?: string;
@@ -39,6 +41,8 @@ export interface LeafClusterSpec {
   readonly tapped?: boolean;
   /** Puts taps into all its connections with other servers, see `Cables`. */
   readonly cabled?: boolean;
+  /** Does not start with the others. */
+  readonly stopped?: boolean;
 }
 
 /** The taps around one cluster. The first server's tap is first. */
@@ -97,7 +101,8 @@ export class LeafWorld extends ServerWorld {
   static async start(description: LeafDescription): Promise<LeafWorld> {
     const world = new LeafWorld(description);
     for (const clusters of startOrder(description)) {
-      await world.startAll(clusters.flatMap((name) => world.members(name)));
+      const started = clusters.filter((name) => world.#spec(name).stopped !== true);
+      await world.startAll(started.flatMap((name) => world.members(name)));
     }
     return world;
   }
@@ -180,6 +185,14 @@ export class LeafWorld extends ServerWorld {
     await leafsLinked(expected, withinMillis);
   }
 
+  /** The entry in `gateway.gateways` for a cluster, or for all servers of a region. */
+  gatewayEntry(name: string): JsonObject {
+    const plans = [...this.#plans].flatMap(([each, own]) =>
+      [each, regionOf(each)].includes(name) ? own : [],
+    );
+    return { name, urls: plans.map(({ dialedGateway }) => `nats://127.0.0.1:${dialedGateway}`) };
+  }
+
   /** The URLs with which a link dials its cluster. */
   urlsOf(link: LeafLink): string[] {
     const at = this.#loginOf(link) === "" ? "" : `${this.#loginOf(link)}@`;
@@ -229,10 +242,7 @@ export class LeafWorld extends ServerWorld {
       name: spec.name,
       listen: `127.0.0.1:${ports.gateway}`,
       ...(spec.cabled === true ? { advertise: `127.0.0.1:${ports.dialedGateway}` } : {}),
-      gateways: (spec.gateways ?? []).map((other) => ({
-        name: other,
-        urls: this.#plans.get(other)!.map((peer) => `nats://127.0.0.1:${peer.dialedGateway}`),
-      })),
+      gateways: (spec.gateways ?? []).map((other) => this.gatewayEntry(other)),
     };
     const websocket = { listen: `127.0.0.1:${ports.websocket}`, ...spec.websocket };
     return {

@@ -65,7 +65,9 @@ export class LinkDirection {
   }
 
   /** The sender closed its end; the receiver learns it after everything sent before. */
-  ended(): void {
+  ended(isReset: boolean): void {
+    // With a real cable, these bytes would wait in the sender's socket, and a reset discards them.
+    if (isReset && this.isUnplugged()) this.#waiting.length = 0;
     setTimeout(() => {
       this.#ended = true;
       this.#endWhenSent();

@@ -75,7 +75,7 @@ export class LinkTap {
           tap.#cutSevered(socket.data);
         },
         drain: (socket) => socket.data.back.flush(),
-        close: (socket) => tap.#ended(socket.data, "forth"),
+        close: (socket, error) => tap.#ended(socket.data, "forth", error),
         error: (socket) => socket.data.cut(),
       },
     });
@@ -170,16 +170,16 @@ export class LinkTap {
         },
         data: (_, chunk) => connection.back.arrived(chunk),
         drain: () => connection.forth.flush(),
-        close: () => tap.#ended(connection, "back"),
+        close: (_, error) => tap.#ended(connection, "back", error),
         error: () => connection.cut(),
       },
     });
     dialing.catch(() => connection.cut());
   }
 
-  #ended(connection: TappedConnection, way: Way): void {
+  #ended(connection: TappedConnection, way: Way, error: Error | undefined): void {
     connection.closed = true;
-    connection[way].ended();
+    connection[way].ended(error !== undefined);
   }
 }
 

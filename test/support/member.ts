@@ -38,6 +38,8 @@ export class Member {
   readonly name: string;
   readonly kind: Kind;
   readonly ports: MemberPorts;
+  /** Runs in place of the command of its kind, from the next start on. */
+  command: readonly string[] | undefined;
   #config: string;
   readonly #dir: string;
   #process: ServerProcess | undefined;
@@ -91,7 +93,7 @@ export class Member {
   }
 
   get #file(): string {
-    return join(this.#dir, `${this.name}.${this.kind === "isthmus" ? "yaml" : "conf"}`);
+    return join(this.#dir, `${this.name.replace("/", "-")}.${this.kind === "isthmus" ? "yaml" : "conf"}`);
   }
 
   async start(): Promise<void> {
@@ -99,7 +101,7 @@ export class Member {
     await Bun.write(file, this.#config);
     this.#process = await ServerProcess.start({
       name: this.name,
-      command: [...commandFor(this.kind), "-c", file],
+      command: [...(this.command ?? commandFor(this.kind)), "-c", file],
       cwd: this.kind === "isthmus" && !HAS_STAND_IN ? REPO_ROOT : this.#dir,
       ready: this.#config.includes('"processes"') ? /All servers are ready/ : /Server is ready/,
     });

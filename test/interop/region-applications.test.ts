@@ -1,16 +1,16 @@
 // What applications of a cluster and a region do with each other goes on when another Isthmus server takes
 // over between them: requests, queue groups, service imports and JetStream consumers.
 
-import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { headers, type NatsConnection, nanos } from "@nats-io/transport-node";
-import { monitor, outbound, rttMillis } from "../support/gatewayz.ts";
-import { LeafWorld } from "../support/leaf-world.ts";
+import { outbound, rttMillis } from "../support/gatewayz.ts";
 import type { JsonObject, Member } from "../support/member.ts";
 import { allReach, unique } from "../support/messages.ts";
+import { usePair } from "../support/pair-suite.ts";
 import { guardProcesses } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
 import { until } from "../support/wait.ts";
@@ -19,7 +19,6 @@ import { accountsOf } from "../support/world.ts";
 setDefaultTimeout(60_000);
 guardProcesses();
 
-const SERVERS = ["isthmus-1", "isthmus-2"] as const;
 const PAUSE_MILLIS = 10;
 /** How much of each kind must work before a takeover, and again after it. */
 const ENOUGH = 20;
@@ -42,63 +41,28 @@ class Tally {
 
 describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () => {
   const store = mkdtempSync(join(tmpdir(), "isthmus-takeover-"));
-  let world: LeafWorld;
-  beforeAll(async () => {
-    const { APP, SERVICES, SYS } = accountsOf(["APP", "SERVICES", "SYS"]) as Record<string, JsonObject>;
-    const accounts = {
-      APP: { ...APP, jetstream: "enabled", imports: [{ service: { account: "SERVICES", subject: "rate" } }] },
-      SERVICES: { ...SERVICES, exports: [{ service: "rate" }] },
-      SYS,
-    } as JsonObject;
-    const top = { accounts, system_account: "SYS", jetstream: { domain: "home", store_dir: store } };
-    world = await LeafWorld.start({
-      clusters: [
-        { name: "CLUSTER", kind: "2.15", accounts: ["APP", "SERVICES"], top },
-        {
-          name: "REGION",
-          kind: "2.15",
-          accounts: ["APP"],
-          gateways: [SERVERS[0]],
-          // It measures distances with each PING, and must not notice that a server is frozen.
-          top: { ping_interval: "1s", ping_max: 1_000 },
-        },
-        ...SERVERS.map(
-          (name) => ({ name, kind: "isthmus", accounts: ["APP"], gateways: ["REGION"] }) as const,
-        ),
-      ],
-      links: SERVERS.map((from) => ({ from, to: "CLUSTER", account: "APP" })),
-    });
+  const { APP, SERVICES, SYS } = accountsOf(["APP", "SERVICES", "SYS"]) as Record<string, JsonObject>;
+  const accounts = {
+    APP: { ...APP, jetstream: "enabled", imports: [{ service: { account: "SERVICES", subject: "rate" } }] },
+    SERVICES: { ...SERVICES, exports: [{ service: "rate" }] },
+    SYS,
+  } as JsonObject;
+  const top = { accounts, system_account: "SYS", jetstream: { domain: "home", store_dir: store } };
+  const pair = usePair({
+    except: {
+      EAST: { top },
+      // It measures distances with each PING, and must not notice that a server is frozen.
+      WEST: { top: { ping_interval: "1s", ping_max: 1_000 } },
+    },
   });
-  afterEach(() => world?.closeClients());
-  afterAll(async () => {
-    await world?.close();
-    rmSync(store, { recursive: true, force: true });
-  });
-
-  /** Waits until one server is active and the other its standby. Returns the active one. */
-  const settled = (): Promise<Member> =>
-    until(
-      "one is active, the other its standby",
-      async () => {
-        const states = await Promise.all(
-          SERVERS.map(async (name) => {
-            const { remotes } = await monitor<{ remotes: [{ state: string }] }>(world.member(name), "leafz");
-            return remotes[0].state;
-          }),
-        );
-        return (
-          states.toSorted().join() === "connected,standby" &&
-          world.member(SERVERS[states.indexOf("connected")]!)
-        );
-      },
-      30_000,
-    );
+  afterEach(() => pair().world.closeClients());
+  afterAll(() => rmSync(store, { recursive: true, force: true }));
 
   /** Freezes the active server when the standby seems to be the nearer one to the region. */
   const freeze = async (active: Member): Promise<void> => {
-    const region = world.member("REGION");
+    const region = pair().world.member("WEST");
     const distanceOf = async (name: string) => rttMillis((await outbound(region, name))?.rtt) ?? 0;
-    const names = [active.name, ...SERVERS.filter((name) => name !== active.name)];
+    const names = [active.name, pair().standby.name];
     await until(
       "the standby seems nearer",
       async () => {
@@ -113,12 +77,13 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
   test.each(["stop", "kill", "freeze"] as const)(
     "%s: everything goes on, and nothing arrives twice",
     async (how) => {
-      const active = await settled();
+      await pair().settled();
+      const { world, active } = pair();
       const [home, away] = [
-        await world.client("CLUSTER", { account: "APP" }),
-        await world.client("REGION", { account: "APP" }),
+        await world.client("EAST", { account: "APP" }),
+        await world.client("WEST", { account: "APP" }),
       ];
-      const services = await world.client("CLUSTER", { account: "SERVICES" });
+      const services = await world.client("EAST", { account: "SERVICES" });
       await allReach(home, away);
       const uses = [
         asks(away, home, unique("home")),

@@ -1,0 +1,29 @@
+// Whatever happens to the active server, nothing arrives twice or late, and the role moves only if it must.
+// `bun run pair --failures` has more faults.
+
+import { setDefaultTimeout } from "bun:test";
+import { CLUSTER_RESET, directLinkCut, NO_CLUSTER, NO_NETWORK } from "../../examples/pair/cuts.ts";
+import { CABLED } from "../../examples/pair/layout.ts";
+import { FREEZE, KILL, STANDBY_FREEZES } from "../../examples/pair/steps.ts";
+import { describeKind } from "../support/member.ts";
+import { testSteps, usePair } from "../support/pair-suite.ts";
+import { guardProcesses } from "../support/process.ts";
+import { describeWith } from "../support/sides.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+for (const kind of ["2.15", "2.10", "2.9"] as const) {
+  describeWith(`a pair beside a cluster of ${describeKind(kind)}`, ["2.15", kind], () => {
+    const steps = [
+      FREEZE,
+      NO_NETWORK,
+      NO_CLUSTER,
+      CLUSTER_RESET,
+      directLinkCut("unplug", 3),
+      STANDBY_FREEZES,
+      KILL,
+    ];
+    testSteps(usePair({ ...CABLED, kind }), steps);
+  });
+}
