@@ -48,7 +48,15 @@ export function describeWith(title: string, kinds: readonly Kind[], cases: () =>
 
 /** A describe block that is skipped with a message if a server is not installed. */
 export function describeIfInstalled(title: string, kinds: readonly Kind[], cases: () => void): void {
-  const why = kinds.map(whyAbsent).find((reason) => reason !== undefined);
+  describeUnless(
+    kinds.map(whyAbsent).find((reason) => reason !== undefined),
+    title,
+    cases,
+  );
+}
+
+/** A describe block that is skipped with a message if there is a reason. */
+export function describeUnless(why: string | undefined, title: string, cases: () => void): void {
   if (why === undefined) return void describe(title, cases);
   console.error(`SKIPPED ${title}: ${why}`);
   describe.skip(`${title} (${why})`, cases);
