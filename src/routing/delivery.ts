@@ -194,7 +194,8 @@ export class Delivery {
       const isBack =
         isOfOrigin(target.session, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
       if (!isBack) {
-        if (wayBack !== null && !target.session.isHub) this.#toHub(frame, view, target, wayBack);
+        const isPeerHub = !target.session.isHub;
+        if (wayBack !== null && isPeerHub) this.#toHub(frame, view, target, wayBack);
         else this.writer.toLeaf(frame, view, target);
         count++;
       }

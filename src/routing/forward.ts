@@ -7,7 +7,7 @@ import type { Millis } from "../lib/clock.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import { SeededRandom } from "../lib/random.ts";
 import type { Frame } from "../protocol/frame.ts";
-import { isServiceReply, mappedPrefixBytes } from "../protocol/subject/reserved.ts";
+import { isServiceReply, routingPrefixBytes } from "../protocol/subject/reserved.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import { Kind, Source } from "../sessions/common/kind.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -94,12 +94,12 @@ export class Forwarder {
       // Allocates only for an unknown account.
       return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
     }
-    const mapped = mappedPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
-    const subjectFrom = frame.subjectFrom + mapped;
+    const prefixBytes = routingPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
+    const subjectFrom = frame.subjectFrom + prefixBytes;
     if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
-    if (mapped > 0) return this.forwardResponse(frame, Source.Gateway, null, now);
+    if (prefixBytes > 0) return this.forwardResponse(frame, Source.Gateway, null, now);
     if (!this.#isForPartner(frame)) this.#forward(from, Source.Gateway, frame, true, now);
   }
 
@@ -214,8 +214,8 @@ export class Forwarder {
     const destination = this.replyRouter.toRequester(frame.account, reply);
     if (destination.to === "denied") return false;
     const view = viewOf(this.#responseView, frame, 0);
-    view.subjectBuf = reply.mapped;
-    view.subjectTo = reply.mapped.length;
+    view.subjectBuf = reply.prefixed;
+    view.subjectTo = reply.prefixed.length;
     this.#sendResponse(frame, view, destination, null, now);
     // A hub or route has delivered it in its own cluster already, and the region may send it back here.
     if (from.kind !== Kind.Client && reply.leaf === 0) {
@@ -272,7 +272,7 @@ export class Forwarder {
     const { buf, account, subjectTo } = frame;
     const start = frame.subjectFrom + prefixBytesOf(frame);
     const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
-    const set = this.lookup(account, Source.MappedReply, hash, buf, start, subjectTo);
+    const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
     const views = viewsOf(this.#views, frame, start);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host.seed, now);
     this.delivery.fanOut(frame, set, views, null, false, now);
@@ -323,5 +323,5 @@ export class Forwarder {
 }
 
 function prefixBytesOf({ buf, subjectFrom, subjectTo }: Frame): number {
-  return mappedPrefixBytes(buf, subjectFrom, subjectTo);
+  return routingPrefixBytes(buf, subjectFrom, subjectTo);
 }

@@ -3,7 +3,7 @@
 import type { Millis } from "../lib/clock.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import type { Frame } from "../protocol/frame.ts";
-import { ackSubjectAt, mappedPrefixBytes } from "../protocol/subject/reserved.ts";
+import { ackSubjectAt, routingPrefixBytes } from "../protocol/subject/reserved.ts";
 
 /** The subject and reply that the receiver gets instead of the frame's own, as ranges of `buf`. */
 export interface MessageView {
@@ -71,7 +71,7 @@ export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number):
 export function stripReply(views: MessageViews, frame: Frame, leaf: number, seed: number, now: Millis): void {
   const { buf, account, replyFrom, replyTo } = frame;
   const view = views.forClients;
-  const prefixBytes = mappedPrefixBytes(buf, replyFrom, replyTo);
+  const prefixBytes = routingPrefixBytes(buf, replyFrom, replyTo);
   view.replyFrom += prefixBytes;
   const at = ackSubjectAt(buf, view.replyFrom, replyTo);
   if (at > 0) {

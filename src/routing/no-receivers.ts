@@ -38,5 +38,5 @@ export function reportIfUnwanted(frame: Frame, set: TargetSet, from: GatewayInbo
   for (const { plain } of set.leafs) if (plain) return;
   for (const { origins } of set.routes) if (origins.length > 0) return;
   const { account, buf, subjectFrom, subjectTo } = frame;
-  from.noInterestFor(account, buf, subjectFrom, subjectTo, isForAny(frame, set.queues), set.isTold);
+  from.noInterestFor(account, buf, subjectFrom, subjectTo, isForAny(frame, set.queues), set.isAnnounced);
 }

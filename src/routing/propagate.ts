@@ -3,7 +3,7 @@
 // the peer's row in src/sessions/common/receivers.ts.
 
 import { hashBytes, hashStart } from "../lib/hash.ts";
-import { isLoopSubject, isMappedSpace } from "../protocol/subject/reserved.ts";
+import { isLoopSubject, isPrefixedSpace } from "../protocol/subject/reserved.ts";
 import type { Interest, SharedInterest } from "../sessions/common/core.ts";
 import { InterestKind, Source } from "../sessions/common/kind.ts";
 import {
@@ -191,7 +191,7 @@ export class Propagator implements SharedInterest {
     to: number,
     queue: number,
   ): void {
-    if (isMappedSpace(buf, from, to)) return;
+    if (isPrefixedSpace(buf, from, to)) return;
     for (const session of this.host.inbounds) session.interestChanged(added, account, buf, from, to, queue);
   }
 
@@ -228,7 +228,7 @@ export class Propagator implements SharedInterest {
 
   /** Interest in routed replies is sent to leaf nodes separately. */
   #isRoutedReply(): boolean {
-    return this.host.hasGateways && isMappedSpace(this.#pattern, 0, this.#length);
+    return this.host.hasGateways && isPrefixedSpace(this.#pattern, 0, this.#length);
   }
 
   #copy(node: number): void {

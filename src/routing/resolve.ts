@@ -153,13 +153,13 @@ export class Resolver {
     const { store } = this.host;
     const queue = store.groupQueue(group);
     const holder = store.groupClass(group);
-    if (queue === 0 && hasHolder(RECEIVERS.region.interest, holder)) work.set.isTold = true;
+    if (queue === 0 && hasHolder(RECEIVERS.region.interest, holder)) work.set.isAnnounced = true;
     if (!hasHolder(work.receivers, holder)) return;
     for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
       if (holder === InterestKind.Client) this.#addClient(work, store.rowTag(row), queue);
       else if (holder === InterestKind.Route)
         this.#addRoute(work, store.rowOwner(row), queue, store.rowWeight(row));
-      else if (holder > InterestKind.Hub) this.#addImport(work, holder, row, queue);
+      else if (isImportOrInternal(holder)) this.#addImport(work, holder, row, queue);
       else if (holder !== InterestKind.Gateway)
         this.#addLeaf(work, store.rowOwner(row), queue, store.rowWeight(row));
       else if (queue === 0) work.plainRegions.add(store.rowOwner(row));
@@ -316,4 +316,9 @@ function upsert<K, V>(map: Map<K, V>, key: K, make: () => V): V {
     map.set(key, value);
   }
   return value;
+}
+
+/** These kinds have the highest numbers, apart from Route. */
+function isImportOrInternal(holder: number): boolean {
+  return holder > InterestKind.Hub && holder !== InterestKind.Route;
 }

@@ -152,7 +152,7 @@ export class TargetSet {
   readonly refused: { readonly state: OutboundAccount; readonly rule: number }[] = [];
   /** Regions have received plain interest that matches, so they must not get "no interest" for the subject.
    *  Also true if the subscriber may not get this message. */
-  isTold = false;
+  isAnnounced = false;
   messages = 0;
   /** The fast path has asked for this set: next time, it gets a shared entry. */
   wasRequested = false;

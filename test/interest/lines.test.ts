@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { InterestStore } from "../../src/interest/store.ts";
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
-import { isMappedSpace } from "../../src/protocol/subject/reserved.ts";
+import { isPrefixedSpace } from "../../src/protocol/subject/reserved.ts";
 import { isValidSubject } from "../../src/protocol/subject/subject.ts";
 import { rowOf } from "../support/interest-row.ts";
 import { VECTORS } from "../support/line-vectors.ts";
@@ -159,7 +159,7 @@ test("a list contains all plain interest, except subjects reserved for servers",
       for (const { subject, cls, queue } of entries) {
         const buf = bytesOf(subject);
         store.add(rowOf(buf, { account, queue, holder: cls }));
-        const isTold = queue === 0 && (TOLD & (1 << cls)) !== 0 && !isMappedSpace(buf, 0, buf.length);
+        const isTold = queue === 0 && (TOLD & (1 << cls)) !== 0 && !isPrefixedSpace(buf, 0, buf.length);
         if (isTold) expected.add(`RS+ ACC ${subject}\r\n`);
       }
       const cursor = store.cursor(account);

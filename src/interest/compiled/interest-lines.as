@@ -32,8 +32,8 @@ const LINE_WILD: u32 = 8;
 const LINE_BYTES: u32 = 12;
 const BATCH_LINES: u32 = 16;
 /** `_GR_` and `$GR.`. */
-const MAPPED: u32 = 0x5f52475f;
-const OLD_MAPPED: u32 = 0x2e524724;
+const ROUTING_PREFIX: u32 = 0x5f52475f;
+const OLD_ROUTING_PREFIX: u32 = 0x2e524724;
 const DOT: u32 = 0x2e;
 /** Takes less than a millisecond, even when the nodes are far apart in memory. */
 const NODES_AT_A_TIME: u32 = 8192;
@@ -155,11 +155,11 @@ function isWanted(node: u32, classes: u32): bool {
   return false;
 }
 
-/** Must give the same result as isMappedSpace of src/protocol/subject/reserved.ts. */
+/** Must give the same result as isPrefixedSpace of src/protocol/subject/reserved.ts. */
 // @ts-ignore: decorator
 @inline
 function isMapped(subject: u32, length: u32): bool {
   if (length <= 4) return false;
   const first = load<u32>(subject);
-  return first == OLD_MAPPED || (first == MAPPED && load<u8>(subject, 4) == DOT);
+  return first == OLD_ROUTING_PREFIX || (first == ROUTING_PREFIX && load<u8>(subject, 4) == DOT);
 }

@@ -1,6 +1,6 @@
 // The bytes that an explained message would take on each kind of connection.
 
-import { MAPPED_BYTES } from "../../protocol/subject/reserved.ts";
+import { ROUTING_PREFIX_BYTES } from "../../protocol/subject/reserved.ts";
 
 const CRLF_BYTES = 2;
 
@@ -36,7 +36,7 @@ export class Cost {
   /** `RMSG account subject [reply | + reply queues | | queues] size`. */
   gateway(account: string, subject: string, queues: string, asked: ExplainedMessage): number {
     const { reply, isMapped } = asked;
-    const replyBytes = reply.length > 0 && isMapped ? reply.length + MAPPED_BYTES : reply.length;
+    const replyBytes = reply.length > 0 && isMapped ? reply.length + ROUTING_PREFIX_BYTES : reply.length;
     return this.#line(["RMSG", account, subject, ...(queues === "" ? [] : ["+", queues])], replyBytes, asked);
   }
 

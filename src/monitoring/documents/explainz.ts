@@ -12,7 +12,7 @@ import type {
 } from "../../documents/shapes/explainz.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
-import { mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
 import { isFrom, isOfOrigin, isWanted } from "../../routing/origin.ts";
 import { Resolver } from "../../routing/resolve.ts";
@@ -341,7 +341,7 @@ function chosenOf(clients: number, routes: number): string {
  *  §4.3. */
 function isMapped(core: Core, account: number, reply: string): boolean {
   const bytes = bytesOf(reply);
-  if (bytes.length === 0 || mappedPrefixBytes(bytes, 0, bytes.length) > 0) return false;
+  if (bytes.length === 0 || routingPrefixBytes(bytes, 0, bytes.length) > 0) return false;
   return core.replyWindow(account)?.covers(bytes, 0, bytes.length, core.now()) ?? false;
 }
 

@@ -3,8 +3,8 @@
 
 import { bytesOf } from "../../lib/bytes.ts";
 
-const MAPPED = bytesOf("_GR_.");
-const OLD_MAPPED = bytesOf("$GR.");
+const ROUTING_PREFIX = bytesOf("_GR_.");
+const OLD_ROUTING_PREFIX = bytesOf("$GR.");
 const SERVICE_REPLY = bytesOf("_R_.");
 const JETSTREAM_ACK = bytesOf("$JS.ACK.");
 const UNDERSCORE = 0x5f;
@@ -12,8 +12,8 @@ const DOLLAR = 0x24;
 const LETTER_I = 0x49;
 
 /** Length in bytes of `_GR_.<6>.<6>.`, and of the form `$GR.<4>.` used before 2.1.2. */
-export const MAPPED_BYTES = 19;
-const OLD_MAPPED_BYTES = 9;
+export const ROUTING_PREFIX_BYTES = 19;
+const OLD_ROUTING_PREFIX_BYTES = 9;
 
 function startsWith(buf: Uint8Array, from: number, to: number, prefix: Uint8Array): boolean {
   if (to - from < prefix.length) return false;
@@ -22,13 +22,17 @@ function startsWith(buf: Uint8Array, from: number, to: number, prefix: Uint8Arra
 }
 
 /** @hot Returns the length of the prefix of a routed reply, or 0 when the subject is not one. */
-export function mappedPrefixBytes(buf: Uint8Array, from: number, to: number): number {
+export function routingPrefixBytes(buf: Uint8Array, from: number, to: number): number {
   const first = buf[from];
   if (first === UNDERSCORE) {
-    return to - from > MAPPED_BYTES && startsWith(buf, from, to, MAPPED) ? MAPPED_BYTES : 0;
+    return to - from > ROUTING_PREFIX_BYTES && startsWith(buf, from, to, ROUTING_PREFIX)
+      ? ROUTING_PREFIX_BYTES
+      : 0;
   }
   if (first === DOLLAR) {
-    return to - from > OLD_MAPPED_BYTES && startsWith(buf, from, to, OLD_MAPPED) ? OLD_MAPPED_BYTES : 0;
+    return to - from > OLD_ROUTING_PREFIX_BYTES && startsWith(buf, from, to, OLD_ROUTING_PREFIX)
+      ? OLD_ROUTING_PREFIX_BYTES
+      : 0;
   }
   return 0;
 }
@@ -37,7 +41,7 @@ export function mappedPrefixBytes(buf: Uint8Array, from: number, to: number): nu
  *  another behind it, so permissions and rules apply to what is left in the end. */
 export function behindPrefixes(buf: Uint8Array, from: number, to: number): number {
   let start = from;
-  for (let bytes = 1; bytes > 0; start += bytes) bytes = mappedPrefixBytes(buf, start, to);
+  for (let bytes = 1; bytes > 0; start += bytes) bytes = routingPrefixBytes(buf, start, to);
   return start;
 }
 
@@ -51,7 +55,7 @@ export function mayBeServers(buf: Uint8Array, from: number): boolean {
 export function forbiddenSubject(buf: Uint8Array, from: number, to: number): boolean {
   const first = buf[from];
   if (first !== UNDERSCORE && first !== DOLLAR) return false;
-  return startsWith(buf, from, to, MAPPED) || startsWith(buf, from, to, OLD_MAPPED);
+  return startsWith(buf, from, to, ROUTING_PREFIX) || startsWith(buf, from, to, OLD_ROUTING_PREFIX);
 }
 
 /** Reports whether clients must not use the subject as a reply. */
@@ -114,7 +118,7 @@ export function isSystemSubject(buf: Uint8Array, from: number, to: number): bool
 /** Reports whether servers exchange the subject regardless of permissions: loop detection, routed replies,
  *  and responses to service imports. */
 export function isServersOwn(buf: Uint8Array, from: number, to: number): boolean {
-  return isLoopSubject(buf, from, to) || isMappedSpace(buf, from, to) || isServiceReply(buf, from, to);
+  return isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to) || isServiceReply(buf, from, to);
 }
 
 /**
@@ -148,9 +152,9 @@ export function isJetStreamAck(buf: Uint8Array, from: number, to: number): boole
 }
 
 /** Reports whether the subject is a routed reply or interest in routed replies, in the old or the new form.
- *  Unlike mappedPrefixBytes, it does not require the hashes in the prefix. */
-export function isMappedSpace(buf: Uint8Array, from: number, to: number): boolean {
-  return startsWith(buf, from, to, MAPPED) || startsWith(buf, from, to, OLD_MAPPED);
+ *  Unlike routingPrefixBytes, it does not require the hashes in the prefix. */
+export function isPrefixedSpace(buf: Uint8Array, from: number, to: number): boolean {
+  return startsWith(buf, from, to, ROUTING_PREFIX) || startsWith(buf, from, to, OLD_ROUTING_PREFIX);
 }
 
 /** Reports whether the subject belongs to the Raft groups of JetStream: `$NRG.`. Clients may publish to it

@@ -7,7 +7,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { Frame } from "../../protocol/frame.ts";
-import { isJetStreamAck, mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import type { SharedInterest } from "../../sessions/common/core.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -76,7 +76,7 @@ export class ImportRouter {
     own.size = payload.length;
     const frame = this.#write(own, account, subject, reply, null);
     own.buf = NOTHING;
-    const prefixBytes = mappedPrefixBytes(frame.buf, frame.subjectFrom, frame.subjectTo);
+    const prefixBytes = routingPrefixBytes(frame.buf, frame.subjectFrom, frame.subjectTo);
     this.#pass(null, () => {
       if (prefixBytes > 0) this.forwarder.forwardResponse(frame, Source.Local, null, now);
       else this.#publish(frame, null, null, false, now, false);
@@ -176,7 +176,7 @@ export class ImportRouter {
       this.#replyTo(frame, view, awaited, now),
       null,
     );
-    const prefixBytes = mappedPrefixBytes(sent.buf, sent.subjectFrom, sent.subjectTo);
+    const prefixBytes = routingPrefixBytes(sent.buf, sent.subjectFrom, sent.subjectTo);
     const reached = this.#pass(null, () => {
       if (prefixBytes === 0) return this.#publish(sent, null, null, false, now);
       this.forwarder.forwardResponse(sent, Source.Local, null, now);

@@ -1,7 +1,7 @@
 // Shadow subscriptions of stream imports. A subscription that matches an import has a second row, in the
 // exporting account, so that peers receive the interest.
 
-import { isLoopSubject, isMappedSpace } from "../../protocol/subject/reserved.ts";
+import { isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { Interest, SharedInterest } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { StreamImport } from "./imports.ts";
@@ -39,7 +39,7 @@ export class Shadows {
   /** A client's or leaf node's row was added in the importing account. */
   added(row: number, imports: readonly StreamImport[], interest: Interest): void {
     const { buf, from, to, holder, owner } = interest;
-    if (isLoopSubject(buf, from, to) || isMappedSpace(buf, from, to)) return;
+    if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return;
     const made: { row: number; tag: number }[] = [];
     for (const each of imports) {
       const wanted = each.importedPattern(buf, from, to);

@@ -6,7 +6,7 @@ import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash4, hash6 } from "../../lib/digest.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { behindPrefixes, MAPPED_BYTES, mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { behindPrefixes, ROUTING_PREFIX_BYTES, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { Source } from "../../sessions/common/kind.ts";
 import type { RoutedReply } from "../../sessions/common/routed-replies.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -62,22 +62,22 @@ export class ReplyRouter {
 
   /** @hot Returns the prefixes for the frame's reply on gateways; null if it is sent as it is. */
   prefixesFor({ buf, account, replyFrom, replyTo }: Frame, now: Millis): ReplyPrefixes | null {
-    if (replyTo === replyFrom || mappedPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
+    if (replyTo === replyFrom || routingPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
     const isRecent = this.host.replyWindow(account)?.covers(buf, replyFrom, replyTo, now) === true;
     return isRecent ? this.prefixes : null;
   }
 
   /** Returns where the response to a remembered request goes: to the region that the prefix names, or to the
    *  leaf node from which the request came. */
-  toRequester(account: number, { mapped, leaf }: RoutedReply): ReplyDestination {
+  toRequester(account: number, { prefixed, leaf }: RoutedReply): ReplyDestination {
     if (leaf === 0) {
-      const target = this.#regionOf(account, mapped, 0, mapped.length);
+      const target = this.#regionOf(account, prefixed, 0, prefixed.length);
       if (target === undefined) return LOST;
-      return target.state.out.passes(mapped, 0, mapped.length) ? { to: "region", target } : DENIED;
+      return target.state.out.passes(prefixed, 0, prefixed.length) ? { to: "region", target } : DENIED;
     }
     const session = this.host.leaf(leaf);
     if (session === undefined || session.closing !== null) return LOST;
-    if (!session.maySend(mapped, 0, mapped.length)) return DENIED;
+    if (!session.maySend(prefixed, 0, prefixed.length)) return DENIED;
     return { to: "leaf", target: { session, plain: true, chosenBy: NO_QUEUE, chosenBytes: 0 } };
   }
 
@@ -98,7 +98,7 @@ export class ReplyRouter {
   /** A region sends a response to any server of this cluster. That server passes it to the one that the
    *  prefix names, if it has a route there. */
   #toServer({ account, buf, subjectFrom, subjectTo }: Frame): ReplyDestination {
-    if (mappedPrefixBytes(buf, subjectFrom, subjectTo) !== MAPPED_BYTES) return HERE;
+    if (routingPrefixBytes(buf, subjectFrom, subjectTo) !== ROUTING_PREFIX_BYTES) return HERE;
     const { routes } = this.host;
     const session = routes.ready.find(
       ({ hash, share }) =>
@@ -137,7 +137,7 @@ function prefixesOf(cluster: string, serverId: string): ReplyPrefixes {
 
 /** Whether the prefix of buf[from, to) has the same cluster as these, with any server. */
 function namesCluster({ current, old }: ReplyPrefixes, buf: Uint8Array, from: number, to: number): boolean {
-  const isCurrent = mappedPrefixBytes(buf, from, to) === MAPPED_BYTES;
+  const isCurrent = routingPrefixBytes(buf, from, to) === ROUTING_PREFIX_BYTES;
   const prefix = isCurrent ? current : old;
   const clusterTo = (isCurrent ? SERVER.from : old.length) - 1;
   for (let i = 0; i < clusterTo; i++) if (buf[from + i] !== prefix[i]) return false;

@@ -74,13 +74,13 @@ export class TraceWriter extends MessageWriter {
     const { trace } = this;
     // A trace must not be visible from another account.
     if (frame.account !== trace.account) return this.#untraced.with(frame, DISABLED);
-    const isTold = session.proto >= TRACE_PROTO;
-    if (trace.only && !isTold) {
+    const tracesToo = session.proto >= TRACE_PROTO;
+    if (trace.only && !tracesToo) {
       this.#note(session, account, "", NOT_SENT);
       return null;
     }
     const hop = trace.nextHop();
-    this.#note(session, account, hop, isTold ? "" : NOT_TRACED_THERE);
+    this.#note(session, account, hop, tracesToo ? "" : NOT_TRACED_THERE);
     return this.#hops.with(frame, hop);
   }
 

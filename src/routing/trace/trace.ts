@@ -6,7 +6,7 @@ import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { headerLines } from "../../protocol/headers.ts";
-import { mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -106,8 +106,8 @@ export class Trace {
   get isValid(): boolean {
     const bytes = bytesOf(this.destination);
     const { length } = bytes;
-    const isMapped = mappedPrefixBytes(bytes, 0, length) > 0;
-    return !isMapped && isValidSubject(bytes, 0, length) && isLiteral(bytes, 0, length);
+    const hasPrefix = routingPrefixBytes(bytes, 0, length) > 0;
+    return !hasPrefix && isValidSubject(bytes, 0, length) && isLiteral(bytes, 0, length);
   }
 
   /** Another server disabled the trace. */

@@ -31,7 +31,7 @@ export const Source = {
   Gateway: 1,
   /** A routed reply addressed to this cluster (gateway.md §4.5). Receivers are all local ones, queue groups
    *  without a list, and gateways with interest. */
-  MappedReply: 2,
+  PrefixedResponse: 2,
   /** Another server of this cluster. */
   Route: 3,
 } as const;

@@ -38,8 +38,8 @@ export interface Receivers {
   readonly interest: Holders;
 }
 
-/** By sender. A message crosses at most one gateway, and never two routes in a row. The server at which a
- *  request is published applies the service imports. Clients have no use for interest. */
+/** By sender. A message that follows interest crosses at most one gateway, and never two routes in a row. The
+ *  server at which a request is published applies the service imports. Clients have no use for interest. */
 // biome-ignore format: a table
 export const RECEIVERS = {
   //                 local  spoke     hub       route  routedLeaf region service hubImport

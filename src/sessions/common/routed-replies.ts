@@ -8,8 +8,8 @@ import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 
 export interface RoutedReply {
   /** The prefix and the original reply. */
-  readonly mapped: Uint8Array;
-  /** Offset of the original reply in `mapped`. */
+  readonly prefixed: Uint8Array;
+  /** Offset of the original reply in `prefixed`. */
   readonly prefixBytes: number;
   /** Id of the leaf node connection that the request came from; 0 for a gateway. */
   readonly leaf: number;
@@ -26,7 +26,7 @@ const STEP_MILLIS = 1_000;
 export class RoutedReplies {
   readonly #mappings = new AgedMap<number, RoutedReply>(
     REPLY_MAPPING_MAX,
-    (_hash, { mapped }) => mapped.length,
+    (_hash, { prefixed }) => prefixed.length,
   );
   /** When to call `expire`, so that an idle session does not keep old entries. */
   deadline: Millis = NEVER;
@@ -49,7 +49,7 @@ export class RoutedReplies {
     this.#mappings.delete(hash);
     this.#sweep(now, to - from);
     this.#mappings.set(hash, {
-      mapped: buf.slice(from, to),
+      prefixed: buf.slice(from, to),
       prefixBytes,
       leaf,
       until: now + REPLY_MAPPING_MILLIS,
@@ -76,7 +76,7 @@ export class RoutedReplies {
   find(hash: number, buf: Uint8Array, from: number, to: number, now: Millis): RoutedReply | null {
     const mapping = this.#mappings.get(hash);
     if (mapping === undefined || mapping.until < now) return null;
-    const original = mapping.mapped.subarray(mapping.prefixBytes);
+    const original = mapping.prefixed.subarray(mapping.prefixBytes);
     return rangeEquals(buf, from, to, original) ? mapping : null;
   }
 

@@ -6,7 +6,7 @@ import { LF } from "../../lib/ascii.ts";
 import { LISTING_SLICE_BYTES } from "../../lib/limits.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
-import { isMappedSpace } from "../../protocol/subject/reserved.ts";
+import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { GroupChange } from "../common/choice.ts";
 import type { SessionCore } from "../common/core.ts";
 import type { Egress } from "../common/egress.ts";
@@ -90,7 +90,7 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
     if (queues.length === 0) return;
     const length = this.copySubject(node);
     const { subject } = this;
-    if (isMappedSpace(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
+    if (isPrefixedSpace(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
     if (content === "queues") {
       for (const queue of queues) if (queue !== 0) this.write(true, account, subject, 0, length, queue);
       return;

@@ -7,7 +7,7 @@ import type { NameTable } from "../../lib/intern.ts";
 import {
   behindPrefixes,
   isLoopSubject,
-  isMappedSpace,
+  isPrefixedSpace,
   isServiceReply,
 } from "../../protocol/subject/reserved.ts";
 
@@ -121,7 +121,7 @@ export class SubjectRules {
   allowsInterest(buf: Uint8Array, from: number, to: number): boolean {
     if (this.isOpen) return true;
     if (this.closed !== null) return false;
-    if (isLoopSubject(buf, from, to) || isMappedSpace(buf, from, to)) return true;
+    if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return true;
     return this.rules.every(({ filter }) => isAnswer(buf, from, to) || filter.allowsInterest(buf, from, to));
   }
 

@@ -4,7 +4,7 @@ import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import {
   isJetStreamOwn,
   isLoopSubject,
-  isMappedSpace,
+  isPrefixedSpace,
   isSystemSubject,
 } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
@@ -52,7 +52,7 @@ export function removeInterest(session: LeafSession): void {
 
 /** Whether to keep the peer's interest. A forbidden literal subject closes a spoke's connection. */
 function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
-  if (isLoopSubject(buf, from, to) || isMappedSpace(buf, from, to)) return true;
+  if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return true;
   if (isJetStreamOwn(buf, from, to)) return false;
   // Every server answers these requests for itself.
   if (isSystemSubject(buf, from, to) && !session.core.isSystem(session.account)) return false;

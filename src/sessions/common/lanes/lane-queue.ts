@@ -4,7 +4,7 @@
 
 import type { Millis } from "../../../lib/clock.ts";
 import type { NameTable } from "../../../lib/intern.ts";
-import { mappedPrefixBytes } from "../../../protocol/subject/reserved.ts";
+import { routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
 import { Count, makeCounters } from "../counters.ts";
 import { Lane } from "./lane.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
@@ -164,7 +164,7 @@ export class LaneQueue {
   /** Replies are recognised by their own subject, without the prefix that routes them. */
   #laneOf({ lanes }: Account, buf: Uint8Array): Lane {
     const { subjectFrom, subjectTo } = this.#line;
-    const from = subjectFrom + mappedPrefixBytes(buf, subjectFrom, subjectTo);
+    const from = subjectFrom + routingPrefixBytes(buf, subjectFrom, subjectTo);
     let at = 0;
     while (!lanes[at]!.takesSubject(buf, from, subjectTo)) at++;
     return lanes[at]!;
