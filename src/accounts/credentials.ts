@@ -3,7 +3,7 @@
 
 import { isSeed } from "./nkey.ts";
 
-export interface Credentials {
+export interface CredentialsFile {
   readonly jwt: string;
   readonly seed: string;
 }
@@ -17,7 +17,7 @@ const SEED = /^S[OAU]/;
  * the seed is any line that looks like one. Titles, line endings and surrounding spaces are ignored, as in
  * NATS clients. Returns null if either part is missing or invalid.
  */
-export function parseCredentials(text: string): Credentials | null {
+export function parseCredentials(text: string): CredentialsFile | null {
   const lines = text.replace(/^\uFEFF/, "").split(/\r?\n/);
   const trimmed = lines.map((line) => line.trim());
   const [jwt, second] = contentsOf(trimmed);

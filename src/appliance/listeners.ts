@@ -20,9 +20,9 @@ const LOG_NAMES = {
   client: "client",
 } as const;
 
-type Kind = keyof typeof LOG_NAMES;
+type ListenerName = keyof typeof LOG_NAMES;
 
-const KINDS = Object.keys(LOG_NAMES) as Kind[];
+const KINDS = Object.keys(LOG_NAMES) as ListenerName[];
 
 const NO_PORTS: Ports = { client: 0, gateway: 0, leaf: 0, route: 0, webSocket: 0 };
 
@@ -65,7 +65,7 @@ export class Listeners {
   }
 
   /** Returns the port; undefined if the listener is not configured. */
-  #stage(stage: Stage, kind: Kind, next: Configuration, tls: TlsContexts): number | undefined {
+  #stage(stage: Stage, kind: ListenerName, next: Configuration, tls: TlsContexts): number | undefined {
     const address = addressOf(kind, next);
     if (address === null) return undefined;
     if (kind === "webSocket") {
@@ -78,7 +78,7 @@ export class Listeners {
     return stage.add(openNamed(kind, () => this.driver.stageListener(kind, host, port))).port;
   }
 
-  #isAt(kind: Kind, { host, port }: BoundAddress): boolean {
+  #isAt(kind: ListenerName, { host, port }: BoundAddress): boolean {
     const at = this.#opened && addressOf(kind, this.#opened);
     return at !== null && at.host === host && at.port === port;
   }
@@ -107,7 +107,7 @@ export class Listeners {
   }
 }
 
-function addressOf(kind: Kind, configuration: Configuration): BoundAddress | null {
+function addressOf(kind: ListenerName, configuration: Configuration): BoundAddress | null {
   const { client, cluster, gateway, leaf, webSocket } = configuration;
   if (kind === "client") return client.listen;
   if (kind === "gateway") return gateway?.listen ?? null;
@@ -117,7 +117,7 @@ function addressOf(kind: Kind, configuration: Configuration): BoundAddress | nul
 }
 
 /** Says which listener it was that could not be opened. */
-function openNamed(kind: Kind, open: () => StagedListener): StagedListener {
+function openNamed(kind: ListenerName, open: () => StagedListener): StagedListener {
   try {
     return open();
   } catch (error) {

@@ -1,6 +1,6 @@
 // What a command of the command line declares, and what it is given when it runs.
 
-import type { Environment } from "../config/schema/written.ts";
+import type { EnvironmentVariables } from "../config/schema/written.ts";
 import type { Out } from "./output.ts";
 
 export interface Flag {
@@ -32,7 +32,7 @@ export interface Arguments {
 }
 
 export interface Invocation extends Arguments {
-  readonly environment: Environment;
+  readonly environment: EnvironmentVariables;
   /** Ends the process at once. */
   exit(code: number): void;
 }

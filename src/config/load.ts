@@ -10,7 +10,7 @@ import { planSidecar, type SidecarPlan } from "./nats-conf/sidecar.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./overrides.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "./read.ts";
-import type { Environment, FileText } from "./schema/written.ts";
+import type { EnvironmentVariables, FileText } from "./schema/written.ts";
 
 /** Maximum size of a configuration file, enough for about ten thousand accounts with users. Unit: bytes. */
 export const FILE_BYTES_MAX = 16 * 1024 * 1024;
@@ -22,7 +22,7 @@ export const FILE_BYTES_MAX = 16 * 1024 * 1024;
 const NO_FILE = "defaults";
 
 interface LoadOptions {
-  readonly environment: Environment;
+  readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;
 }
 
@@ -68,7 +68,7 @@ function digestOf(file: string): string {
  * Reads `file` and its includes in nats-server's syntax, whatever its extension. Throws ConfigurationError if
  * it cannot be read.
  */
-export function importConfiguration(file: string, environment: Environment): Imported {
+export function importConfiguration(file: string, environment: EnvironmentVariables): Imported {
   return importNatsConf(readText(file), { file, environment, readFile });
 }
 
@@ -78,7 +78,7 @@ export function importConfiguration(file: string, environment: Environment): Imp
  */
 export function sidecarOf(
   file: string,
-  environment: Environment,
+  environment: EnvironmentVariables,
   makePassword: () => string,
 ): SidecarPlan | string {
   return planSidecar(parseNatsConf(readText(file), { file, environment, readFile }).root, makePassword);

@@ -10,7 +10,7 @@ import { lint } from "./lint/lint.ts";
 import { type Overrides, override } from "./overrides.ts";
 import { effectiveOf } from "./schema/effective.ts";
 import { SettingsReader } from "./schema/reader.ts";
-import type { Environment, FileText, WrittenValue } from "./schema/written.ts";
+import type { EnvironmentVariables, FileText, WrittenValue } from "./schema/written.ts";
 import { writtenYaml } from "./schema/yaml.ts";
 
 /** A valid configuration. */
@@ -41,7 +41,7 @@ interface NamedFile {
 export interface ConfigurationSource {
   /** The file name used in findings. */
   readonly file: string;
-  readonly environment: Environment;
+  readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;
   /** Returns why a file cannot be read, or null. Absent: files are not checked. */
   readonly unreadable?: (file: string) => string | null;

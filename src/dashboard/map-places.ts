@@ -3,7 +3,7 @@
 import type { Card } from "./cards.ts";
 
 /** The centre of a card. */
-export interface Place {
+export interface CardPlace {
   readonly card: Card;
   /** In percent of the map's width. */
   readonly x: number;
@@ -12,7 +12,7 @@ export interface Place {
 }
 
 export interface MapPlaces {
-  readonly cards: readonly Place[];
+  readonly cards: readonly CardPlace[];
   /** Both in pixels. */
   readonly height: number;
   /** The height at which the server is. */
@@ -44,7 +44,7 @@ export function placesOf(cards: readonly Card[]): MapPlaces | null {
   };
 }
 
-function row(cards: readonly Card[], centre: number, side: -1 | 1): Place[] {
+function row(cards: readonly Card[], centre: number, side: -1 | 1): CardPlace[] {
   const { length } = cards;
   return cards.map((card, i) => {
     const x = length === 2 ? 18 + 64 * i : (100 * (i + 0.5)) / length;

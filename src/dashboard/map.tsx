@@ -9,7 +9,7 @@ import { clusterOf } from "./clusters.ts";
 import { hrefOf, useLive } from "./hooks.ts";
 import { LinkTable } from "./link-table.tsx";
 import type { Live, Picture } from "./live.ts";
-import { type MapPlaces, type Place, placesOf } from "./map-places.ts";
+import { type CardPlace, type MapPlaces, placesOf } from "./map-places.ts";
 import { PairPanel, roleText } from "./pair.tsx";
 import { latest, type Rates, type Series, sumOf } from "./series.ts";
 import { OtherClusters, ServersLine, useServers } from "./servers.tsx";
@@ -88,7 +88,7 @@ function worstFirst(cards: readonly Card[]): Card[] {
 }
 
 /** In a grid, CSS positions the cards. */
-function unplaced(card: Card): Place {
+function unplaced(card: Card): CardPlace {
   return { card, x: 0, y: 0 };
 }
 
@@ -186,7 +186,7 @@ function seriesOf(live: Live, { links }: Card): Series[] {
   return links.map(({ key }) => live.series(key));
 }
 
-function CardView(props: { place: Place; servers: readonly ListedServer[] }): JSX.Element {
+function CardView(props: { place: CardPlace; servers: readonly ListedServer[] }): JSX.Element {
   const { card, x, y } = props.place;
   const live = useLive();
   const columns = sumOf(seriesOf(live, card), SPARK_SAMPLES);

@@ -25,7 +25,7 @@ export function arenaBytes(poolBytes = BLOCK_POOL_BYTES): number {
 }
 
 /** A part of a buffer with bytes to send: buf[from, to), with room up to `limit`. */
-export interface Block {
+export interface ArenaBlock {
   buf: Uint8Array;
   /** Start of the block in the arena, needed to return it; -1 for a buffer outside the arena. */
   base: number;
@@ -52,7 +52,7 @@ export class Arena {
 
   /** Points `block` to a free block with room for at least `size` bytes and, if block sizes allow it, for the
    *  `wanted` bytes that are expected. */
-  acquire(block: Block, size: number, wanted: number): void {
+  acquire(block: ArenaBlock, size: number, wanted: number): void {
     let at = 0;
     while (at < BLOCK_BYTES.length - 1 && BLOCK_BYTES[at]! < Math.max(size, wanted)) at++;
     // When no block of this size is free, use a smaller one.
@@ -72,7 +72,7 @@ export class Arena {
   }
 
   /** Returns a block from `acquire` to the pool. */
-  release(block: Block): void {
+  release(block: ArenaBlock): void {
     if (block.base < 0) return;
     const bytes = block.limit - block.base;
     this.#free[(BLOCK_BYTES as readonly number[]).indexOf(bytes)]!.push(block.base);

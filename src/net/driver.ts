@@ -19,7 +19,7 @@ import { Listener } from "./listener.ts";
 import { OutputBudget } from "./output-budget.ts";
 import { ConnectionRates, type ListenerKind } from "./rate-limit.ts";
 import { dialRoute } from "./route-dialer.ts";
-import type { LeafDialRequest, ServerCore } from "./server-core.ts";
+import type { LeafDialTarget, ServerCore } from "./server-core.ts";
 import { fdOf } from "./socket-handlers.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "./sockets.ts";
 import { Streams } from "./stream/streams.ts";
@@ -177,7 +177,7 @@ export class Driver implements TurnHost {
 
   /** Opens the connection to a hub that the core requested, and reports to it by leafDialed or
    *  leafDialFailed. */
-  dialLeaf(request: LeafDialRequest): void {
+  dialLeaf(request: LeafDialTarget): void {
     const { index } = request.remote.options;
     const { remotes, proxies } = this.tls.leafs;
     const tls = {

@@ -7,7 +7,7 @@ import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import type { Link } from "./link.ts";
 import { connectRequest, ProxyReply, proxyAddress } from "./proxy.ts";
-import type { LeafDialRequest } from "./server-core.ts";
+import type { LeafDialTarget } from "./server-core.ts";
 import { addressOf, fdOf } from "./socket-handlers.ts";
 import type { ServerNames, TlsContext } from "./tls/context.ts";
 import { startTls } from "./tls/start-tls.ts";
@@ -25,7 +25,7 @@ export class LeafDialer {
 
   constructor(
     private readonly driver: Driver,
-    private readonly request: LeafDialRequest,
+    private readonly request: LeafDialTarget,
     private readonly tls: LeafDialTls,
   ) {
     this.#names = [request.tlsName, request.url.host];

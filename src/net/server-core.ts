@@ -11,7 +11,7 @@ import type { LeafRemoteOptions, LeafUrl } from "../sessions/leaf/options.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 
 /** A hub to connect to. */
-export interface LeafDialRequest {
+export interface LeafDialTarget {
   readonly remote: { readonly options: LeafRemoteOptions };
   readonly url: LeafUrl;
   /** The host name for verifying the certificate. */
@@ -21,8 +21,8 @@ export interface LeafDialRequest {
 export interface LeafCore {
   acceptLeaf(remote: Address, now: Millis, transport: SessionTransport): Session;
   /** The connection is open; `transport` says whether TLS is done. */
-  leafDialed(request: LeafDialRequest, remote: Address, now: Millis, transport: SessionTransport): Session;
-  leafDialFailed(request: LeafDialRequest, why: string, now: Millis): void;
+  leafDialed(request: LeafDialTarget, remote: Address, now: Millis, transport: SessionTransport): Session;
+  leafDialFailed(request: LeafDialTarget, why: string, now: Millis): void;
   acceptClient(remote: Address, now: Millis, transport?: SessionTransport): Session;
   /** Whether leaf nodes are accepted. */
   readonly acceptsLeafs: boolean;

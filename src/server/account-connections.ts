@@ -10,7 +10,7 @@ import { Kind } from "../sessions/common/kind.ts";
 import type { LeafAccepted } from "../sessions/leaf/accepted.ts";
 
 /** A connection that is logging in or has logged in. */
-export type Member = ClientSession | LeafAccepted;
+export type AccountMember = ClientSession | LeafAccepted;
 
 /** How a connection logged in, so that the login can be checked again. */
 export interface Admission {
@@ -22,21 +22,21 @@ export interface Admission {
 
 /** The connections of one account, oldest first. */
 interface Group {
-  readonly clients: Set<Member>;
-  readonly leafs: Set<Member>;
+  readonly clients: Set<AccountMember>;
+  readonly leafs: Set<AccountMember>;
 }
 
 const NO_CONNECTIONS: Group = { clients: new Set(), leafs: new Set() };
 
 export class AccountConnections {
   readonly #groups = new Map<string, Group>();
-  readonly #groupOfMember = new Map<Member, Group>();
-  readonly #admissions = new Map<Member, Admission>();
+  readonly #groupOfMember = new Map<AccountMember, Group>();
+  readonly #admissions = new Map<AccountMember, Admission>();
 
   constructor(private readonly log: Log) {}
 
   /** Adds a connection. false: the account has its maximum number of connections of this kind. */
-  admit(member: Member, account: string, bounds: AccountBounds, admission: Admission): boolean {
+  admit(member: AccountMember, account: string, bounds: AccountBounds, admission: Admission): boolean {
     const group = this.#groupOf(account);
     if (isFull(group, member.kind, bounds)) {
       this.log.error(`${member.name} - ${ACCOUNT_FULL} - Account: "${account}"`);
@@ -54,17 +54,17 @@ export class AccountConnections {
   }
 
   /** How each logged-in connection logged in. */
-  admissions(): Iterable<readonly [Member, Admission]> {
+  admissions(): Iterable<readonly [AccountMember, Admission]> {
     return this.#admissions;
   }
 
   /** Replaces the admission of a connection whose login was checked again after a reload. */
-  updateAdmission(member: Member, admission: Admission): void {
+  updateAdmission(member: AccountMember, admission: Admission): void {
     this.#admissions.set(member, admission);
   }
 
   /** Removes a closed connection. */
-  remove(member: Member): void {
+  remove(member: AccountMember): void {
     const group = this.#groupOfMember.get(member);
     group?.clients.delete(member);
     group?.leafs.delete(member);
@@ -77,8 +77,8 @@ export class AccountConnections {
   review(
     account: string,
     { connections, leafs: leafsMax }: AccountBounds,
-    stays: (member: Member) => boolean,
-    kept: (member: Member) => void,
+    stays: (member: AccountMember) => boolean,
+    kept: (member: AccountMember) => void,
   ): void {
     const group = this.#groups.get(account);
     if (group === undefined) return;
@@ -113,7 +113,10 @@ export class AccountConnections {
 }
 
 /** The connection type as users' `allowed_connection_types` name it. */
-export function connectionTypeOf({ kind, webSocket }: Pick<Member, "kind" | "webSocket">): ConnectionType {
+export function connectionTypeOf({
+  kind,
+  webSocket,
+}: Pick<AccountMember, "kind" | "webSocket">): ConnectionType {
   if (kind === Kind.Leaf) return webSocket ? "LEAFNODE_WS" : "LEAFNODE";
   return webSocket ? "WEBSOCKET" : "STANDARD";
 }

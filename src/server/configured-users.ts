@@ -11,7 +11,7 @@ import { hashBytes } from "../lib/hash.ts";
 import type { NameTable } from "../lib/intern.ts";
 import type { CertificateNames } from "../sessions/common/transport.ts";
 import type { LeafAuthorization } from "../sessions/leaf/options.ts";
-import { connectionTypeOf, type Member } from "./account-connections.ts";
+import { type AccountMember, connectionTypeOf } from "./account-connections.ts";
 import type { OperatorOptions } from "./operator.ts";
 import type { AskPassword } from "./password-checks.ts";
 
@@ -57,7 +57,7 @@ export interface AccountsOptions {
   readonly operator?: OperatorOptions | null;
 }
 
-export interface ConnectingPeer extends Pick<Member, "nonce" | "webSocket" | "certificate" | "kind"> {
+export interface ConnectingPeer extends Pick<AccountMember, "nonce" | "webSocket" | "certificate" | "kind"> {
   /** The public key whose signature was verified at an earlier login; absent: none. */
   readonly signedBy?: string | undefined;
 }

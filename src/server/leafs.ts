@@ -26,7 +26,7 @@ import { DuplicateLinks } from "./duplicate-links.ts";
 import type { AskPassword } from "./password-checks.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
 import { admitted } from "./review-users.ts";
-import { Standby } from "./standby.ts";
+import { PairHost } from "./standby.ts";
 
 /** Characters after `$LDS.`. */
 const LOOP_CHARACTERS = 22;
@@ -37,7 +37,7 @@ const STREAM_LEAFS_MAX = 500;
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
   readonly remotes: LeafRemotes;
-  readonly standby: Standby;
+  readonly standby: PairHost;
   readonly duplicates: DuplicateLinks;
   /** Connections by id, until their last interest row is removed. */
   readonly #byId = new Map<number, LeafSession>();
@@ -53,7 +53,7 @@ export class Leafs implements LeafHost {
     private options: LeafOptions,
   ) {
     this.remotes = new LeafRemotes(core.world, options.remotes);
-    this.standby = new Standby(core, this.remotes);
+    this.standby = new PairHost(core, this.remotes);
     this.duplicates = new DuplicateLinks(core, this.remotes);
   }
 

@@ -2,7 +2,7 @@
 // client-and-auth.md §4.
 
 import type { AccountClaims } from "../accounts/jwt/claims.ts";
-import { isRefusal, type Refusal } from "../accounts/jwt/refusal.ts";
+import { isRefusal, type JwtRefusal } from "../accounts/jwt/refusal.ts";
 import type { Stored } from "../accounts/jwt/resolver-store.ts";
 import { Trust, type TrustOptions } from "../accounts/jwt/trust.ts";
 import { connectionLimits, defaultPermissions } from "../accounts/jwt/user-login.ts";
@@ -10,10 +10,10 @@ import type { Credentials, LoginAnswer } from "../accounts/login.ts";
 import { dateOf, type Millis, NEVER, timeOfDate } from "../lib/clock.ts";
 import { FETCHES_MAX, WAITING_LOGINS_MAX } from "../lib/limits.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import { connectionTypeOf, type Member } from "./account-connections.ts";
+import { type AccountMember, connectionTypeOf } from "./account-connections.ts";
 import { AccountImports } from "./account-imports.ts";
 import type { Core } from "./core.ts";
-import { type AccountFile, Resolver, type ResolverOptions } from "./resolver.ts";
+import { type AccountFile, AccountResolver, type ResolverOptions } from "./resolver.ts";
 import { answerClaims, SystemPeers } from "./resolver-peers.ts";
 import { FairShare } from "./source-limits.ts";
 
@@ -37,7 +37,7 @@ interface AccountFetch {
   readonly until: Millis;
   /** The address whose login caused the fetch; "" for accounts that known accounts import from. */
   readonly ip: string;
-  readonly logins: Member[];
+  readonly logins: AccountMember[];
 }
 
 const MILLIS = 1_000;
@@ -51,7 +51,7 @@ const MISSING_MAX = 4_096;
 export class Operator {
   readonly #trust: Trust;
   /** Keeps account JWTs, and asks other resolvers for missing ones. */
-  readonly resolver: Resolver;
+  readonly resolver: AccountResolver;
   readonly #imports: AccountImports;
   /** Accounts that are being fetched, with the logins that wait for them. */
   readonly #fetching = new Map<string, AccountFetch>();
@@ -74,7 +74,14 @@ export class Operator {
   ) {
     const { clock, log, accountDisk = null } = core.world;
     this.#trust = new Trust(trust);
-    this.resolver = new Resolver(this.#trust, directory, accountDisk, () => this.#server(), log, clock);
+    this.resolver = new AccountResolver(
+      this.#trust,
+      directory,
+      accountDisk,
+      () => this.#server(),
+      log,
+      clock,
+    );
     this.resolver.onChange = (changed, deleted) => this.#resolved(changed, deleted);
     const claimsOf = (key: string) => this.resolver.store.claims(key);
     this.#imports = new AccountImports(core, claimsOf, (key) => this.#startFetch(key));
@@ -123,7 +130,7 @@ export class Operator {
     return claims === null || jwt === null ? null : { claims, jwt, receivedAt: this.#takenAt.get(key) ?? 0 };
   }
 
-  login(asked: Credentials, from: Member): LoginAnswer {
+  login(asked: Credentials, from: AccountMember): LoginAnswer {
     const jwt = asked.jwt === "" ? (this.core.options.accounts.operator?.sentinel ?? "") : asked.jwt;
     if (jwt === "") return null;
     const key = this.#trust.issuerAccountOf(jwt);
@@ -231,7 +238,7 @@ export class Operator {
     return Math.floor(dateOf(this.core.world.clock) / MILLIS);
   }
 
-  #refused({ name }: Member, why: string): null {
+  #refused({ name }: AccountMember, why: string): null {
     this.core.world.log.warn(`${name} - ${why}`);
     return null;
   }
@@ -245,7 +252,7 @@ export class Operator {
 
   /** Any client can name any account, so waiting logins and the fetches that they cause are limited by source
    *  address. */
-  #ask(key: string, { jwt, sig }: { jwt: string; sig: string }, from: Member): LoginAnswer {
+  #ask(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginAnswer {
     const isAbsent = (this.#absent.get(key) ?? 0) > this.core.now();
     if (!this.#canFetch(key) || key === this.#missing || isAbsent) {
       return this.#refused(from, `account ${key} is unknown`);
@@ -355,7 +362,7 @@ export class Operator {
     );
   }
 
-  #stays(member: Member, claims: AccountClaims): boolean {
+  #stays(member: AccountMember, claims: AccountClaims): boolean {
     if (member.identity === null) return false;
     const refusal = this.#trust.review(member.identity.user, claims, this.#nowSeconds());
     if (refusal === null) return true;
@@ -364,7 +371,7 @@ export class Operator {
     return false;
   }
 
-  #regrant(member: Member, claims: AccountClaims): void {
+  #regrant(member: AccountMember, claims: AccountClaims): void {
     const { user } = member.identity!;
     const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
     member.changePermissions(connectionLimits(user, claims), permissions);
@@ -372,7 +379,7 @@ export class Operator {
 }
 
 /** The close reason and error text for a connection that must not stay. */
-function closeReasonOf({ code }: Refusal): [CloseReason, string] {
+function closeReasonOf({ code }: JwtRefusal): [CloseReason, string] {
   if (code === "revoked") return ["Credentials Revoked", "User Authentication Revoked"];
   if (code === "account-expired") return ["Authentication Expired", "Account Authentication Expired"];
   return ["Authentication Failure", "Authorization Violation"];

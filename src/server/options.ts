@@ -42,7 +42,7 @@ interface WriteDeadline {
 }
 
 /** Process control through messages in the system account. */
-export interface Control {
+export interface ServerCommands {
   /** Reads the configuration file again and applies all of it or nothing. Returns the error, or null. */
   reload(): string | null;
   /** Begins lame duck mode. */
@@ -69,7 +69,7 @@ export interface Environment {
    *  start. */
   fetchAccount?(key: string): void;
   /** Absent: the process cannot be controlled by messages. */
-  readonly control?: Control;
+  readonly control?: ServerCommands;
   /** The directory of account JWTs, if the resolver has one. */
   readonly accountDisk?: AccountDisk;
 }

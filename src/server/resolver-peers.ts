@@ -5,7 +5,7 @@ import { RESOLVER_PACK, RESOLVER_SUBJECTS } from "../accounts/jwt/resolver-messa
 import type { Log } from "../lib/log.ts";
 import { base62, type Random } from "../lib/random.ts";
 import type { InternalMessage } from "../routing/system-subscriptions.ts";
-import type { Resolver, ResolverPeers } from "./resolver.ts";
+import type { AccountResolver, ResolverPeers } from "./resolver.ts";
 import type { System } from "./system.ts";
 
 type OnReply = (payload: Uint8Array) => void;
@@ -45,7 +45,7 @@ export class SystemPeers implements ResolverPeers {
 }
 
 /** Subscribes the resolver to these requests. */
-export function answerClaims(system: System, resolver: Resolver, log: Log): void {
+export function answerClaims(system: System, resolver: AccountResolver, log: Log): void {
   const asked = ({ subject, reply, payload }: InternalMessage): void => {
     const answered = resolver.answerRequest(subject, payload);
     if (answered === null) return;

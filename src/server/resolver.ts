@@ -53,7 +53,7 @@ export interface AccountDisk extends JwtStorage {
 
 const MILLIS = 1_000;
 
-export class Resolver {
+export class AccountResolver {
   readonly store: ResolverStore;
   /** null: there is no way to reach other resolvers. */
   peers: ResolverPeers | null = null;

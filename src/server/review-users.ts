@@ -12,7 +12,7 @@ import {
 } from "../accounts/login.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
-import type { Admission, Member } from "./account-connections.ts";
+import type { AccountMember, Admission } from "./account-connections.ts";
 import type { AccountsOptions } from "./configured-users.ts";
 import type { Core } from "./core.ts";
 import type { AskPassword } from "./password-checks.ts";
@@ -20,7 +20,7 @@ import type { AskPassword } from "./password-checks.ts";
 type Ask = (matches: AskPassword) => LoginAnswer;
 
 /** The result of `ask`, with the limits of its account. */
-export function admitted(core: Core, from: Member, said: Credentials, ask: Ask): LoginAnswer {
+export function admitted(core: Core, from: AccountMember, said: Credentials, ask: Ask): LoginAnswer {
   const { login, proof } = asked(ask, core.passwords.checkFor(from));
   if (login === null || login === "waits") return login;
   const account = core.accounts.text(login.account);
@@ -62,7 +62,7 @@ export function reviewLogins(core: Core, before: AccountsOptions): void {
 
 /** A password that already matched is not hashed again. For another one, the connection stays open until the
  *  check is done. */
-function checkAgain(core: Core, member: Member, { said, login, proof }: Admission): void {
+function checkAgain(core: Core, member: AccountMember, { said, login, proof }: Admission): void {
   const { nonce, webSocket, kind, certificate } = member;
   const from = { nonce, webSocket, kind, certificate, signedBy: login.signedBy };
   core.passwords.repeat(member, (check) => {
@@ -79,7 +79,7 @@ function checkAgain(core: Core, member: Member, { said, login, proof }: Admissio
 
 function decided(
   core: Core,
-  member: Member,
+  member: AccountMember,
   { said, login }: Admission,
   again: Login | null,
   proof: string,
@@ -98,7 +98,7 @@ function decided(
   core.stale(again.account);
 }
 
-function closeMember(member: Member, why: string): void {
+function closeMember(member: AccountMember, why: string): void {
   member.refuse("Authentication Failure", `Closed after the reload: ${why}`, "Authorization Violation");
 }
 

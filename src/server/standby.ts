@@ -8,7 +8,7 @@ import type { LeafRemotes } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { Core } from "./core.ts";
 
-export class Standby implements StandbyHost {
+export class PairHost implements StandbyHost {
   /** The regions of another server about which the log has a warning. */
   #otherRegions = "";
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isRefusal, type Refusal } from "../../src/accounts/jwt/refusal.ts";
+import { isRefusal, type JwtRefusal } from "../../src/accounts/jwt/refusal.ts";
 import { operatorOf, Trust } from "../../src/accounts/jwt/trust.ts";
 
 export function corpus<T>(name: string): readonly T[] {
@@ -10,7 +10,7 @@ export function corpus<T>(name: string): readonly T[] {
 }
 
 /** The result of a login; throws if it was refused. */
-export function granted<T extends object>(answer: T | Refusal): T {
+export function granted<T extends object>(answer: T | JwtRefusal): T {
   if (isRefusal(answer)) throw new Error(`refused: ${answer.code}: ${answer.text}`);
   return answer;
 }

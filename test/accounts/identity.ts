@@ -3,7 +3,7 @@
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser, type KeyPair } from "@nats-io/nkeys";
 import type { AccountClaims } from "../../src/accounts/jwt/claims.ts";
-import type { Refusal } from "../../src/accounts/jwt/refusal.ts";
+import type { JwtRefusal } from "../../src/accounts/jwt/refusal.ts";
 import { operatorOf, Trust } from "../../src/accounts/jwt/trust.ts";
 import type { LoginAttempt, UserLogin } from "../../src/accounts/jwt/user-login.ts";
 import { signNonce } from "../../src/accounts/nkey.ts";
@@ -56,7 +56,7 @@ export function login(
   { keys, jwt }: Member,
   claims: AccountClaims,
   more: Partial<LoginAttempt> = {},
-): UserLogin | Refusal {
+): UserLogin | JwtRefusal {
   const signature = signNonce(seedOf(keys), NONCE);
   return trust.user(jwt, claims, {
     ...{ nonce: NONCE, signature, connectionType: "STANDARD", sourceIp: "127.0.0.1", nowSeconds: NOW },

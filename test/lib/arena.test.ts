@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
-import { Arena, type Block } from "../../src/lib/arena.ts";
+import { Arena, type ArenaBlock } from "../../src/lib/arena.ts";
 import { BLOCK_BYTES, LARGE_BLOCK_BYTES } from "../../src/lib/limits.ts";
 import { countBlocks } from "../support/blocks.ts";
 
 const POOL_BYTES = 4 * 1024 * 1024;
 
-function taken(arena: Arena, size: number, wanted: number): Block {
+function taken(arena: Arena, size: number, wanted: number): ArenaBlock {
   const block = { buf: new Uint8Array(0), base: -1, from: 0, to: 0, limit: 0 };
   arena.acquire(block, size, wanted);
   return block;
@@ -13,7 +13,7 @@ function taken(arena: Arena, size: number, wanted: number): Block {
 
 test("blocks of the pool are after the receive window and do not overlap", () => {
   const arena = new Arena(POOL_BYTES);
-  const blocks: Block[] = [];
+  const blocks: ArenaBlock[] = [];
   for (const bytes of BLOCK_BYTES) {
     for (let block = taken(arena, bytes, bytes); block.base >= 0; block = taken(arena, bytes, bytes)) {
       blocks.push(block);

@@ -6,7 +6,7 @@ import type { Clock, Millis } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { Driver } from "../../src/net/driver.ts";
-import type { LeafDialRequest, ServerCore } from "../../src/net/server-core.ts";
+import type { LeafDialTarget, ServerCore } from "../../src/net/server-core.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../src/net/tls/settings.ts";
@@ -110,7 +110,7 @@ export class FakeCore implements ServerCore {
   }
 
   leafDialed(
-    _request: LeafDialRequest,
+    _request: LeafDialTarget,
     remote: Address,
     _now: Millis,
     transport: SessionTransport,
@@ -118,7 +118,7 @@ export class FakeCore implements ServerCore {
     return this.#open(remote, "leaf", transport, this.onDialed);
   }
 
-  leafDialFailed(_request: LeafDialRequest, why: string): void {
+  leafDialFailed(_request: LeafDialTarget, why: string): void {
     this.failures.push(why);
   }
 

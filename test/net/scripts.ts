@@ -1,7 +1,7 @@
 // The shortest handshakes with which a nats-server accepts a fake session as a hub or a spoke. Source:
 // leafnode.md §2.
 
-import type { LeafDialRequest } from "../../src/net/server-core.ts";
+import type { LeafDialTarget } from "../../src/net/server-core.ts";
 import type { TlsOptions } from "../../src/net/tls/options.ts";
 import type { LeafProxy, LeafRemoteOptions, LeafUrl } from "../../src/sessions/leaf/options.ts";
 import type { FakeSession } from "./fake-core.ts";
@@ -94,7 +94,7 @@ export function dialOf(
   port: number,
   options: Partial<LeafRemoteOptions> = {},
   path = "",
-): LeafDialRequest {
+): LeafDialTarget {
   const url: LeafUrl = { scheme, host: "127.0.0.1", port, path, user: null, password: null };
   return { remote: { options: { ...REMOTE, ...options } }, url, tlsName: "localhost" };
 }

@@ -11,7 +11,7 @@ import type { ResolverPeers } from "../../src/server/resolver.ts";
 import {
   type AccountDisk,
   type AccountFile,
-  Resolver,
+  AccountResolver,
   type ResolverOptions,
 } from "../../src/server/resolver.ts";
 import { granted } from "../accounts/corpus.ts";
@@ -45,7 +45,7 @@ class MemoryDisk implements AccountDisk {
 
 class Side {
   readonly disk: MemoryDisk;
-  readonly resolver: Resolver;
+  readonly resolver: AccountResolver;
   readonly changed: string[] = [];
   readonly deleted: string[] = [];
   readonly told: string[] = [];
@@ -59,7 +59,7 @@ class Side {
       { now: () => this.now },
       "info",
     );
-    this.resolver = new Resolver(trust, options, options && disk, () => ({ name: "S" }), log, {
+    this.resolver = new AccountResolver(trust, options, options && disk, () => ({ name: "S" }), log, {
       now: () => this.now,
     });
     this.resolver.onChange = (changed, deleted) => {

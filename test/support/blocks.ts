@@ -1,13 +1,13 @@
 // Counts the free blocks of an arena, by acquiring and releasing all of them.
 
-import type { Arena, Block } from "../../src/lib/arena.ts";
+import type { Arena, ArenaBlock } from "../../src/lib/arena.ts";
 import { BLOCK_BYTES, LARGE_BLOCK_BYTES } from "../../src/lib/limits.ts";
 
 /** The numbers by block size, smallest first. */
 export function countBlocks(arena: Arena): number[] {
-  const taken: Block[] = [];
+  const taken: ArenaBlock[] = [];
   for (;;) {
-    const block: Block = { buf: new Uint8Array(0), base: -1, from: 0, to: 0, limit: 0 };
+    const block: ArenaBlock = { buf: new Uint8Array(0), base: -1, from: 0, to: 0, limit: 0 };
     arena.acquire(block, 1, LARGE_BLOCK_BYTES);
     if (block.base < 0) break;
     taken.push(block);

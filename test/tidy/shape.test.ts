@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { filesOf, type Source, sourcesOf } from "./sources.ts";
 
 /** A longer file probably holds more than one idea. */
-const FILE_LINES_MAX = 450;
+const FILE_LINES_MAX = 400;
 const FUNCTION_LINES_MAX = 70;
 const COLUMNS_MAX = 110;
 
@@ -23,7 +23,7 @@ function hits(files: readonly Source[], part: "text" | "code", pattern: RegExp):
   );
 }
 
-test("a file has at most 450 lines", () => {
+test("a file has at most 400 lines", () => {
   // Files end with a line feed, so the last line is empty.
   const long = src.filter(({ lines }) => lines.length - 1 > FILE_LINES_MAX);
   expect(long.map(({ path, lines }) => `${path}: ${lines.length - 1}`)).toEqual([]);
@@ -99,6 +99,12 @@ test("what is exported is used elsewhere", () => {
     source.exports.filter((name) => !isAlive(source, name, wanted)).map((name) => `${source.path} ${name}`),
   );
   expect(dead).toEqual([]);
+});
+
+test("no two exported types have the same name", () => {
+  const types = hits(src, "code", /(?<=^export (?:abstract )?(?:class|interface|type) )\w+/);
+  const byName = Map.groupBy(types, (hit) => hit.split(" ")[1]);
+  expect([...byName.values()].filter((same) => same.length > 1)).toEqual([]);
 });
 
 test("a file of src says first why it exists", () => {

@@ -5,14 +5,14 @@ import { isPublicKey } from "../nkey.ts";
 import type { AccountClaims, ExportClaim, ImportClaim } from "./account-claims.ts";
 import { type ActivationClaims, readClaims, timeRefusal } from "./claims.ts";
 import { isSigned, unsigned } from "./jwt.ts";
-import { isRefusal, quoted, type Refusal, refuse } from "./refusal.ts";
+import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { isContained, subjectFaults } from "./subject-rules.ts";
 
 /**
  * Returns the claims of a token whose signature matches its stated issuer; does not check whether the issuer
  * is trusted.
  */
-function activationOf(token: string): ActivationClaims | Refusal {
+function activationOf(token: string): ActivationClaims | JwtRefusal {
   const read = readClaims(token, "activation");
   if (isRefusal(read)) return read;
   const { issuer } = read.claims;
@@ -60,7 +60,7 @@ export function activation(
   exporter: AccountClaims,
   exported: ExportClaim,
   nowSeconds: number,
-): ActivationClaims | Refusal {
+): ActivationClaims | JwtRefusal {
   if (claim.token === "") return refuse("activation", `no activation token for ${quoted(claim.subject)}`);
   const fault = activationFaults(claim, importer)[0];
   if (fault !== undefined) return refuse("activation", fault);

@@ -4,13 +4,13 @@ const IPV4_BYTES = 4;
 const IPV6_BYTES = 16;
 const MAPPED_BITS = 96;
 
-export interface Block {
+export interface AddressBlock {
   readonly address: Uint8Array;
   readonly bits: number;
 }
 
 /** Parses "10.0.0.0/8" or "2001:db8::/32"; null if the text is not a block. */
-export function parseBlock(text: string): Block | null {
+export function parseBlock(text: string): AddressBlock | null {
   const [, ip = "", digits = ""] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
   const address = parseIp(ip);
   if (address === null) return null;
@@ -24,7 +24,7 @@ export function parseBlock(text: string): Block | null {
  * Reports whether the address is in the block. IPv4 and IPv6 never match each other; IPv4-mapped addresses
  * count as IPv4.
  */
-export function isInBlock(block: Block, ip: Uint8Array): boolean {
+export function isInBlock(block: AddressBlock, ip: Uint8Array): boolean {
   const { address, bits } = block;
   if (address.length !== ip.length) return false;
   const whole = bits >> 3;

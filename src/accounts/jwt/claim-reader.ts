@@ -4,10 +4,10 @@
 import { quoted } from "./refusal.ts";
 
 /** Fields of a JSON object by lower-case name, because nats-server matches names case-insensitively. */
-export type Fields = ReadonlyMap<string, unknown>;
+export type ClaimFields = ReadonlyMap<string, unknown>;
 
 /** Returns null if the value is not an object. */
-export function fieldsOf(value: unknown): Fields | null {
+export function fieldsOf(value: unknown): ClaimFields | null {
   if (!isObject(value)) return null;
   return new Map(Object.entries(value).map(([name, member]) => [name.toLowerCase(), member]));
 }
@@ -22,7 +22,7 @@ const INTEGER_MAX = 2 ** 63;
 export class ClaimReader {
   /** An absent field and null are equivalent. */
   constructor(
-    private readonly fields: Fields,
+    private readonly fields: ClaimFields,
     private readonly faults: string[] = [],
   ) {}
 

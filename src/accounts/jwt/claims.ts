@@ -4,7 +4,7 @@
 import { type AccountClaims, readAccount } from "./account-claims.ts";
 import { ClaimReader } from "./claim-reader.ts";
 import { decodeJwt, type Jwt } from "./jwt.ts";
-import { isRefusal, quoted, type Refusal, refuse } from "./refusal.ts";
+import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { readRights } from "./rights.ts";
 
 /** Fields of every JWT. Times are in seconds since 1970; 0: none. */
@@ -31,7 +31,7 @@ type ClaimsOf<K extends ClaimKind> = Extract<Claims, { kind: K }>;
 export function readClaims<K extends ClaimKind>(
   text: string,
   kind: K,
-): { readonly jwt: Jwt; readonly claims: ClaimsOf<K> } | Refusal {
+): { readonly jwt: Jwt; readonly claims: ClaimsOf<K> } | JwtRefusal {
   const jwt = decodeJwt(text);
   if (isRefusal(jwt)) return jwt;
   if (jwt.kind !== kind) return refuse("wrong-kind", `not ${kind} claim`);
@@ -41,7 +41,7 @@ export function readClaims<K extends ClaimKind>(
 }
 
 /** Reads only the common fields of a JWT of any kind. */
-export function readGeneric(text: string): { readonly jwt: Jwt; readonly head: ClaimHead } | Refusal {
+export function readGeneric(text: string): { readonly jwt: Jwt; readonly head: ClaimHead } | JwtRefusal {
   const jwt = decodeJwt(text);
   if (isRefusal(jwt)) return jwt;
   const reader = new ClaimReader(jwt.fields);
@@ -108,7 +108,7 @@ function readActivation(head: ClaimHead, reader: ClaimReader) {
 }
 
 /** Returns a refusal if the JWT has expired or is not valid yet, else null. */
-export function timeRefusal(head: ClaimHead, nowSeconds: number): Refusal | null {
+export function timeRefusal(head: ClaimHead, nowSeconds: number): JwtRefusal | null {
   const { expires, notBefore, name } = head;
   if (expires > 0 && nowSeconds > expires) return refuse("expired", `claim is expired: ${quoted(name)}`);
   if (notBefore > 0 && notBefore > nowSeconds) {

@@ -2,9 +2,9 @@
 // Source: client-and-auth.md §4.
 
 import { isSignedBy } from "../nkey.ts";
-import { type Fields, fieldsOf } from "./claim-reader.ts";
+import { type ClaimFields, fieldsOf } from "./claim-reader.ts";
 import { JWT_CHARACTERS_MAX, JWT_DEPTH_MAX, JWT_HEADER_CHARACTERS_MAX } from "./limits.ts";
-import { isRefusal, type Refusal, refuse } from "./refusal.ts";
+import { isRefusal, type JwtRefusal, refuse } from "./refusal.ts";
 
 export interface Jwt {
   /** In version 1, the type is outside of `nats` and the signature does not cover the header. */
@@ -12,7 +12,7 @@ export interface Jwt {
   /** "operator", "account", "user", "activation", or any other text. */
   readonly kind: string;
   /** The claims by lower-case name. */
-  readonly fields: Fields;
+  readonly fields: ClaimFields;
   /** The stated signer; any text until isSigned has verified it. */
   readonly issuer: string;
   readonly signed: string;
@@ -23,7 +23,7 @@ const BASE64URL = /^[\w-]+$/;
 const SIGNATURE_BYTES = 64;
 
 /** Decodes the header, claims and signature; does not verify the signature. */
-export function decodeJwt(text: string): Jwt | Refusal {
+export function decodeJwt(text: string): Jwt | JwtRefusal {
   if (text.length > JWT_CHARACTERS_MAX) {
     return refuse("too-large", `token size ${text.length} exceeds maximum of ${JWT_CHARACTERS_MAX} bytes`);
   }
@@ -52,7 +52,7 @@ export function isSigned(jwt: Jwt): boolean {
 }
 
 /** Returns the refusal for a JWT with an invalid signature. */
-export function unsigned({ version }: Jwt): Refusal {
+export function unsigned({ version }: Jwt): JwtRefusal {
   return refuse("bad-signature", `claim failed V${version} signature verification`);
 }
 
@@ -74,7 +74,7 @@ function headerFault(text: string): string | null {
   return known ? null : "algorithm is not ed25519-nkey";
 }
 
-function identityOf(fields: Fields): Pick<Jwt, "version" | "kind"> | Refusal {
+function identityOf(fields: ClaimFields): Pick<Jwt, "version" | "kind"> | JwtRefusal {
   const outer = textOf(fields.get("type"));
   if (outer !== "") return { version: 1, kind: outer };
   const inner = fieldsOf(fields.get("nats"));
@@ -88,7 +88,7 @@ function identityOf(fields: Fields): Pick<Jwt, "version" | "kind"> | Refusal {
 
 const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
 
-function objectOf(text: string): Fields | null {
+function objectOf(text: string): ClaimFields | null {
   const bytes = decoded(text);
   if (bytes === null || isTooDeep(bytes)) return null;
   try {

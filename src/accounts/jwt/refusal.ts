@@ -28,17 +28,17 @@ export type RefusalCode =
   | "time-of-day"
   | "activation";
 
-export interface Refusal {
+export interface JwtRefusal {
   readonly code: RefusalCode;
   /** Text for the log. Contains public keys and names, but never a JWT or a signature. */
   readonly text: string;
 }
 
-export function refuse(code: RefusalCode, text: string): Refusal {
+export function refuse(code: RefusalCode, text: string): JwtRefusal {
   return { code, text };
 }
 
-export function isRefusal(answer: object): answer is Refusal {
+export function isRefusal(answer: object): answer is JwtRefusal {
   return "code" in answer;
 }
 

@@ -7,7 +7,7 @@ import { accountFaults } from "./claim-rules.ts";
 import { type AccountClaims, readClaims, readGeneric, timeRefusal } from "./claims.ts";
 import { isSigned, unsigned } from "./jwt.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
-import { isRefusal, type Refusal, refuse } from "./refusal.ts";
+import { isRefusal, type JwtRefusal, refuse } from "./refusal.ts";
 import type { ResolverStore } from "./resolver-store.ts";
 import type { Trust } from "./trust.ts";
 
@@ -71,7 +71,7 @@ export interface ResolverAnswer {
   /** Accounts that were removed from the store. */
   readonly deleted: readonly string[];
   /** For the log; null unless the request was rejected. */
-  readonly refusal: Refusal | null;
+  readonly refusal: JwtRefusal | null;
 }
 
 const NOTHING_CHANGED = { changed: [], deleted: [], refusal: null } as const;
@@ -143,7 +143,7 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
   const fault = faults.length > 0 ? `validation errors: [${faults.join(" ")}]` : host.faultOf?.(claims);
   if (fault != null) return failed(host, claims.subject, notValid, refuse("malformed", fault));
   const account = wanted ?? claims.subject;
-  const deny = (refusal: Refusal): ResolverAnswer => failed(host, account, notUpdated, refusal);
+  const deny = (refusal: JwtRefusal): ResolverAnswer => failed(host, account, notUpdated, refusal);
   if (claims.subject !== account) {
     return deny(refuse("wrong-subject", "subject does not match jwt content"));
   }
@@ -189,12 +189,12 @@ function deletion(
   text: string,
   { trust, allowDelete }: ResolverHost,
   nowSeconds: number,
-): { readonly accounts: readonly string[] } | (Refusal & { readonly by: string }) {
+): { readonly accounts: readonly string[] } | (JwtRefusal & { readonly by: string }) {
   const read = readGeneric(text);
   if (isRefusal(read)) return { ...read, by: "" };
   const { jwt, head } = read;
   if (!isSigned(jwt)) return { ...unsigned(jwt), by: "" };
-  const deny = (why: string, code: Refusal["code"] = "untrusted"): Refusal & { by: string } => ({
+  const deny = (why: string, code: JwtRefusal["code"] = "untrusted"): JwtRefusal & { by: string } => ({
     ...refuse(code, why),
     by: head.subject,
   });
@@ -219,7 +219,7 @@ function success(host: ResolverHost, account: string, message: string): string {
   return JSON.stringify({ server: host.server(), data });
 }
 
-function failed(host: ResolverHost, account: string, message: string, refusal: Refusal): ResolverAnswer {
+function failed(host: ResolverHost, account: string, message: string, refusal: JwtRefusal): ResolverAnswer {
   const about = account === "" ? {} : { account };
   const error = { ...about, code: 500, description: `${message} - ${refusal.text}` };
   const replies = [JSON.stringify({ server: host.server(), error })];

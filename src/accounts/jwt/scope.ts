@@ -6,7 +6,7 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Permission } from "../permission.ts";
 import type { AccountClaims, UserClaims } from "./claims.ts";
 import { TEMPLATE_CHARACTERS_MAX, TEMPLATE_SUBJECTS_MAX } from "./limits.ts";
-import { isRefusal, quoted, type Refusal, refuse } from "./refusal.ts";
+import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import type { UserRights } from "./rights.ts";
 
 /** Expands a template. Fails if a deny entry would be lost or a placeholder is unknown. */
@@ -14,7 +14,7 @@ export function expandTemplate(
   template: UserRights,
   user: UserClaims,
   account: AccountClaims,
-): UserRights | Refusal {
+): UserRights | JwtRefusal {
   const publish = permission(template.permissions.publish, user, account);
   if (isRefusal(publish)) return publish;
   const subscribe = permission(template.permissions.subscribe, user, account);
@@ -27,7 +27,7 @@ function permission(
   { allow, deny }: Permission,
   user: UserClaims,
   account: AccountClaims,
-): Permission | Refusal {
+): Permission | JwtRefusal {
   const allowed = allow === null ? [] : expandEntries(allow, user, account, false);
   if (isRefusal(allowed)) return allowed;
   const denied = expandEntries(deny, user, account, true);
@@ -47,7 +47,7 @@ function expandEntries(
   user: UserClaims,
   account: AccountClaims,
   isDeny: boolean,
-): readonly string[] | Refusal {
+): readonly string[] | JwtRefusal {
   if (!list.some(hasPlaceholder)) return list;
   const filled: string[] = [];
   let characters = 0;
@@ -67,7 +67,7 @@ function expandEntries(
   return filled;
 }
 
-const tooMany = (): Refusal => refuse("template", "a template expands to too many subjects");
+const tooMany = (): JwtRefusal => refuse("template", "a template expands to too many subjects");
 
 function isSubject(text: string): boolean {
   const bytes = bytesOf(text);
@@ -100,7 +100,7 @@ function placeholdersOf(
   user: UserClaims,
   account: AccountClaims,
   isDeny: boolean,
-): readonly Placeholder[] | Refusal {
+): readonly Placeholder[] | JwtRefusal {
   const places: Placeholder[] = [];
   let count = 1;
   for (const [text, inner = ""] of entry.matchAll(PLACEHOLDER)) {

@@ -13,7 +13,7 @@ import {
   type UserClaims,
 } from "./claims.ts";
 import { isSigned, type Jwt, undecorated, unsigned } from "./jwt.ts";
-import { isRefusal, quoted, type Refusal, refuse } from "./refusal.ts";
+import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { effectivePermissions, hasNoRights, type UserRights } from "./rights.ts";
 import { expandTemplate } from "./scope.ts";
 import { openUntil } from "./time-of-day.ts";
@@ -32,7 +32,7 @@ export interface TrustOptions {
  * Reads an operator JWT from a configuration file, with or without lines of dashes. It must be signed by the
  * operator itself; its expiry is ignored, as in nats-server.
  */
-export function operatorOf(text: string): OperatorClaims | Refusal {
+export function operatorOf(text: string): OperatorClaims | JwtRefusal {
   const read = readClaims(undecorated(text), "operator");
   if (isRefusal(read)) return read;
   const { jwt, claims } = read;
@@ -97,7 +97,7 @@ export class Trust {
    * Validates an account JWT from a resolver: it must be signed by an operator, well formed and currently
    * valid. `wanted` is the requested account; null: any.
    */
-  account(jwt: string, nowSeconds: number, wanted: string | null = null): AccountClaims | Refusal {
+  account(jwt: string, nowSeconds: number, wanted: string | null = null): AccountClaims | JwtRefusal {
     const claims = this.signedAccount(jwt);
     if (isRefusal(claims)) return claims;
     if (wanted !== null && claims.subject !== wanted) {
@@ -107,7 +107,7 @@ export class Trust {
   }
 
   /** Like account, but ignores the time: what a resolver may store. */
-  signedAccount(text: string): AccountClaims | Refusal {
+  signedAccount(text: string): AccountClaims | JwtRefusal {
     const read = readClaims(text, "account");
     if (isRefusal(read)) return read;
     const { claims } = read;
@@ -118,7 +118,13 @@ export class Trust {
   }
 
   /** Returns why the account's JWT is not validly signed by an operator, or null. */
-  signatureRefusal({ jwt, claims }: { readonly jwt: Jwt; readonly claims: AccountClaims }): Refusal | null {
+  signatureRefusal({
+    jwt,
+    claims,
+  }: {
+    readonly jwt: Jwt;
+    readonly claims: AccountClaims;
+  }): JwtRefusal | null {
     const { subject, issuer } = claims;
     if (!isPublicKey(subject, "account")) return refuse("malformed", "subject is not an account public key");
     if (this.#keys.has(issuer)) return isSigned(jwt) ? null : unsigned(jwt);
@@ -142,7 +148,7 @@ export class Trust {
    * Returns a refusal that does not depend on the account, or null. Call it before fetching the account.
    * Whether users of a scoped signing key must sign the nonce depends on the account.
    */
-  earlyRefusal(text: string, nonce: string, signature: string): Refusal | null {
+  earlyRefusal(text: string, nonce: string, signature: string): JwtRefusal | null {
     const read = readClaims(text, "user");
     if (isRefusal(read)) return read;
     const { jwt, claims } = read;
@@ -153,7 +159,7 @@ export class Trust {
   }
 
   /** Validates the login of a user; `account` is a result of account(). */
-  user(text: string, account: AccountClaims, login: LoginAttempt): UserLogin | Refusal {
+  user(text: string, account: AccountClaims, login: LoginAttempt): UserLogin | JwtRefusal {
     const read = readClaims(text, "user");
     if (isRefusal(read)) return read;
     const { jwt, claims } = read;
@@ -186,7 +192,7 @@ export class Trust {
    * refusals, "revoked" is sent as `User Authentication Revoked`, "account-expired" as `Account
    * Authentication Expired`, and the others as `Authorization Violation`.
    */
-  review(login: UserLogin, account: AccountClaims, nowSeconds: number): Refusal | null {
+  review(login: UserLogin, account: AccountClaims, nowSeconds: number): JwtRefusal | null {
     const expired = accountTime(account, nowSeconds);
     if (expired !== null) return expired;
     const { userKey, issuer } = login;
@@ -208,7 +214,7 @@ export class Trust {
   /**
    * Returns why the user does not belong to the account, or why the account is not accepted; null: neither.
    */
-  #accountRefusal(claims: UserClaims, account: AccountClaims): Refusal | null {
+  #accountRefusal(claims: UserClaims, account: AccountClaims): JwtRefusal | null {
     const name = accountOf(claims);
     if (name !== account.subject) {
       return refuse("account-unknown", `user ${quoted(claims.subject)} belongs to account ${quoted(name)}`);
@@ -227,7 +233,7 @@ const accountOf = ({ issuer, issuerAccount }: UserClaims): string =>
   issuerAccount === "" ? issuer : issuerAccount;
 
 /** An account expires at the start of the second that it names, a user at the end. */
-function accountTime(account: AccountClaims, nowSeconds: number): Refusal | null {
+function accountTime(account: AccountClaims, nowSeconds: number): JwtRefusal | null {
   const { subject, expires, notBefore } = account;
   if (expires > 0 && expires <= nowSeconds)
     return refuse("account-expired", `account ${subject} has expired`);
@@ -236,7 +242,7 @@ function accountTime(account: AccountClaims, nowSeconds: number): Refusal | null
 }
 
 /** Returns the user's own rights, or those of its signing key's template. */
-function rightsOf(claims: UserClaims, account: AccountClaims): UserRights | Refusal {
+function rightsOf(claims: UserClaims, account: AccountClaims): UserRights | JwtRefusal {
   const scope = account.signingKeys.get(claims.issuer) ?? null;
   if (scope === null) return claims.rights;
   if (hasNoRights(claims.rights)) return expandTemplate(scope.template, claims, account);
@@ -250,7 +256,7 @@ function loginRefusal(
   rights: UserRights,
   account: AccountClaims,
   login: LoginAttempt,
-): Refusal | null {
+): JwtRefusal | null {
   const who = `user ${claims.subject}`;
   const { users } = account.authorization;
   if (rights.proxyRequired) return refuse("proxy-required", `${who} must connect through a proxy`);
@@ -270,13 +276,13 @@ function loginRefusal(
   return revocation({ userKey: claims.subject, issuedAt: claims.issuedAt }, account);
 }
 
-const unsignedNonce = (who: string): Refusal =>
+const unsignedNonce = (who: string): JwtRefusal =>
   refuse("bad-nonce-signature", `${who} did not sign the nonce`);
 
 function bearerRefusal(
   { userKey, bearer }: Pick<UserLogin, "userKey" | "bearer">,
   { limits }: AccountClaims,
-): Refusal | null {
+): JwtRefusal | null {
   if (!bearer || !limits.bearerForbidden) return null;
   return refuse("bearer-forbidden", `the account of user ${userKey} does not allow bearer tokens`);
 }
@@ -284,7 +290,7 @@ function bearerRefusal(
 function revocation(
   { userKey, issuedAt }: Pick<UserLogin, "userKey" | "issuedAt">,
   { revocations }: AccountClaims,
-): Refusal | null {
+): JwtRefusal | null {
   if (!isRevoked(revocations, userKey, issuedAt)) return null;
   return refuse("revoked", `user ${userKey} is revoked`);
 }

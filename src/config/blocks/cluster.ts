@@ -3,7 +3,7 @@
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import { type GatewayUrl, type Parsed, parseRouteUrl } from "../schema/address.ts";
+import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import {
   advertise,
   count,
@@ -58,7 +58,7 @@ const AUTHORIZATION = block(
 
 function routeUrl() {
   const note = { wants: "a URL", example: "nats-route://host:6222", secret: "in URL" } as const;
-  return scalar(["string"], note, (value): Parsed<GatewayUrl> => parseRouteUrl(value));
+  return scalar(["string"], note, (value): Parsed<WrittenGatewayUrl> => parseRouteUrl(value));
 }
 
 const RESPONSES = { what: "allow_responses on routes (nats-server has none either)" };

@@ -4,7 +4,7 @@ import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts
 import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import { type GatewayUrl, type Parsed, parseGatewayUrl } from "../schema/address.ts";
+import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import { name } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
 import type { GatewaySettings } from "./gateway.ts";
@@ -17,7 +17,7 @@ import { allAccounts } from "./users.ts";
 
 function gatewayUrl() {
   const note = { wants: "a URL", example: "nats://host:7222", secret: "in URL" } as const;
-  return scalar(["string"], note, (value): Parsed<GatewayUrl> => parseGatewayUrl(value));
+  return scalar(["string"], note, (value): Parsed<WrittenGatewayUrl> => parseGatewayUrl(value));
 }
 
 const NEXT_DIAL = { touches: "is used for the next connection" };
@@ -54,7 +54,7 @@ export type RemoteSettings = NonNullable<GatewaySettings["gateways"]>[number];
 export const ALL_OTHERS = "*";
 
 /** Returns every URL of a remote, `url` first. */
-export function urlsOf(remote: RemoteSettings): readonly GatewayUrl[] {
+export function urlsOf(remote: RemoteSettings): readonly WrittenGatewayUrl[] {
   return [...(remote.url === undefined ? [] : [remote.url]), ...(remote.urls ?? [])];
 }
 

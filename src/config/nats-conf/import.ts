@@ -14,7 +14,7 @@ import {
 import { readWritten } from "../read.ts";
 import { knownKey, reportOtherKey, unsupportedKey } from "../schema/key-names.ts";
 import { alternative, type BlockKind, readScalar, scalar, type ValueKind } from "../schema/schema.ts";
-import type { Environment } from "../schema/written.ts";
+import type { EnvironmentVariables } from "../schema/written.ts";
 import { valueOfVariable } from "../schema/yaml.ts";
 import { restrictsAccess } from "./guards.ts";
 import { parseNatsConf } from "./parser.ts";
@@ -70,7 +70,7 @@ class YamlPrinter {
 
   constructor(
     readonly notes: Places,
-    private readonly environment: Environment,
+    private readonly environment: EnvironmentVariables,
   ) {}
 
   /** The top level is in the order of the schema. */
@@ -179,7 +179,7 @@ function scalarNode(value: ConfScalar, kind: ValueKind): Scalar {
 }
 
 /** Returns `$NAME` instead of the value, or null if YAML would read the variable as another value. */
-function variableNode(value: ConfScalar, kind: ValueKind, environment: Environment): Scalar | null {
+function variableNode(value: ConfScalar, kind: ValueKind, environment: EnvironmentVariables): Scalar | null {
   const name = value.variable;
   if (name === null || !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) return null;
   const found = valueOfVariable(name, kind, environment);

@@ -1,7 +1,7 @@
 // The parsed form of a nats-server configuration, and the limits of parsing one.
 
 import type { FilePlace, Finding } from "../finding.ts";
-import type { Environment, FileText } from "../schema/written.ts";
+import type { EnvironmentVariables, FileText } from "../schema/written.ts";
 
 interface Placed {
   readonly place: FilePlace;
@@ -93,7 +93,7 @@ export class ConfFault extends Error {
 export interface ConfSource {
   /** The name of the file; includes are resolved relative to it. */
   readonly file: string;
-  readonly environment: Environment;
+  readonly environment: EnvironmentVariables;
   readonly readFile: (file: string) => FileText;
 }
 

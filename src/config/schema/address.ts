@@ -22,7 +22,7 @@ export interface AdvertisedAddress {
 }
 
 /** A parsed URL of a remote gateway; user and password are percent-decoded. */
-export interface GatewayUrl {
+export interface WrittenGatewayUrl {
   readonly scheme: "nats" | "tls";
   readonly host: string;
   readonly port: number;
@@ -107,7 +107,7 @@ interface UrlKind {
   readonly what: "gateway" | "route";
   /** With the colon. nats-server checks only for tls; the other schemes are accepted because they are used in
    *  practice. */
-  readonly schemes: Readonly<Record<string, GatewayUrl["scheme"]>>;
+  readonly schemes: Readonly<Record<string, WrittenGatewayUrl["scheme"]>>;
   /** How the first of them is written. */
   readonly usual: string;
   readonly port: number;
@@ -128,12 +128,12 @@ const ROUTE: UrlKind = {
 };
 
 /** Parses `nats://user:password@host:7222`. */
-export function parseGatewayUrl(text: string): Parsed<GatewayUrl> {
+export function parseGatewayUrl(text: string): Parsed<WrittenGatewayUrl> {
   return parseServerUrl(text, GATEWAY);
 }
 
 /** Parses `nats-route://user:password@host:6222`. */
-export function parseRouteUrl(text: string): Parsed<GatewayUrl> {
+export function parseRouteUrl(text: string): Parsed<WrittenGatewayUrl> {
   return parseServerUrl(text, ROUTE);
 }
 
@@ -141,7 +141,7 @@ export function parseRouteUrl(text: string): Parsed<GatewayUrl> {
  * A problem never contains the text, which may hold a password. A URL without a port uses the usual one;
  * nats-server accepts such a URL and then fails on every dial.
  */
-function parseServerUrl(text: string, kind: UrlKind): Parsed<GatewayUrl> {
+function parseServerUrl(text: string, kind: UrlKind): Parsed<WrittenGatewayUrl> {
   const example = `${kind.usual}host:${kind.port}`;
   const trimmed = text.trim();
   if (!trimmed.includes("://")) return { problem: `a URL needs a scheme; write ${example}` };
@@ -166,7 +166,11 @@ function parseServerUrl(text: string, kind: UrlKind): Parsed<GatewayUrl> {
   return withCredentials(url, scheme, port);
 }
 
-function withCredentials(url: URL, scheme: GatewayUrl["scheme"], port: number): Parsed<GatewayUrl> {
+function withCredentials(
+  url: URL,
+  scheme: WrittenGatewayUrl["scheme"],
+  port: number,
+): Parsed<WrittenGatewayUrl> {
   const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
   if (url.username === "" && url.password === "") {
     return { value: { scheme, host, port, user: null, password: null } };

@@ -15,7 +15,7 @@ import {
   type ValueKind,
 } from "./schema.ts";
 import type {
-  Environment,
+  EnvironmentVariables,
   FileText,
   OpenedScalar,
   OpenedValue,
@@ -34,7 +34,7 @@ export class SettingsReader {
 
   constructor(
     private readonly places: Places,
-    private readonly environment: Environment,
+    private readonly environment: EnvironmentVariables,
     private readonly readFile: (file: string) => FileText,
   ) {}
 

@@ -32,7 +32,7 @@ export interface WrittenEntry {
   readonly value: WrittenValue;
 }
 
-export type Environment = Readonly<Record<string, string | undefined>>;
+export type EnvironmentVariables = Readonly<Record<string, string | undefined>>;
 
 /** The text of a file, or why it cannot be read. */
 export type FileText = { readonly text: string } | { readonly problem: string };

@@ -17,7 +17,13 @@ import {
 } from "yaml";
 import type { FilePlace, Path, Places } from "../finding.ts";
 import { accepts, type ValueKind } from "./schema.ts";
-import type { Environment, OpenedScalar, OpenedValue, WrittenEntry, WrittenValue } from "./written.ts";
+import type {
+  EnvironmentVariables,
+  OpenedScalar,
+  OpenedValue,
+  WrittenEntry,
+  WrittenValue,
+} from "./written.ts";
 
 /** Maximum number of values that YAML aliases may add, so that a small file cannot expand to gigabytes. */
 const ALIASED_VALUES_MAX = 10_000;
@@ -28,7 +34,11 @@ const SYNTAX_FINDINGS_MAX = 10;
 const NO_VALUE: OpenedScalar = { is: "scalar", value: null, source: "", origin: null };
 
 /** Parses the text of a configuration. Returns null if it is not YAML; `places` then has the findings. */
-export function writtenYaml(text: string, places: Places, environment: Environment): WrittenValue | null {
+export function writtenYaml(
+  text: string,
+  places: Places,
+  environment: EnvironmentVariables,
+): WrittenValue | null {
   try {
     return new YamlFile(text, places, environment).root();
   } catch (error) {
@@ -48,7 +58,7 @@ class YamlFile {
   constructor(
     text: string,
     private readonly places: Places,
-    private readonly environment: Environment,
+    private readonly environment: EnvironmentVariables,
   ) {
     this.#document = parseDocument(text, {
       lineCounter: this.#lines,
@@ -176,7 +186,7 @@ function isVariable(text: string): boolean {
 export function valueOfVariable(
   name: string,
   kind: ValueKind,
-  environment: Environment,
+  environment: EnvironmentVariables,
 ): { readonly value: unknown } | null {
   const text = Object.hasOwn(environment, name) ? environment[name] : undefined;
   if (text === undefined) return null;

@@ -2,7 +2,7 @@
 // 2.15, events.go, server.go.
 
 import type { Core } from "../../server/core.ts";
-import type { Control } from "../../server/options.ts";
+import type { ServerCommands } from "../../server/options.ts";
 import { clientInfoLine } from "../../sessions/client/info.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -44,7 +44,7 @@ export class Commands {
     if (why !== null) throw new RequestError(500, why);
   }
 
-  #control(): Control {
+  #control(): ServerCommands {
     const { control } = this.core.world;
     if (control === undefined) throw new RequestError(500, "not available here");
     return control;

@@ -15,10 +15,10 @@ import type { Link } from "../link.ts";
 import type { SecureSocket, TlsContext } from "./context.ts";
 import { HANDSHAKE_RECORD, MemoryTls } from "./memory-tls.ts";
 import type { ListenerTls } from "./settings.ts";
-import { type Handshake, startTls } from "./start-tls.ts";
+import { startTls, type TlsHandshake } from "./start-tls.ts";
 
 /** What the listener does with one connection. */
-export interface Accepting extends Pick<Handshake, "failed"> {
+export interface Accepting extends Pick<TlsHandshake, "failed"> {
   /** As in Handshake. */
   readonly explainsRefusal: boolean;
   /** Begins the session, whose first output is INFO. */
@@ -49,7 +49,7 @@ export class TlsAcceptor {
     this.accepting.begin(CLEAR);
   }
 
-  #handshake(): Handshake {
+  #handshake(): TlsHandshake {
     const { context, accepting } = this;
     return {
       context,

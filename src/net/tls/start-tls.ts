@@ -9,7 +9,7 @@ import { socketHandlers } from "../socket-handlers.ts";
 import type { ServerNames, TlsContext } from "./context.ts";
 
 /** Parameters of one handshake, and its result: either done or failed is called, once. */
-export interface Handshake {
+export interface TlsHandshake {
   readonly context: TlsContext;
   /** The names for verifying the server that we dialed; null: we are the server. */
   readonly names: ServerNames | null;
@@ -31,7 +31,7 @@ export interface Handshake {
 export function startTls(
   driver: Driver,
   socket: Socket<Link>,
-  handshake: Handshake,
+  handshake: TlsHandshake,
 ): { raw: Socket<Link>; secure: Socket<Link> } | undefined {
   const { context, names, timeoutMillis = context.timeoutMillis } = handshake;
   const isServer = names === null;

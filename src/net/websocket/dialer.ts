@@ -7,14 +7,14 @@ import type { Driver } from "../driver.ts";
 import type { LeafDialTls } from "../leaf-dialer.ts";
 import { Link } from "../link.ts";
 import { basicAuthorization, proxyAddress } from "../proxy.ts";
-import type { LeafDialRequest } from "../server-core.ts";
+import type { LeafDialTarget } from "../server-core.ts";
 import { DialedWebSocket } from "./transport.ts";
 
 /** The prefix of Bun's error messages. */
 const PREAMBLE = /^WebSocket connection to '[^']*' failed: /;
 
 /** Reports the result to the core by leafDialed or leafDialFailed, once. */
-export function dialWebSocket(driver: Driver, request: LeafDialRequest, tls: LeafDialTls): void {
+export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: LeafDialTls): void {
   const { core, clock } = driver;
   const { options } = request.remote;
   const { url } = request;

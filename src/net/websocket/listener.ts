@@ -14,10 +14,10 @@ import type { TlsContext } from "../tls/context.ts";
 import type { ListenerTls } from "../tls/settings.ts";
 import { FrameReader } from "./frames.ts";
 import {
+  type HttpRefusal,
   isLeafRequest,
   type OriginRules,
   offersDeflate,
-  type Refusal,
   readRequest,
   refusalOf,
 } from "./request.ts";
@@ -58,7 +58,7 @@ const STATUS_TEXT: Record<number, string> = {
   431: "Request Header Fields Too Large",
 };
 
-const NO_LEAFS: Refusal = { status: 404, why: "leaf nodes are not accepted on this port" };
+const NO_LEAFS: HttpRefusal = { status: 404, why: "leaf nodes are not accepted on this port" };
 
 export class WebSocketListener extends Listener {
   /** Opens the listener. Throws an Error with the address, the cause and the system's code. */
@@ -203,7 +203,7 @@ class WebSocketLink extends Link {
     this.driver.bind(this, session);
   }
 
-  #refuse({ status, why }: Refusal): void {
+  #refuse({ status, why }: HttpRefusal): void {
     const { ip, port } = this.#address;
     this.driver.core.world.log.error(`${ip}:${port} - websocket handshake error: ${why}`);
     this.#respond(status);

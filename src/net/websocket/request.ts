@@ -10,7 +10,7 @@ export interface OriginRules {
   readonly allowedOrigins: readonly string[];
 }
 
-export interface Refusal {
+export interface HttpRefusal {
   readonly status: number;
   /** For the log; the client gets only the status. */
   readonly why: string;
@@ -41,9 +41,9 @@ export function offersDeflate({ headers }: Request): boolean {
 }
 
 /** null: the request may become a WebSocket. */
-export function refusalOf(request: Request, rules: OriginRules): Refusal | null {
+export function refusalOf(request: Request, rules: OriginRules): HttpRefusal | null {
   const { headers } = request;
-  const wrong = (status: number, why: string): Refusal => ({ status, why });
+  const wrong = (status: number, why: string): HttpRefusal => ({ status, why });
   const names = (header: string, token: string): boolean =>
     (headers.get(header) ?? "")
       .toLowerCase()

@@ -53,7 +53,7 @@ export function isTraced({ buf, payloadFrom, headerBytes }: Frame): boolean {
 }
 
 /** A target of the message, with the error if it was not delivered. */
-export interface Egress {
+export interface TracedEgress {
   readonly session: Session;
   readonly name: string;
   /** "" except for servers that report their own part. */
@@ -126,7 +126,7 @@ export class Trace {
     this.#events.push({ type: "sm", to: subject });
   }
 
-  left({ session, name, hop, account, subject, queue, error }: Egress): void {
+  left({ session, name, hop, account, subject, queue, error }: TracedEgress): void {
     this.#events.push({
       type: "eg",
       kind: KINDS[session.kind],

@@ -3,7 +3,7 @@
 // lanes, from which urgent messages and protocol lines are sent first: a PONG that waits behind a long
 // backlog comes too late, and the peer closes the connection as stale.
 
-import type { Arena, Block } from "../../lib/arena.ts";
+import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LaneQueue } from "./lanes/lane-queue.ts";
@@ -37,7 +37,7 @@ export class DirtyList {
   readonly list: Egress[] = [];
 }
 
-export class Egress implements Block {
+export class Egress implements ArenaBlock {
   /** The open block: buf[from, to) is to be sent, and there is room up to `limit`. Writers advance
    *  `to`. */
   buf: Uint8Array = NOTHING;
@@ -48,7 +48,7 @@ export class Egress implements Block {
 
   /** Bytes in closed blocks. */
   #sealedBytes = 0;
-  readonly #sealed: Block[] = [];
+  readonly #sealed: ArenaBlock[] = [];
   /** The first closed block must stay as it is: the transport may have taken a part of it. */
   #isFirstFixed = false;
   /** Bytes behind those that the transport has taken, which it must be offered again. */
@@ -75,7 +75,7 @@ export class Egress implements Block {
 
   #encoder: Encoder | null = null;
   /** Encoded blocks, if there is an encoder. */
-  readonly #encoded: Block[] = [];
+  readonly #encoded: ArenaBlock[] = [];
   /** The size of `#encoded` before encoding. */
   #encodedOf = 0;
 
@@ -185,7 +185,7 @@ export class Egress implements Block {
 
   /** Returns the next bytes for the transport; null if there are none. `isReady`: the transport would take
    *  some. Otherwise nothing is taken from the lanes, where more urgent messages may still come. */
-  head(isReady = true): Block | null {
+  head(isReady = true): ArenaBlock | null {
     if (this.lanes !== null) this.#useLanes(this.lanes, isReady);
     if (this.#encoder !== null) return this.#encodedHead(this.#encoder);
     const sealed = this.#sealed[0];
@@ -286,7 +286,7 @@ export class Egress implements Block {
   }
 
   /** Cuts the first block behind the bytes that the transport may have begun to send. */
-  #fixFirst(lanes: LaneQueue, first: Block): void {
+  #fixFirst(lanes: LaneQueue, first: ArenaBlock): void {
     if (this.#isFirstFixed) return;
     const end = lanes.lineFrom(
       first.buf,
@@ -311,14 +311,14 @@ export class Egress implements Block {
   }
 
   /** Removes the first closed block. */
-  #unseal(): Block {
+  #unseal(): ArenaBlock {
     this.#isFirstFixed = false;
     return this.#sealed.shift()!;
   }
 
   /** Encodes the next block when the previous one is sent: the open block grows meanwhile, larger pieces
    *  compress better, and protocol lines can still overtake what is not encoded. */
-  #encodedHead(encoder: Encoder): Block | null {
+  #encodedHead(encoder: Encoder): ArenaBlock | null {
     const waiting = this.#encoded[0];
     if (waiting !== undefined) return waiting;
     if (this.#sealed.length === 0) {
@@ -327,7 +327,7 @@ export class Egress implements Block {
     }
     const block = this.#sealed[0]!;
     const bytes = Math.min(block.to - block.from, encoder.pieceBytes);
-    const out: Block = { buf: NOTHING, base: -1, from: 0, to: 0, limit: 0 };
+    const out: ArenaBlock = { buf: NOTHING, base: -1, from: 0, to: 0, limit: 0 };
     const most = encoder.maxBytes(bytes);
     this.arena.acquire(out, most, most);
     out.to = encoder.encode(block.buf, block.from, block.from + bytes, out.buf, out.from);
@@ -368,6 +368,6 @@ export class Egress implements Block {
 }
 
 /** Where the first line of a block begins. */
-function startOf({ base }: Block): number {
+function startOf({ base }: ArenaBlock): number {
   return Math.max(base, 0);
 }

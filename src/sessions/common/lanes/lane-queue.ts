@@ -10,7 +10,7 @@ import { Lane } from "./lane.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
 import { Stalls } from "./stalls.ts";
-import { type Backlog, Sender, Turns } from "./turns.ts";
+import { type Backlog, LaneSender, Turns } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
@@ -34,7 +34,7 @@ interface Account {
   /** The lanes that its messages may belong to, in the order of the configuration. */
   readonly lanes: readonly Lane[];
   readonly backlogs: Map<Lane, Backlog>;
-  readonly senders: Map<Turns, Sender>;
+  readonly senders: Map<Turns, LaneSender>;
 }
 
 export class LaneQueue {
@@ -181,7 +181,7 @@ export class LaneQueue {
 
   #newBacklog({ name, backlogs, senders }: Account, lane: Lane): Backlog {
     const turns = this.#turns.find(({ priority }) => priority === lane.options.priority)!;
-    const sender = senders.get(turns) ?? new Sender(name, this.#weights.get(name) ?? 1, turns);
+    const sender = senders.get(turns) ?? new LaneSender(name, this.#weights.get(name) ?? 1, turns);
     senders.set(turns, sender);
     const backlog = { lane, sender, messages: new WaitingMessages(), isOverloaded: false, loss: null };
     backlogs.set(lane, backlog);

@@ -11,7 +11,7 @@ const TURN_BYTES = 4 * 1024;
 /** The messages of one account in one lane. */
 export interface Backlog {
   readonly lane: Lane;
-  readonly sender: Sender;
+  readonly sender: LaneSender;
   readonly messages: WaitingMessages;
   /** A message waited for too long, and since then the backlog was never empty. */
   isOverloaded: boolean;
@@ -20,7 +20,7 @@ export interface Backlog {
 }
 
 /** An account among those with messages of one priority. */
-export class Sender {
+export class LaneSender {
   /** What it may still send in its turn. Less than 0 after a message that was larger than the rest. */
   allowance = 0;
   /** The round in which its last message was sent. */
@@ -59,7 +59,7 @@ export class Sender {
 
 /** All accounts with waiting messages of one priority. */
 export class Turns {
-  readonly #senders: Sender[] = [];
+  readonly #senders: LaneSender[] = [];
   #at = 0;
   /** How often all of them had their turn. */
   #round = 0;
@@ -71,7 +71,7 @@ export class Turns {
   }
 
   /** The account whose turn it is. There must be one. */
-  get current(): Sender {
+  get current(): LaneSender {
     for (;;) {
       if (this.#at >= this.#senders.length) {
         this.#at = 0;
@@ -86,13 +86,13 @@ export class Turns {
 
   /** What the account sent beyond its turns still counts, or one that sends a large message after the other,
    *  and never has two waiting, would get nearly everything. */
-  join(sender: Sender): void {
+  join(sender: LaneSender): void {
     const earned = (this.#round - sender.leftIn) * TURN_BYTES * sender.weight;
     sender.allowance = Math.min(0, sender.allowance + earned);
     this.#senders.push(sender);
   }
 
-  leave(sender: Sender): void {
+  leave(sender: LaneSender): void {
     sender.leftIn = this.#round;
     const at = this.#senders.indexOf(sender);
     this.#senders.splice(at, 1);
