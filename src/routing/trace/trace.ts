@@ -6,7 +6,7 @@ import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { headerLines } from "../../protocol/headers.ts";
-import { mappedPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -53,7 +53,7 @@ export function isTraced({ buf, payloadFrom, headerBytes }: Frame): boolean {
 }
 
 /** A target of the message, with the error if it was not delivered. */
-export interface Egress {
+export interface TracedEgress {
   readonly session: Session;
   readonly name: string;
   /** "" except for servers that report their own part. */
@@ -106,8 +106,8 @@ export class Trace {
   get isValid(): boolean {
     const bytes = bytesOf(this.destination);
     const { length } = bytes;
-    const isMapped = mappedPrefixBytes(bytes, 0, length) > 0;
-    return !isMapped && isValidSubject(bytes, 0, length) && isLiteral(bytes, 0, length);
+    const hasPrefix = routingPrefixBytes(bytes, 0, length) > 0;
+    return !hasPrefix && isValidSubject(bytes, 0, length) && isLiteral(bytes, 0, length);
   }
 
   /** Another server disabled the trace. */
@@ -126,7 +126,7 @@ export class Trace {
     this.#events.push({ type: "sm", to: subject });
   }
 
-  left({ session, name, hop, account, subject, queue, error }: Egress): void {
+  left({ session, name, hop, account, subject, queue, error }: TracedEgress): void {
     this.#events.push({
       type: "eg",
       kind: KINDS[session.kind],

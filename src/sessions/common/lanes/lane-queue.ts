@@ -4,13 +4,13 @@
 
 import type { Millis } from "../../../lib/clock.ts";
 import type { NameTable } from "../../../lib/intern.ts";
-import { mappedPrefixBytes } from "../../../protocol/subject/reserved.ts";
+import { routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
 import { Count, makeCounters } from "../counters.ts";
 import { Lane } from "./lane.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
 import { Stalls } from "./stalls.ts";
-import { type Backlog, Sender, Turns } from "./turns.ts";
+import { type Backlog, LaneSender, Turns } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
@@ -34,7 +34,7 @@ interface Account {
   /** The lanes that its messages may belong to, in the order of the configuration. */
   readonly lanes: readonly Lane[];
   readonly backlogs: Map<Lane, Backlog>;
-  readonly senders: Map<Turns, Sender>;
+  readonly senders: Map<Turns, LaneSender>;
 }
 
 export class LaneQueue {
@@ -164,7 +164,7 @@ export class LaneQueue {
   /** Replies are recognised by their own subject, without the prefix that routes them. */
   #laneOf({ lanes }: Account, buf: Uint8Array): Lane {
     const { subjectFrom, subjectTo } = this.#line;
-    const from = subjectFrom + mappedPrefixBytes(buf, subjectFrom, subjectTo);
+    const from = subjectFrom + routingPrefixBytes(buf, subjectFrom, subjectTo);
     let at = 0;
     while (!lanes[at]!.takesSubject(buf, from, subjectTo)) at++;
     return lanes[at]!;
@@ -181,7 +181,7 @@ export class LaneQueue {
 
   #newBacklog({ name, backlogs, senders }: Account, lane: Lane): Backlog {
     const turns = this.#turns.find(({ priority }) => priority === lane.options.priority)!;
-    const sender = senders.get(turns) ?? new Sender(name, this.#weights.get(name) ?? 1, turns);
+    const sender = senders.get(turns) ?? new LaneSender(name, this.#weights.get(name) ?? 1, turns);
     senders.set(turns, sender);
     const backlog = { lane, sender, messages: new WaitingMessages(), isOverloaded: false, loss: null };
     backlogs.set(lane, backlog);
