@@ -57,16 +57,19 @@ export class ReachedRegions {
     return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, MARKED_REGIONS_MAX).map(hash6);
   }
 
-  /** The other configured regions. One is reached if one of its gateways is connected in both directions. */
+  /** The other configured regions. One is reached if its gateways are connected in both directions, or at
+   *  least one that wants messages: a connection to its standby is not enough. */
   get configured(): Pick<Reach, "reaches" | "lacks"> {
-    const { options, outbounds, inbounds } = this.gateways;
+    const { options, outbounds, inbounds, remotes } = this.gateways;
     const since = this.core.now() - UNREACHABLE_MILLIS;
     const accepted = [...inbounds].filter(({ ready, awaySince }) => ready && awaySince > since);
-    const reached = outbounds
-      .filter(
-        (one) =>
-          one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway),
-      )
+    const connected = outbounds.filter(
+      (one) => one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway),
+    );
+    const missing = [...remotes.all.keys()].filter((name) => connected.every((one) => one.gateway !== name));
+    const incomplete = new Set(missing.map(regionOf));
+    const reached = connected
+      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.#wantsMessages(one))
       .map(({ gateway }) => regionOf(gateway));
     const regions = new Set(options.remotes.map(({ name }) => regionOf(name)));
     regions.delete(regionOf(options.identity.gateway));
@@ -74,6 +77,12 @@ export class ReachedRegions {
       reaches: [...regions].filter((name) => reached.includes(name)),
       lacks: [...regions].filter((name) => !reached.includes(name)),
     };
+  }
+
+  /** A standby has interest only in the system account. */
+  #wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
+    const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.users.system) ?? {};
+    return interestCount > plainRows + queueRows;
   }
 
   /** Each server of this cluster dials every region. */
