@@ -14,9 +14,9 @@ import {
   DEFER_MILLIS,
   DOUBT_MILLIS,
   LACK_MILLIS,
-  OVERSLEPT_MILLIS,
   PATIENCE_MILLIS,
   QUESTIONS,
+  REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
 } from "./times.ts";
 
@@ -202,8 +202,9 @@ export class Election {
       return hasAsked || heard.length >= Math.max(1, partnerCount, this.partners.size) ? this.cause : null;
     }
     const said = leader.carries ? null : leader.heard(now);
-    // A leader that was outranked follows a server that we may not have heard yet.
-    if (said?.cause === "conflict") return hasAsked ? "silent" : null;
+    // It stands by for a third server, which we may not have heard yet.
+    const follows = this.role === "joining" ? said?.cause === "conflict" : said?.role === "standby";
+    if (follows) return hasAsked ? "silent" : null;
     if (said !== null) return said.cause === "start" ? "gone" : said.cause;
     if (!leader.isLinked && isMarkGone(leader.name)) return "gone";
     return hasAsked && this.#silentMillis >= PATIENCE_MILLIS ? "silent" : null;
@@ -222,7 +223,8 @@ export class Election {
     const { now, reach, isCarrying } = seen;
     if (!this.hasCompany(Math.max(this.#carriedAt, this.since))) return null;
     // What has waited in its sockets would arrive behind what the next server has carried.
-    if (now - this.#steppedAt >= OVERSLEPT_MILLIS) return "silent";
+    const isCutOff = reach.accounts === 0 && now - this.#signAt >= REPLACEABLE_MILLIS;
+    if (isCutOff || now - this.#steppedAt >= REPLACEABLE_MILLIS) return "silent";
     if (this.#hasLacked && (reach.accounts === 0 || reach.reaches.length === 0)) return "lacks";
     // Rule 6: after all connections were lost, a new one carries only if all partners say that they do not.
     const isBack = !isCarrying && reach.accounts > 0 && this.#carriedAt >= this.since;

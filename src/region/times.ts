@@ -18,8 +18,8 @@ export const QUESTIONS = 5;
 /** If more time passes between two steps, this process slept for the rest. */
 export const STEP_MILLIS_MAX: Millis = 300;
 
-/** After a sleep of this length, a standby may have taken over: its last beat was not quite new. */
-export const OVERSLEPT_MILLIS: Millis = 1_600;
+/** After a sleep or a cut of this length, a standby may take over: the last beat was not quite new. */
+export const REPLACEABLE_MILLIS: Millis = 1_600;
 
 /** How long the active server may lack what a standby has. */
 export const LACK_MILLIS: Millis = 1_000;

@@ -31,6 +31,8 @@ interface WatchedHub {
   /** Since when the mark of another active server is there. */
   rivalSince: Millis;
   withholdsUntil: Millis;
+  /** Monitoring shows it as a standby. */
+  standsBy: boolean;
 }
 
 export class RegionHubs {
@@ -48,8 +50,7 @@ export class RegionHubs {
   add(session: HubSession, now: Millis): void {
     const probe = { probedAt: now, waitedMillis: 0, quietMillis: 0, round: 0 };
     const fence = { fencedTerm: 0, rivalSince: NEVER, withholdsUntil: 0 };
-    this.#hubs.set(session, { session, marks: session.marks!, ...probe, ...fence });
-    if (this.election.role !== "active") session.host.remotes.standsBy(session, "", now);
+    this.#hubs.set(session, { session, marks: session.marks!, ...probe, ...fence, standsBy: false });
     this.changed();
   }
 
@@ -114,6 +115,26 @@ export class RegionHubs {
     this.election.onAsked();
   }
 
+  standBy(now: Millis): void {
+    for (const hub of this.#all) {
+      if (!hub.standsBy) hub.session.host.remotes.standsBy(hub.session, "", now);
+      hub.standsBy = true;
+    }
+  }
+
+  /** The interest of another active server comes right behind its mark, before the next step. */
+  markAdded(session: HubSession, now: Millis): void {
+    const hub = this.#hubs.get(session);
+    if (hub === undefined || this.election.role !== "active") return;
+    if (this.#rivalsAt(hub, now).some(isCredible)) this.#withhold(hub, now + FORGET_MILLIS, now);
+  }
+
+  #withhold(hub: WatchedHub, until: Millis, now: Millis): void {
+    const { session } = hub;
+    hub.withholdsUntil = until;
+    session.withhold(now < hub.withholdsUntil);
+  }
+
   /** For the active server: each connection carries as soon as its fence is done. */
   carry(now: Millis): void {
     const { term } = this.election;
@@ -125,8 +146,11 @@ export class RegionHubs {
       else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
       if (!session.ready && (hub.fencedTerm !== term || this.sidecar.isFencing(session))) continue;
       const takesOver = !session.ready && (this.election.replaced !== null || marks.hasMet);
-      if (takesOver || rivals.some(isCredible)) hub.withholdsUntil = now + FORGET_MILLIS;
-      session.withhold(now < hub.withholdsUntil);
+      this.#withhold(
+        hub,
+        takesOver || rivals.some(isCredible) ? now + FORGET_MILLIS : hub.withholdsUntil,
+        now,
+      );
       if (marks.term !== term) marks.show(term);
       if (!session.ready) session.carry(now);
     }

@@ -92,6 +92,7 @@ export class Region {
     if (event !== null) this.#roleChanged(before, event, now);
     const { role, leader } = election;
     if (role === "active") hubs.carry(now);
+    if (role === "standby") hubs.standBy(now);
     // The hand-over to this server ends before the next one begins.
     if (role === "leaving" && !this.#isSharing) this.#beginHandOver("leaving", this.#newGroup(), now);
     hubs.probe(now);

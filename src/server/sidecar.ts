@@ -71,6 +71,7 @@ export class Sidecar implements SidecarHost {
     if (subject.startsWith(OLD_MARK_PREFIX)) return this.strangers.onOldMark(session, subject, isThere);
     if (!isThere) return session.marks!.remove(subject) ? region?.stepSoon() : undefined;
     const sign = session.marks!.add(subject, now);
+    region?.hubs.markAdded(session, now);
     if (sign === null) return;
     if (this.isPartner(sign.gateway)) region?.onSign(sign, now);
     else if (sign.mark.term !== null) this.strangers.review(session, now);
