@@ -1,0 +1,233 @@
+// The transitions of the election and its rules, one at a time. The simulation tries them all together.
+
+import { describe, expect, test } from "bun:test";
+import { complete, start } from "../support/test-server.ts";
+import { interestIn, markOf, marksIn, Scene } from "./scene.ts";
+
+const FENCE = "two A/2(y)";
+const INTEREST = ["LS+ jobs q 1", "LS+ there"];
+
+describe("a server that starts", () => {
+  test("asks at the cluster for about a second before it carries alone", () => {
+    const scene = new Scene().pass(600);
+    expect([scene.role, interestIn(scene.hub.received())]).toEqual(["listening", []]);
+    expect([scene.pass(500).role, interestIn(scene.hub.received())]).toEqual(["active", INTEREST]);
+    expect(scene.server.logged('"A/1" is active: no other server was')).toHaveLength(1);
+  });
+
+  test("is active at once if its partner is not, and then changes nothing at the cluster", () => {
+    const scene = Scene.active().forget();
+    expect([scene.role, scene.pass(5_000).hub.received(), scene.logins()]).toEqual(["active", [], []]);
+  });
+
+  test("waits three seconds at most for a partner with a smaller name", () => {
+    const scene = new Scene("A/3").meet({ role: "listening" });
+    expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["listening", "active"]);
+  });
+
+  test("stands by for a server that it finds only at the cluster, and warns", () => {
+    const scene = new Scene();
+    scene.answers = (answers) => markOf({ answers });
+    expect(scene.pass(10_000).region.status).toMatchObject({ role: "standby", active: "A/2" });
+    expect(scene.server.logged('No gateway connection to "A/2"')).toHaveLength(1);
+  });
+});
+
+describe("a standby", () => {
+  test("passes on neither interest nor messages, and refuses clients and leaf nodes", () => {
+    const { hub, fromRegion, toRegion, server } = Scene.standby();
+    expect(interestIn([...hub.received(), ...fromRegion.received()])).toEqual([]);
+    fromRegion.send("RMSG $G here 1", "a");
+    hub.send("LMSG there 1", "b");
+    expect([hub.received(), toRegion.received()]).toEqual([[], []]);
+    for (const peer of [server.rawClient(), server.rawLeaf()])
+      expect(peer.received().at(-1)).toBe(`-ERR 'Standby: "A/2" is active'`);
+  });
+
+  test("takes over without a login when link and mark are gone, with the interest as it is then", () => {
+    const scene = Scene.standby([markOf(), "old", "work g 2"]);
+    scene.hub.send("LS- old", "LS+ new", `LS- ${markOf()}`);
+    expect(scene.pass(500).role).toBe("standby");
+    scene.link!.disconnect();
+    scene.server.wait(1);
+    expect([interestIn(scene.hub.received()), scene.logins()]).toEqual([INTEREST, []]);
+    expect(interestIn(scene.fromRegion.received())).toEqual(["RS+ $G here", "RS+ $G new", "RS+ $G work g 1"]);
+    expect(scene.region.status.changes).toEqual({ gone: 1 });
+  });
+
+  test.each([
+    ["shows", [markOf()]],
+    ["hides", []],
+  ])("rules 1 and 7: fences after 2 s of silence, and then carries, if the hub %s marks", (_, listed) => {
+    const scene = Scene.standby(listed);
+    scene.says = null;
+    expect([scene.pass(1_750).role, scene.pass(350).role]).toEqual(["standby", "active"]);
+    expect([interestIn(scene.hub.received()), scene.logins()]).toEqual([[], [FENCE]]);
+    expect(interestIn(scene.pass(50).hub.received())).toEqual(INTEREST);
+    // If the mark stays, a client holds it.
+    expect(scene.pass(5_000).logins()).toEqual([]);
+    expect(scene.server.logged('"A/1" is active, no longer "A/2": it does not respond')).toHaveLength(1);
+  });
+
+  test.each([
+    ["standby", undefined],
+    ["active", "another key"],
+  ])("rules 2 and 8: without beats, only a proved answer keeps it waiting (%s)", (role, key) => {
+    const scene = Scene.standby();
+    scene.link!.disconnect();
+    scene.answers = (answers) => markOf({ answers }, key);
+    expect(scene.pass(5_000).role).toBe(role);
+  });
+
+  test("rule 4: has its whole patience after it slept", () => {
+    const scene = Scene.standby();
+    scene.says = null;
+    scene.server.now += 5_000;
+    expect([scene.pass(1_400).role, scene.pass(600).role]).toEqual(["standby", "active"]);
+  });
+
+  test("rule 5: asks again after the cluster did not answer", () => {
+    const scene = Scene.standby();
+    scene.says = null;
+    scene.hub.readableBytes = 0;
+    scene.pass(4_000).hub.resumeReading();
+    expect([scene.pass(400).role, scene.pass(800).role]).toEqual(["standby", "active"]);
+  });
+
+  test("rule 11: tells regions of loop subjects and other domains a second after it took over", () => {
+    const scene = Scene.standby([markOf(), "$LDS.a", "$LDS.b", "$JS.west.API.INFO", "$JS.east.API.INFO"]);
+    scene.forget().hub.send(`LS- ${markOf()}`);
+    scene.link!.disconnect();
+    expect(scene.pass(900).fromRegion.received()).toEqual(["RS+ $G here", "RS+ $G $JS.east.API.INFO"]);
+    scene.hub.send("LS- $LDS.b", "LS- $JS.west.API.INFO");
+    expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G $LDS.a"]);
+  });
+
+  test("warns if the cluster hides the marks, or has lost them", () => {
+    const [hidden, lost] = [Scene.standby([]), Scene.standby()];
+    lost.hub.send(`LS- ${markOf()}`);
+    expect(hidden.pass(4_000).region.status).toMatchObject({ role: "standby", marks: "hidden" });
+    expect(lost.pass(4_000).region.status).toMatchObject({ role: "standby", marks: "lost" });
+    expect(hidden.server.logged("warn", "isolate_leafnode_interest")).toHaveLength(1);
+  });
+});
+
+describe("the active server", () => {
+  test("answers a question before it removes its earlier mark", () => {
+    const { hub } = Scene.active().forget();
+    hub.send(`LS+ ${markOf({ term: null, nonce: "asked" })}`);
+    const lines = hub.received();
+    expect([lines.map((line) => line.slice(0, 3)), marksIn(lines)[0]?.answers]).toEqual([
+      ["LS+", "LS-"],
+      "asked",
+    ]);
+  });
+
+  test("leaves for a later term, and drops and counts what waits for a region", () => {
+    const scene = Scene.active();
+    const client = scene.server.client();
+    scene.says = { role: "active", term: 1 };
+    expect(scene.pass(200).role).toBe("active");
+    scene.toRegion.readableBytes = 0;
+    scene.hub.send("LMSG there 1", "a");
+    scene.says = { role: "active", term: 2 };
+    expect([scene.pass(100).role, scene.server.dropped]).toEqual(["standby", 1]);
+    expect([scene.hub.ended, scene.toRegion.ended, client.ended]).toEqual(["Standby", "Standby", "Standby"]);
+    expect(scene.logins()).toEqual(["one A/1(x)"]);
+  });
+
+  test("stops carrying when it wakes, unless it is alone", () => {
+    const scenes = [Scene.active(), new Scene().pass(1_200)];
+    for (const { server } of scenes) {
+      server.now += 1_700;
+      server.wait(0);
+    }
+    expect(scenes.map(({ hub }) => hub.ended)).toEqual(["Standby", null]);
+  });
+
+  test("stops carrying without a network before its standby loses patience", () => {
+    const scene = Scene.active();
+    scene.says = null;
+    scene.hub.readableBytes = 0;
+    expect([scene.pass(1_400).role, scene.pass(300).role]).toEqual(["active", "listening"]);
+  });
+
+  test("rule 3: ignores a beat that was on its way for seconds", () => {
+    const scene = Scene.active();
+    const echo = scene.beat!.time;
+    scene.says = null;
+    scene.pass(3_000).says = { role: "active", term: 2, echo };
+    expect(scene.pass(200).role).toBe("active");
+  });
+
+  test.each([
+    [0, true],
+    [1_200, false],
+    [9_000, true],
+  ])("rule 6: after %d ms without a beat, a new connection carries at once: %p", (millis, carries) => {
+    const scene = Scene.active();
+    scene.says = null;
+    scene.pass(millis).hub.disconnect();
+    const { session } = scene.pass(150).accept();
+    scene.pass(100);
+    expect(session.ready).toBe(carries);
+  });
+
+  test("rule 8: fences the author of an answer without a proof, and stays", () => {
+    const scene = new Scene().pass(1_200).forget();
+    scene.answers = (answers) => markOf({ term: 9, answers });
+    scene.hub.send(`LS+ ${markOf({ term: 9 })}`);
+    expect([scene.pass(100).role, scene.logins()]).toEqual(["active", [FENCE]]);
+  });
+
+  test("keeps few of the marks that a client invents, and does not fence its standby for them", () => {
+    const scene = Scene.active().forget();
+    for (let i = 0; i < 200; i++) scene.hub.send(`LS+ ${markOf({ term: 9, nonce: `n${i}` }, "guess")}`);
+    expect([scene.pass(3_000).role, scene.logins(), scene.fromRegion.received()]).toEqual(["active", [], []]);
+    expect([...scene.server.core.sidecar.sessions][0]!.marks!.claims).toHaveLength(32);
+  });
+
+  test("rule 9: stays if only its standby has configured a region or an account", () => {
+    const scene = Scene.active();
+    scene.says = { reaches: ["B", "C"], accounts: 2 };
+    expect(scene.pass(2_000).role).toBe("active");
+  });
+
+  test("stops after a second if only its standby reaches the last region", () => {
+    const scene = Scene.active();
+    scene.fromRegion.disconnect();
+    expect([scene.pass(900).role, scene.pass(300).role, scene.beat?.cause]).toEqual([
+      "active",
+      "listening",
+      "lacks",
+    ]);
+  });
+
+  test("lacks a region of which it reaches only a standby", () => {
+    const scene = Scene.active();
+    scene.server.inbound("B/2");
+    const other = scene.server.outbound("B/2");
+    other.send(start("B/2", "$G"), complete("B/2", "$G"));
+    scene.fromRegion.disconnect();
+    expect(scene.pass(100).beat?.lacks).toEqual(["B"]);
+    other.send("RS+ $G there");
+    expect(scene.pass(100).beat?.lacks).toEqual([]);
+  });
+
+  test("rule 10: exchanges neither interest nor messages with its partner", () => {
+    const { link, hub } = Scene.active().forget();
+    hub.send("LS+ more");
+    link!.send("RMSG $G here 1", "a");
+    expect([interestIn(link!.received()), hub.received()]).toEqual([[], []]);
+  });
+
+  test("closes a partner's connection for an invalid beat, and ignores beats of other regions", () => {
+    const scene = Scene.active();
+    scene.says = { term: -1 };
+    expect(scene.pass(50).link!.ended).toBe("Protocol Violation");
+    expect(scene.server.logged('the beat of "A/2" has an invalid "term"')).toHaveLength(1);
+    scene.link = scene.fromRegion;
+    scene.says = { role: "active", term: 9 };
+    expect([scene.pass(200).role, scene.link.ended]).toEqual(["active", null]);
+  });
+});

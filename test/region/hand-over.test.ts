@@ -1,0 +1,76 @@
+// The two sides of an orderly hand-over, line by line. Tests with nats-servers show that it loses nothing.
+
+import { expect, test } from "bun:test";
+import { interestIn, markOf, Scene } from "./scene.ts";
+
+/** A server that waits for its heir to join. */
+function leaving(scene = Scene.active()) {
+  expect(scene.forget().region.yield("yield", scene.server.now)).toBeNull();
+  return { scene, group: scene.pass(500).beat!.group };
+}
+
+test("the leaving server carries only what names the group, and leaves when its heir has joined", () => {
+  const { scene, group } = leaving();
+  const { hub, fromRegion, toRegion } = scene;
+  const shared = [`LS+ jobs ${group} 1`, `LS+ there ${group} 1`];
+  expect(interestIn(hub.received())).toEqual([...shared, "LS- jobs q", "LS- there"]);
+  expect(interestIn(fromRegion.received())).toEqual([`RS+ $G here ${group} 1`]);
+  fromRegion.send("RMSG $G here 1", "b", `RMSG $G here | ${group} 1`, "c");
+  expect(hub.received()).toEqual(["LMSG here 1", "c"]);
+  hub.send("LMSG there 1", "d", `LMSG there | ${group} 1`, "e", `LMSG jobs | ${group} 1`, "f");
+  expect(toRegion.received()).toEqual(["RMSG $G there 1", "e", "RMSG $G jobs | q 1", "f"]);
+  hub.send(`LS+ there ${group} 100`);
+  expect(fromRegion.received()).toEqual([]);
+
+  scene.says = { role: "joining", term: 1, joined: true };
+  expect(interestIn(scene.pass(100).hub.received())).toContain(`LS- there ${group}`);
+  expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", "Standby", null]);
+  expect([scene.server.core.choices.size, scene.region.isHandingOver]).toEqual([0, true]);
+  scene.says = { role: "active", term: 2, cause: "yield" };
+  expect([scene.pass(100).region.isHandingOver, scene.region.status.changes]).toEqual([false, { yield: 1 }]);
+});
+
+test("the heir joins the group, and carries everything when the other server has left", () => {
+  const scene = Scene.standby([markOf(), "there G 1"]).forget();
+  const { hub, fromRegion } = scene;
+  scene.says = { role: "leaving", term: 1, cause: "stop", heir: "A/1", group: "G" };
+  expect(scene.pass(400).beat).toMatchObject({ role: "joining", joined: true });
+  expect(interestIn(hub.received())).toEqual(["LS+ jobs G 100", "LS+ there G 100"]);
+  expect(interestIn(fromRegion.received())).toEqual(["RS+ $G here", "RS+ $G here G 1"]);
+  scene.says = { role: "standby", term: 1, cause: "stop" };
+  hub.send(`LS- ${markOf()}`);
+  expect(scene.pass(600).beat).toMatchObject({ role: "active", term: 2, cause: "stop" });
+  expect(interestIn(hub.received())).toEqual(expect.arrayContaining(["LS+ there", "LS- there G"]));
+  expect([scene.server.core.choices.size, scene.logins()]).toEqual([0, []]);
+});
+
+test("without its heir, the server is active again in a later term, and the next group has another name", () => {
+  const { scene, group } = leaving();
+  expect(scene.forget().pass(5_500).beat).toMatchObject({ role: "active", term: 2 });
+  expect(interestIn(scene.hub.received())).toEqual(
+    expect.arrayContaining(["LS+ there", `LS- there ${group}`]),
+  );
+  expect(scene.logins()).toEqual(["two A/2(y)"]);
+  expect([group, ""]).not.toContain(leaving(scene).group);
+});
+
+test("what a region has not read at the end is dropped", () => {
+  const { scene, group } = leaving();
+  scene.toRegion.readableBytes = 0;
+  scene.hub.send(`LMSG there | ${group} 1`, "e");
+  scene.says = { role: "joining", term: 1, joined: true };
+  expect([scene.pass(3_000).role, scene.toRegion.ended, scene.server.dropped]).toEqual([
+    "standby",
+    "Standby",
+    1,
+  ]);
+});
+
+test("a server says why it cannot yield", () => {
+  const scenes = [Scene.standby(), new Scene().pass(1_200), new Scene().meet({ reaches: [], lacks: ["B"] })];
+  expect(scenes.map(({ region, server }) => region.yield("yield", server.now))).toEqual([
+    'this server is not active but a standby; "A/2" is active',
+    "there is no standby that is connected to this server and to the cluster",
+    'the standby "A/2" does not reach "B"',
+  ]);
+});

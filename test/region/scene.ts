@@ -1,0 +1,170 @@
+// One server beside a cluster, in virtual time. The test plays the hub, the region B and the server A/2.
+
+import type { Millis } from "../../src/lib/clock.ts";
+import { hash6 } from "../../src/lib/digest.ts";
+import { BEAT_FIELD, type Beat, beatLine, type Standing } from "../../src/region/beat.ts";
+import { loginCluster, type Mark, markSubject, readMark } from "../../src/region/mark.ts";
+import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
+import type { LeafSession } from "../../src/sessions/leaf/session.ts";
+import type { Peer } from "../support/peer.ts";
+import { complete, leafInfoOf, SERVER_ID, start, TestServer, url } from "../support/test-server.ts";
+
+const STANDBY: Standing = {
+  role: "standby",
+  term: 0,
+  cause: "start",
+  heir: "",
+  group: "",
+  joined: false,
+  reaches: ["B"],
+  lacks: [],
+  accounts: 1,
+  accountsLacked: 0,
+  name: "two",
+  cluster: "A/2(y)",
+  key: "key of two",
+};
+
+export const MARK: Mark = {
+  name: "two",
+  cluster: "A/2(y)",
+  hub: "Neast",
+  term: 1,
+  regions: [hash6("A"), hash6("B")],
+  nonce: "n",
+  answers: "",
+};
+
+export const markOf = (more: Partial<Mark> = {}, key = STANDBY.key): string =>
+  markSubject({ ...MARK, ...more }, key);
+
+/** Interest without that of servers. */
+export const interestIn = (lines: readonly string[]): string[] =>
+  lines.filter((line) => /^[LR]S[+-] /.test(line) && !/\$LDS|_GR_|\$GR/.test(line)).sort();
+
+export const marksIn = (lines: readonly string[]): Mark[] =>
+  lines.flatMap((line) => (line.startsWith("LS+ ") ? (readMark(line.slice(4)) ?? []) : []));
+
+const STEP_MILLIS = 50;
+
+export class Scene {
+  readonly server: TestServer;
+  /** Region B wants `there` and serves the group `jobs q`. The cluster wants `here`. */
+  readonly fromRegion: Peer<GatewayInbound>;
+  readonly toRegion: Peer<GatewayOutbound>;
+  hub: Peer<LeafSession>;
+  link: Peer<GatewayInbound> | null = null;
+  /** What the beats of A/2 say; null: it is silent. */
+  says: Partial<Beat> | null = null;
+  /** Makes the mark that answers a question at the cluster; null: none does. */
+  answers: ((nonce: string) => string) | null = null;
+  /** The last beat of the server, and the last answer that it got. */
+  beat: Beat | null = null;
+  answer: string | null = null;
+
+  /** `listed`: more interest in the hub's list. */
+  constructor(gateway = "A/1", listed: readonly string[] = []) {
+    const self = { serverId: SERVER_ID, serverName: "one", version: "2.15.2", maxPayload: 1_048_576 };
+    const listener = { host: "one", port: 7222, url: "one:7222", authRequired: false, tlsRequired: false };
+    const hub = {
+      scheme: "nats",
+      host: "east",
+      port: 7422,
+      path: "",
+      user: "u",
+      password: "secret",
+    } as const;
+    this.server = new TestServer({
+      gateway: {
+        identity: { ...self, ...listener, gateway },
+        remotes: [
+          { name: "B", urls: [url("b")] },
+          { name: "A/2", urls: [url("two")] },
+        ],
+      },
+      leaf: {
+        identity: { ...self, cluster: gateway, loginCluster: loginCluster(gateway, "x") },
+        remotes: [{ urls: [hub], reconnectMillis: 100 }],
+      },
+    });
+    this.fromRegion = this.server.inbound("B");
+    this.toRegion = this.server.outbound("B");
+    this.toRegion.send(start("B", "$G"), "RS+ $G there", "RS+ $G jobs q 1", complete("B", "$G"));
+    this.hub = this.accept(listed);
+  }
+
+  /** A/2 is its standby. */
+  static active(): Scene {
+    return new Scene().meet({});
+  }
+
+  /** A/2 is active. */
+  static standby(listed: readonly string[] = [markOf()]): Scene {
+    return new Scene("A/1", listed).meet({ role: "active", term: 1 });
+  }
+
+  meet(says: Partial<Beat>): this {
+    this.link = this.server.inbound("A/2");
+    this.says = says;
+    return this.pass(300);
+  }
+
+  get region() {
+    return this.server.core.region!;
+  }
+
+  get role(): string {
+    return this.region.status.role;
+  }
+
+  /** Accepts the next login at the hub. */
+  accept(listed: readonly string[] = []): Peer<LeafSession> {
+    const hub = this.server.rawHub(this.server.leafDials.shift()!);
+    const info = { domain: "east" };
+    hub.send(leafInfoOf("east", info));
+    const list = ["here", ...listed].map((subject) => `LS+ ${subject}`);
+    hub.send(leafInfoOf("east", { ...info, connect_info: true }), ...list);
+    return hub;
+  }
+
+  /** Accepts all logins that wait, and returns their names. */
+  logins(): string[] {
+    return [...this.server.leafDials].map(() => {
+      const { name, cluster } = JSON.parse(this.accept().received()[0]!.slice("CONNECT ".length));
+      return `${name} ${cluster}`;
+    });
+  }
+
+  /** Forgets what the hub and the region have received. */
+  forget(): this {
+    for (const peer of [this.hub, this.fromRegion, this.toRegion]) peer.received();
+    return this;
+  }
+
+  pass(millis: Millis): this {
+    for (let passed = 0; passed < millis; passed += STEP_MILLIS) {
+      if (this.answers !== null) this.#answer(this.answers);
+      this.server.wait(STEP_MILLIS);
+      this.#beat();
+    }
+    return this;
+  }
+
+  #beat(): void {
+    const { link, says, server } = this;
+    const line = link?.received().findLast((each) => each.includes(BEAT_FIELD));
+    if (line !== undefined) this.beat = JSON.parse(line.slice("INFO ".length))[BEAT_FIELD];
+    // The partner's clock is an hour ahead.
+    const times = { time: server.now + 3_600_000, echo: this.beat?.time ?? null };
+    if (says !== null) link?.sendRaw(beatLine({ ...STANDBY, ...times, ...says }));
+  }
+
+  #answer(make: (nonce: string) => string): void {
+    for (const { nonce } of marksIn(this.hub.received()).filter(({ term }) => term === null)) {
+      const before = this.answer;
+      this.answer = make(nonce);
+      this.hub.send(`LS+ ${this.answer}`, ...(before === null ? [] : [`LS- ${before}`]));
+    }
+  }
+}
