@@ -104,7 +104,7 @@ export class Strangers {
     }
     if (claims.length > 0 && now - session.marks!.askedAt >= BEAT_MILLIS) session.marks!.ask(now);
     // To a user with permissions a hub lists no marks, but it passes on answers.
-    const isOpen = claims.length > 0 || !session.in.isOpen || !session.out.isOpen || session.entry.wasFenced;
+    const isOpen = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
     if (now < Math.max(session.listedAt + (isOpen ? ANSWER_MILLIS : 0), waiting.strangerAt + WITHDRAW_MILLIS))
       return;
     this.#waiting.delete(session);

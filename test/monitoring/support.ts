@@ -261,7 +261,7 @@ export class MonitoredInstance {
     const session = this.core.leafDialed(request, { ip: "10.0.0.9", port: 7_422 }, this.now, how);
     if (!hello) return session;
     this.feed(session, `INFO ${JSON.stringify(leafInfo(name))}\r\n`);
-    this.feed(session, `INFO ${JSON.stringify({ ...leafInfo(name), connect_info: true })}\r\n`);
+    this.feed(session, `INFO ${JSON.stringify({ ...leafInfo(name), connect_info: true })}\r\nPONG\r\n`);
     return session;
   }
 

@@ -26,6 +26,8 @@ export abstract class HubSession extends LeafSession {
   readonly url: LeafUrl;
   /** null before the login, without gateways, and if we are the hub. */
   marks: HubMarks | null = null;
+  /** The hub restricts our login. */
+  hasPermissions = false;
   /** When the hub answered the first probe, behind its list of interest. */
   listedAt: Millis = NEVER;
   /** The number of the PING that probes; 0 when it is answered. */

@@ -90,7 +90,10 @@ export class LeafSolicited extends HubSession {
   /** Combines our own denied subjects with the hub's permissions. Source: leafnode.md §8. */
   permit(info: LeafInfo): void {
     const { denyImports, denyExports } = this.options;
-    if (this.ready && info.import === null && info.export === null) return;
+    const hasPermissions = info.import !== null || info.export !== null;
+    // Later INFOs without permissions only bring URLs.
+    if (this.handshake.isDone && !hasPermissions) return;
+    this.hasPermissions = hasPermissions;
     this.in = new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports });
     this.out = new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports });
     if (!this.ready) return;
