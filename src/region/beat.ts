@@ -12,8 +12,8 @@ export interface Reach {
   readonly reaches: readonly string[];
   readonly lacks: readonly string[];
   /** Its configured connections to the cluster: the number that work, and of the others. */
-  readonly accounts: number;
-  readonly accountsLacked: number;
+  readonly accountsUp: number;
+  readonly accountsDown: number;
 }
 
 /** What a server says of itself. */
@@ -52,8 +52,8 @@ const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
   joined: (value) => typeof value === "boolean",
   reaches: isTexts,
   lacks: isTexts,
-  accounts: isCount,
-  accountsLacked: isCount,
+  accountsUp: isCount,
+  accountsDown: isCount,
   name: isText,
   cluster: isText,
   key: isText,
@@ -80,7 +80,7 @@ export function compareReach(one: Reach, other: Reach): number {
 
 /** Rule 9: only what both have configured counts, because a reload reaches one server before the other. */
 function shortfall(one: Reach, other: Reach): number {
-  const accounts = Math.min(other.accounts - one.accounts, one.accountsLacked - other.accountsLacked);
+  const accounts = Math.min(other.accountsUp - one.accountsUp, one.accountsDown - other.accountsDown);
   return regionsBehind(one, other).length + Math.max(0, accounts);
 }
 

@@ -1,6 +1,18 @@
-// Decides the role of this server in its region. It is given beats, signs at the cluster and the time, finds
-// the events of the table in roles.ts, and does no I/O: src/server/region.ts acts on the role. The numbered
-// rules are those of docs/develop/decisions/0016-one-active-server.md.
+// Decides the role of this server in its region. It is given beats, signs at the cluster and the time, and
+// finds the events of the table in roles.ts. It does no I/O: src/server/region.ts acts on the role.
+//
+// Comments here and in src/server name these rules:
+//   1. Fence a server that may still be connected to the cluster before carrying in its place.
+//   2. When beats stop, ask at the cluster.
+//   3. A beat is as old as the time of ours that it echoes.
+//   4. Time in which this process slept is not silence of others.
+//   5. Neither is time in which the cluster did not read our questions.
+//   6. After losing all connections to the cluster, carry again only if no partner can have taken over.
+//   7. Patience is 2 s, always.
+//   8. A mark without a proof never makes an active server leave.
+//   9. Compare only the regions and accounts that both servers have configured.
+//  10. Partners exchange beats, and neither interest nor messages.
+//  11. Do not return to regions what the cluster still has of their interest from the old server.
 
 import type { Millis } from "../lib/clock.ts";
 import { PARTNERS_MAX } from "../lib/limits.ts";
@@ -38,9 +50,11 @@ export interface Situation {
 
 export class Election {
   role: RegionRole = "listening";
-  /** When and why this server took its role. */
+  /** When this server took its role. */
   since: Millis;
+  /** What happened then to the server that was to carry, as its partners see it. That may be this one. */
   cause: ChangeCause = "start";
+  /** Counts take-overs: a server that becomes active takes the highest term that it knows, plus one. */
   term = 0;
   readonly partners = new Map<string, Partner>();
   /** The server that this one stands by for, or joins. */
@@ -176,8 +190,8 @@ export class Election {
     const { leader, replaced } = this;
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.spokeAt ?? LONG_AGO));
     const isAnswered = leader?.carries === true && now - leader.spokeAt < DOUBT_MILLIS;
-    if (isAnswered || reach.accounts === 0) this.#unansweredQuestions = 0;
-    this.#lackMillis = reach.accounts === 0 || this.#isOutdone(seen) ? this.#lackMillis + awake : 0;
+    if (isAnswered || reach.accountsUp === 0) this.#unansweredQuestions = 0;
+    this.#lackMillis = reach.accountsUp === 0 || this.#isOutdone(seen) ? this.#lackMillis + awake : 0;
     this.#vacantMillis = carries(this.role) || this.#vacancy(seen) === null ? 0 : this.#vacantMillis + awake;
     if (replaced?.carries === false && replaced.spokeAt > this.since + DOUBT_MILLIS) this.replaced = null;
   }
@@ -192,22 +206,31 @@ export class Election {
   }
 
   /** Returns why no other server is active; null if one is, or may be. */
-  #vacancy({ now, reach, partnerCount, isMarkGone }: Situation): ChangeCause | null {
+  #vacancy(seen: Situation): ChangeCause | null {
+    const { now, reach, isMarkGone } = seen;
     const { leader } = this;
-    if (reach.accounts === 0 || this.#all.some((each) => each !== leader && each.claims(now))) return null;
-    // Rule 5: silence counts only while the cluster reads our questions.
+    const hasThirdClaim = this.#all.some((each) => each !== leader && each.claims(now));
+    if (reach.accountsUp === 0 || hasThirdClaim) return null;
+    // Rule 5.
     const hasAsked = this.#unansweredQuestions >= QUESTIONS;
-    if (leader === null) {
-      const heard = this.#all.filter((each) => each.heard(now) !== null && each.beatAt >= this.since);
-      return hasAsked || heard.length >= Math.max(1, partnerCount, this.partners.size) ? this.cause : null;
+    if (leader === null) return hasAsked || this.#hearsAllPartners(seen) ? this.cause : null;
+    const resignation = leader.carries ? null : leader.heard(now);
+    if (resignation !== null) {
+      const { role, cause } = resignation;
+      // We may not have heard that third server yet.
+      const followsThird = this.role === "joining" ? cause === "conflict" : role === "standby";
+      if (followsThird) return hasAsked ? "silent" : null;
+      const hasRestarted = cause === "start";
+      return hasRestarted ? "gone" : cause;
     }
-    const said = leader.carries ? null : leader.heard(now);
-    // It stands by for a third server, which we may not have heard yet.
-    const follows = this.role === "joining" ? said?.cause === "conflict" : said?.role === "standby";
-    if (follows) return hasAsked ? "silent" : null;
-    if (said !== null) return said.cause === "start" ? "gone" : said.cause;
     if (!leader.isLinked && isMarkGone(leader.name)) return "gone";
     return hasAsked && this.#silentMillis >= PATIENCE_MILLIS ? "silent" : null;
+  }
+
+  /** Whether each partner, configured or met, has sent a beat since this server took its role. */
+  #hearsAllPartners({ now, partnerCount }: Situation): boolean {
+    const heard = this.#all.filter((each) => each.heard(now) !== null && each.beatAt >= this.since);
+    return heard.length >= Math.max(1, partnerCount, this.partners.size);
   }
 
   /** The server that lacks least goes first, and then the smaller name. */
@@ -218,26 +241,34 @@ export class Election {
     return best === undefined || (compareReach(reach, best.beat!) || compareNames(this, best)) < 0;
   }
 
-  /** Returns why this server must stop carrying and ask; null if it may go on. */
-  #doubt(seen: Situation): ChangeCause | null {
-    const { now, reach, isCarrying } = seen;
-    if (!this.hasCompany(Math.max(this.#carriedAt, this.since))) return null;
-    // What has waited in its sockets would arrive behind what the next server has carried.
-    const isCutOff = reach.accounts === 0 && now - this.#signAt >= REPLACEABLE_MILLIS;
-    if (isCutOff || now - this.#steppedAt >= REPLACEABLE_MILLIS) return "silent";
-    if (this.#hasLacked && (reach.accounts === 0 || reach.reaches.length === 0)) return "lacks";
-    // Rule 6: after all connections were lost, a new one carries only if all partners say that they do not.
-    const isBack = !isCarrying && reach.accounts > 0 && this.#carriedAt >= this.since;
-    const denies = (each: Partner): boolean => each.heard(now, DOUBT_MILLIS) !== null && !each.carries;
+  /** Returns the cause for which a partner may take over from this server now; null if none can. */
+  #doubt({ now, reach, isCarrying }: Situation): ChangeCause | null {
+    const isAlone = !this.hasCompany(Math.max(this.#carriedAt, this.since));
+    if (isAlone) return null;
+    // In both cases, what has waited in our sockets would arrive behind what the partner has carried.
+    const hasSlept = now - this.#steppedAt >= REPLACEABLE_MILLIS;
+    const isCutOff = reach.accountsUp === 0 && now - this.#signAt >= REPLACEABLE_MILLIS;
+    if (hasSlept || isCutOff) return "silent";
+    const hasNothingToCarry = reach.accountsUp === 0 || reach.reaches.length === 0;
+    if (this.#hasLacked && hasNothingToCarry) return "lacks";
+    // Rule 6: our connections had ended, and a new one waits.
+    const isBack = !isCarrying && reach.accountsUp > 0 && this.#carriedAt >= this.since;
+    return isBack && !this.#allStandBy(now) ? "gone" : null;
+  }
+
+  /** Whether all partners that were there when we last carried have just said that they do not. */
+  #allStandBy(now: Millis): boolean {
     const present = this.#all.filter(({ spokeAt }) => spokeAt >= this.#carriedAt - ABSENT_MILLIS);
-    return isBack && !(present.length > 0 && present.every(denies)) ? "gone" : null;
+    return (
+      present.length > 0 && present.every((each) => !each.carries && each.heard(now, DOUBT_MILLIS) !== null)
+    );
   }
 
   /** Returns why the leader hands over to this server; null if it does not, or must wait for our logins. */
   #invitation({ now, reach }: Situation): ChangeCause | null {
     const beat = this.leader?.heard(now) ?? null;
     if (beat?.role !== "leaving" || beat.heir !== this.name || beat.group === "") return null;
-    const isReady = reach.accounts > 0 && (beat.cause === "stop" || compareReach(reach, beat) <= 0);
+    const isReady = reach.accountsUp > 0 && (beat.cause === "stop" || compareReach(reach, beat) <= 0);
     return isReady ? beat.cause : null;
   }
 
@@ -258,7 +289,7 @@ export class Election {
 
   /** The partners that could take over, best first. */
   #candidates(now: Millis): Partner[] {
-    const able = this.#all.filter((each) => !each.carries && (each.heard(now)?.accounts ?? 0) > 0);
+    const able = this.#all.filter((each) => !each.carries && (each.heard(now)?.accountsUp ?? 0) > 0);
     return able.sort((a, b) => compareReach(a.beat!, b.beat!) || compareNames(a, b));
   }
 

@@ -82,12 +82,12 @@ export class RegionRecord {
     this.log.info(`"${active}" is active${instead}${why}`, { kind: "gateway", peer: active });
   }
 
-  #conditionOf({ accounts }: Reach, showsLeader: boolean, now: Millis): RegionWarning | null {
+  #conditionOf({ accountsUp }: Reach, showsLeader: boolean, now: Millis): RegionWarning | null {
     const { role, leader } = this.election;
     if (role !== "standby" || leader?.claims(now) !== true) return null;
     const beat = leader.heard(now);
     if (beat === null) return "unlinked";
-    if (showsLeader || accounts === 0 || beat.accounts === 0) return null;
+    if (showsLeader || accountsUp === 0 || beat.accountsUp === 0) return null;
     return this.#hasSeenMarks ? "lost" : "hidden";
   }
 
@@ -105,7 +105,7 @@ export class RegionRecord {
       servers: [self, ...others.map((each) => serverOf(each, now))].sort((a, b) =>
         a.name < b.name ? -1 : 1,
       ),
-      standbys: standings.filter((each) => each?.role === "standby" && each.accounts > 0).length,
+      standbys: standings.filter((each) => each?.role === "standby" && each.accountsUp > 0).length,
       changes: this.#changes,
       marks: this.#warning === "lost" || this.#warning === "hidden" ? this.#warning : "seen",
     };
@@ -119,7 +119,7 @@ function serverOf(partner: Partner, now: Millis): RegionServer {
   return { name, role: partner.claims(now) ? "active" : "unknown", link: "down", lacks: [] };
 }
 
-function lacksOf({ lacks, accountsLacked }: Reach): readonly string[] {
-  if (accountsLacked === 0) return lacks;
-  return [...lacks, accountsLacked === 1 ? "1 account" : `${accountsLacked} accounts`];
+function lacksOf({ lacks, accountsDown }: Reach): readonly string[] {
+  if (accountsDown === 0) return lacks;
+  return [...lacks, accountsDown === 1 ? "1 account" : `${accountsDown} accounts`];
 }

@@ -1,14 +1,4 @@
 // The roles of a server in its region, as a table. election.ts finds the events.
-//
-//        ┌──────────── vacant ────────────┐
-//        │                                ▼
-//   listening ◀───────── unsure ─────── active ◀── stuck ──┐
-//        │                              ▲ │ ▲ └── yields ─▶ leaving
-//    outranked  ┌─────── vacant ────────┘ │ │                 │
-//        ▼      │                         │ vacant            │
-//      standby ─┘◀────── outranked ───────┘ │                 │
-//        ▲ └──────────── named ────────▶ joining              │
-//        └────────────── left ────────────────────────────────┘
 
 import type { RegionRole } from "./status.ts";
 

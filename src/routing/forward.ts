@@ -191,17 +191,19 @@ export class Forwarder {
 
   /** During a hand-over both servers get each message. Returns true if the other one forwards it. */
   #isForPartner(frame: Frame): boolean {
-    const { choices } = this.host;
+    const { handOverGroups } = this.host;
     return (
-      choices.size > 0 && choices.get(frame.account)?.isExclusive === true && !this.#namesHandOverGroup(frame)
+      handOverGroups.size > 0 &&
+      handOverGroups.get(frame.account)?.isExclusive === true &&
+      !this.#namesHandOverGroup(frame)
     );
   }
 
   /** Both servers of a hand-over are in one queue group. Returns true if the sender chose this one. */
   #namesHandOverGroup(frame: Frame): boolean {
-    const { choices } = this.host;
-    const choice = choices.size === 0 ? undefined : choices.get(frame.account);
-    return choice !== undefined && isNamed(frame, choice.group);
+    const { handOverGroups } = this.host;
+    const shared = handOverGroups.size === 0 ? undefined : handOverGroups.get(frame.account);
+    return shared !== undefined && isNamed(frame, shared.group);
   }
 
   // ---- responses that follow a routing prefix ----

@@ -21,10 +21,10 @@ import { Propagator } from "../routing/propagate.ts";
 import { type ReplyWindow, ReplyWindows } from "../routing/routed-replies/reply-window.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
-import type { Choice } from "../sessions/common/choice.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { SessionCore } from "../sessions/common/core.ts";
 import { DirtyList, Egress } from "../sessions/common/egress.ts";
+import type { HandOverGroup } from "../sessions/common/hand-over-group.ts";
 import { LaneQueue } from "../sessions/common/lanes/lane-queue.ts";
 import type { LinkOptions } from "../sessions/common/lanes/options.ts";
 import type { Address, Connection, Session } from "../sessions/common/session.ts";
@@ -68,7 +68,7 @@ export class Core implements SessionCore, RoutingHost {
   /** null: without the fast path. */
   readonly fastPathMemory: FastPathMemory | null;
   readonly subscriptions: SubscriptionTable;
-  readonly choices = new Map<number, Choice>();
+  readonly handOverGroups = new Map<number, HandOverGroup>();
   readonly random: Random;
   readonly s2 = new S2Shared();
   users: ConfiguredUsers;

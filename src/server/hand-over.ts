@@ -1,15 +1,18 @@
-// An orderly hand-over from the active server to its heir, in which no message is lost or doubled.
+// An orderly hand-over from the active server to its heir, without a gap and without doubled messages.
 //
 // For a moment both carry, and the cluster gets their interest only as that of one queue group. So the server
 // at which a message is published chooses one of them, and names the group in the message line. Each of them
 // carries only what names the group. What one sends into the cluster does not name it, and so does not come
 // back through the other. Neither does interest, because both ignore that of the group.
+//
+// The server itself subscribes in the system account, and in accounts that import streams here. These have no
+// group: they change over when the leaving server disconnects, and lose the messages of that moment.
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Situation } from "../region/election.ts";
 import { PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
-import type { Choice, GroupChange } from "../sessions/common/choice.ts";
+import type { GroupChange, HandOverGroup } from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
@@ -60,7 +63,7 @@ export interface HandOverPlan {
 export class HandOver {
   step: HandOverStep;
   readonly group: string;
-  readonly #choice: Choice;
+  readonly #shared: HandOverGroup;
   #hubs: readonly HubSession[];
   #enteredAt: Millis = 0;
   /** When we asked the peers whether they have read the change, and when all servers will know it. */
@@ -76,13 +79,12 @@ export class HandOver {
   ) {
     const joins = side === "joining";
     this.group = group;
-    this.#choice = { group: bytesOf(group), id: core.queues.intern(group), isExclusive: joins };
-    // In these accounts the server itself subscribes. They change over when the leaving server disconnects.
+    this.#shared = { group: bytesOf(group), id: core.queues.intern(group), isExclusive: joins };
     const isPlain = (account: number) =>
       !core.isSystem(account) && core.traffic.streamsOf(account) === undefined;
     this.#hubs = hubs.filter(({ account }) => isPlain(account));
     for (const { account, marks } of this.#hubs) {
-      core.choices.set(account, this.#choice);
+      core.handOverGroups.set(account, this.#shared);
       core.stale(account);
       if (joins) marks?.show(term);
     }
@@ -116,7 +118,7 @@ export class HandOver {
   /** Stops sharing, at any step. */
   end(): void {
     for (const { account } of this.#hubs) {
-      this.core.choices.delete(account);
+      this.core.handOverGroups.delete(account);
       this.core.stale(account);
     }
     this.#tellRegions("remove");
@@ -126,7 +128,7 @@ export class HandOver {
 
   /** Frees the name of the group. Lists of interest need it for a while after the end. */
   release(): void {
-    this.core.queues.release(this.#choice.id);
+    this.core.queues.release(this.#shared.id);
   }
 
   #on(event: HandOverEvent, now: Millis): void {
@@ -138,14 +140,14 @@ export class HandOver {
 
   /** Makes the change of interest with which the current step begins. */
   #enter(now: Millis): void {
-    const { id: group } = this.#choice;
+    const { id: group } = this.#shared;
     this.#enteredAt = now;
     this.#askedAt = this.#knownAt = NEVER;
     switch (this.step) {
       case "shares":
         return this.#tellHubs(true, group);
       case "clears":
-        this.#choice.isExclusive = true;
+        this.#shared.isExclusive = true;
         // Else the heir would take the regions' interest for the cluster's, and return it to them.
         return this.#tellHubs(false, group);
       case "withdraws":
@@ -158,7 +160,7 @@ export class HandOver {
         }
         return;
       case "replaces":
-        this.#choice.isExclusive = false;
+        this.#shared.isExclusive = false;
         return this.#tellHubs(true, group);
       case "ends":
         this.#tellHubs(true, 0);
@@ -205,6 +207,6 @@ export class HandOver {
 
   #tellRegions(what: GroupChange): void {
     for (const region of this.core.inbounds)
-      for (const { account } of this.#hubs) region.tellAs(account, this.#choice.id, what);
+      for (const { account } of this.#hubs) region.tellAs(account, this.#shared.id, what);
   }
 }

@@ -152,11 +152,11 @@ export class Region {
   get #reach(): Reach {
     const remotes = this.core.leafs?.remotes.all ?? [];
     const configured = remotes.filter(({ options, state }) => !options.hub && state !== "disabled").length;
-    const accounts = this.hubs.answering.length;
+    const accountsUp = this.hubs.answering.length;
     return {
       ...this.gateways.regions.configured,
-      accounts,
-      accountsLacked: Math.max(0, configured - accounts),
+      accountsUp,
+      accountsDown: Math.max(0, configured - accountsUp),
     };
   }
 

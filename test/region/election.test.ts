@@ -1,7 +1,7 @@
 // The transitions of the election and its rules, one at a time. The simulation tries them all together.
 
 import { describe, expect, test } from "bun:test";
-import { complete, start } from "../support/test-server.ts";
+import { complete, leafInfoOf, start } from "../support/test-server.ts";
 import { interestIn, markOf, marksIn, Scene } from "./scene.ts";
 
 const FENCE = "two A/2(y)";
@@ -103,6 +103,13 @@ describe("a standby", () => {
     expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G $LDS.a"]);
   });
 
+  test("keeps the permissions of its login when the hub announces URLs", () => {
+    const scene = Scene.standby();
+    scene.hub.send(leafInfoOf("east", { import: { deny: ["there"] } }), leafInfoOf("east"), `LS- ${markOf()}`);
+    scene.link!.disconnect();
+    expect(interestIn(scene.pass(50).hub.received())).toEqual(["LS+ jobs q 1"]);
+  });
+
   test("warns if the cluster hides the marks, or has lost them", () => {
     const [hidden, lost] = [Scene.standby([]), Scene.standby()];
     lost.hub.send(`LS- ${markOf()}`);
@@ -189,7 +196,7 @@ describe("the active server", () => {
 
   test("rule 9: stays if only its standby has configured a region or an account", () => {
     const scene = Scene.active();
-    scene.says = { reaches: ["B", "C"], accounts: 2 };
+    scene.says = { reaches: ["B", "C"], accountsUp: 2 };
     expect(scene.pass(2_000).role).toBe("active");
   });
 

@@ -25,7 +25,7 @@ test("the leaving server carries only what names the group, and leaves when its 
   scene.says = { role: "joining", term: 1, joined: true };
   expect(interestIn(scene.pass(100).hub.received())).toContain(`LS- there ${group}`);
   expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", "Standby", null]);
-  expect([scene.server.core.choices.size, scene.region.isHandingOver]).toEqual([0, true]);
+  expect([scene.server.core.handOverGroups.size, scene.region.isHandingOver]).toEqual([0, true]);
   scene.says = { role: "active", term: 2, cause: "yield" };
   expect([scene.pass(100).region.isHandingOver, scene.region.status.changes]).toEqual([false, { yield: 1 }]);
 });
@@ -41,7 +41,7 @@ test("the heir joins the group, and carries everything when the other server has
   hub.send(`LS- ${markOf()}`);
   expect(scene.pass(600).beat).toMatchObject({ role: "active", term: 2, cause: "stop" });
   expect(interestIn(hub.received())).toEqual(expect.arrayContaining(["LS+ there", "LS- there G"]));
-  expect([scene.server.core.choices.size, scene.logins()]).toEqual([0, []]);
+  expect([scene.server.core.handOverGroups.size, scene.logins()]).toEqual([0, []]);
 });
 
 test("without its heir, the server is active again in a later term, and the next group has another name", () => {

@@ -11,7 +11,7 @@ import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Shared } from "../../protocol/s2/s2-shared.ts";
-import type { Choice } from "./choice.ts";
+import type { HandOverGroup } from "./hand-over-group.ts";
 import type { InterestKind } from "./kind.ts";
 import type { Session } from "./session.ts";
 
@@ -40,7 +40,7 @@ export interface SessionCore {
   /** The ids of the accounts that exist on this server. */
   readonly ownAccounts: ReadonlySet<number>;
   /** By account. */
-  readonly choices: Map<number, Choice>;
+  readonly handOverGroups: Map<number, HandOverGroup>;
   /** Whether routed replies arrive here; leaf nodes then get interest in them. */
   readonly hasGateways: boolean;
   now(): Millis;

@@ -7,10 +7,10 @@ import { SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { accountRemoveLine, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import type { GroupChange } from "../common/choice.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
 import { Count } from "../common/counters.ts";
+import type { GroupChange } from "../common/hand-over-group.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection, Session } from "../common/session.ts";
@@ -89,7 +89,7 @@ export class GatewayInbound extends ProtocolSession {
 
   protected override fastPath(now: Millis): number {
     const { core, reader } = this;
-    if (this.isVerbose || core.choices.size > 0) return 0;
+    if (this.isVerbose || core.handOverGroups.size > 0) return 0;
     return core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
   }
 

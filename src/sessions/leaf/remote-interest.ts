@@ -36,7 +36,7 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
   if (!mayWant(session, buf, from, to)) return;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
   // The other server of a hand-over is in this group, not a member in the cluster.
-  const { group = NOTHING } = core.choices.get(session.account) ?? {};
+  const { group = NOTHING } = core.handOverGroups.get(session.account) ?? {};
   if (hasQueue && rangeEquals(buf, frame.queuesFrom, frame.queuesTo, group)) return;
   const queue = hasQueue ? session.groupId(session.account, buf, frame.queuesFrom, frame.queuesTo) : 0;
   const hasNoId = hasQueue && queue === 0;

@@ -92,8 +92,8 @@ export abstract class LeafSession extends CompressibleSession {
   protected abstract onHandshakeDue(now: Millis): void;
 
   protected override fastPath(now: Millis): number {
-    const { choices, fastPath } = this.core;
-    return choices.size > 0 || !this.ready ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
+    const { handOverGroups, fastPath } = this.core;
+    return handOverGroups.size > 0 || !this.ready ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
   }
 
   /** @hot */

@@ -3,7 +3,7 @@
 
 /** Which messages between regions and a cluster this appliance carries while another one takes over from it,
  *  or it from the other one. */
-export interface Choice {
+export interface HandOverGroup {
   /** The name of a queue group, and its id. A message that names it was given to this appliance. */
   readonly group: Uint8Array;
   readonly id: number;
