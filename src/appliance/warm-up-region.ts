@@ -23,7 +23,7 @@ class ConnectionEnd implements Transport {
   other: ConnectionEnd | null = null;
   #received: Uint8Array[] = [];
 
-  constructor(private readonly region: Region) {
+  constructor(private readonly region: WarmUpRegion) {
     this.link = new Link(region.clock, this);
   }
 
@@ -53,7 +53,7 @@ class ConnectionEnd implements Transport {
   }
 }
 
-export class Region {
+export class WarmUpRegion {
   readonly driver: Driver;
   readonly core: Core;
   readonly ends = new Set<ConnectionEnd>();
@@ -96,7 +96,7 @@ export class Region {
   }
 
   /** Opens the connections that the core asks for; all lead to the other region. */
-  dial(other: Region): void {
+  dial(other: WarmUpRegion): void {
     const now = this.clock.now();
     this.core.tick(now);
     for (const request of this.#dials.splice(0)) {

@@ -4,7 +4,7 @@
 
 import type { Clock, Millis } from "../lib/clock.ts";
 import { Count } from "../sessions/common/counters.ts";
-import { Region } from "./warm-up-region.ts";
+import { WarmUpRegion } from "./warm-up-region.ts";
 
 /** Duration of the warm-up, which delays the start. Twice as long gains little more. */
 const WARM_UP_MILLIS: Millis = 150;
@@ -27,7 +27,7 @@ class LeapingClock implements Clock {
 }
 
 /** Runs until all data is delivered. */
-function runUntilIdle(regions: readonly Region[]): void {
+function runUntilIdle(regions: readonly WarmUpRegion[]): void {
   for (let isQuiet = false; !isQuiet; ) {
     isQuiet = true;
     for (const { ends, driver } of regions) {
@@ -42,8 +42,8 @@ function runUntilIdle(regions: readonly Region[]): void {
 export function warmUp(millis = WARM_UP_MILLIS): number {
   const until = performance.now() + millis;
   const clock = new LeapingClock();
-  const east = new Region("EAST", "WEST", ACCOUNTS, clock);
-  const west = new Region("WEST", "EAST", ACCOUNTS, clock);
+  const east = new WarmUpRegion("EAST", "WEST", ACCOUNTS, clock);
+  const west = new WarmUpRegion("WEST", "EAST", ACCOUNTS, clock);
   const both = [east, west];
   const clients = both.flatMap((region) => ACCOUNTS.map((account) => region.client(account)));
   const wants = Array.from({ length: SUBJECT_COUNT }, (_, at) => `SUB orders.${at}.new ${at}\r\n`).join("");

@@ -105,7 +105,11 @@ describe("a standby", () => {
 
   test("keeps the permissions of its login when the hub announces URLs", () => {
     const scene = Scene.standby();
-    scene.hub.send(leafInfoOf("east", { import: { deny: ["there"] } }), leafInfoOf("east"), `LS- ${markOf()}`);
+    scene.hub.send(
+      leafInfoOf("east", { import: { deny: ["there"] } }),
+      leafInfoOf("east"),
+      `LS- ${markOf()}`,
+    );
     scene.link!.disconnect();
     expect(interestIn(scene.pass(50).hub.received())).toEqual(["LS+ jobs q 1"]);
   });
