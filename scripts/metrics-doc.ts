@@ -7,7 +7,8 @@ import { OWN_METRICS, type OwnMetric } from "../src/monitoring/metrics/catalogue
 export const METRICS_PAGE = `${import.meta.dir}/../docs/reference/metrics.md`;
 
 const GROUPS = [
-  ["Server", (name: string) => !/^isthmus_(?:gateway|leaf)_/.test(name)],
+  ["Server", (name: string) => !/^isthmus_(?:region|gateway|leaf)_/.test(name)],
+  ["Regions", (name: string) => name.startsWith("isthmus_region_")],
   ["Gateways", (name: string) => /^isthmus_gateway_(?!account_)/.test(name)],
   ["Accounts on gateways", (name: string) => name.startsWith("isthmus_gateway_account_")],
   ["Leaf nodes", (name: string) => name.startsWith("isthmus_leaf_")],
@@ -27,6 +28,8 @@ const HEAD = `# Metrics
 
 - A configured remote has its metrics even while it is down.
 - Counters start at 0 when the process starts, and continue after a reconnection.
+- \`region\` is the part of a gateway name before the slash, or the whole name. Of the metrics of regions, a
+  server whose own name has no slash has the first two. [Alerts](../operate/alerts.md) use them.
 - \`direction\` of a gateway is \`outbound\` (messages that this server sends) or \`inbound\` (messages
   that it receives); elsewhere \`in\` or \`out\`.
 - \`reason\` is the [reason](../operate/troubleshooting.md#reasons).

@@ -2,8 +2,9 @@
 
 import { duration, millisOf } from "../documents/format.ts";
 import { LINK_STATES, type LinkSummary, linksOf } from "../documents/links.ts";
+import { byRegion, type RegionLink } from "../documents/regions.ts";
 import type { Accstatz, Client, Connz } from "../documents/shapes/clients.ts";
-import type { GatewayAccountInfo, Gatewayz, Sent } from "../documents/shapes/gatewayz.ts";
+import type { GatewayAccountInfo, Gatewayz, OwnRegion, Sent } from "../documents/shapes/gatewayz.ts";
 import type { Leafz } from "../documents/shapes/leafz.ts";
 import type { Varz } from "../documents/shapes/servers.ts";
 import { currentUsage } from "../documents/usage.ts";
@@ -26,6 +27,8 @@ export interface TopLine extends Counts {
   readonly name: string;
   readonly kind: "gateway" | "route" | "hub" | "leaf" | "account" | "client";
   readonly state: string;
+  /** Of a region with several servers: how many are connected in both directions. */
+  readonly servers?: { readonly up: number; readonly all: number };
   readonly rtt: string;
   readonly pendingBytes: number;
   /** Interest modes of a gateway's accounts; the account of a leaf node. */
@@ -44,6 +47,7 @@ export interface Sample {
   readonly subscriptions: number;
   readonly slowConsumers: number;
   readonly isLame: boolean;
+  readonly region: OwnRegion | undefined;
   readonly links: readonly TopLine[];
   readonly accounts: readonly TopLine[];
   readonly clients: readonly TopLine[];
@@ -70,23 +74,28 @@ export async function sample(server: ServerClient): Promise<Sample> {
     subscriptions: varz.subscriptions,
     slowConsumers: varz.slow_consumers,
     isLame: varz.lame_duck_mode === true,
-    links: linksOf(gatewayz, leafz).map((link) => linkLine(link, gatewayz)),
+    region: gatewayz.region,
+    links: byRegion(linksOf(gatewayz, leafz), gatewayz.region).map((link) => linkLine(link, gatewayz)),
     accounts: accountLines(accstatz, gatewayz),
     clients: connz.connections.map(clientLine),
   };
 }
 
-/** A link as the dashboard shows it. */
-function linkLine(link: LinkSummary, { outbound_gateways: regions }: Gatewayz): TopLine {
+/** A link or a whole region, as the dashboard shows it. */
+function linkLine(link: LinkSummary | RegionLink, { outbound_gateways: gateways }: Gatewayz): TopLine {
   const { key, name, kind, account, pendingBytes } = link;
+  const servers = "links" in link ? link.links : [link];
   return {
     key,
     name,
     kind: kind === "spoke" ? "leaf" : kind,
     state: LINK_STATES[link.state].toLowerCase(),
+    ...(servers.length > 1 && {
+      servers: { up: servers.filter(({ state }) => state === "up").length, all: servers.length },
+    }),
     rtt: rttCell(link.rttMillis),
     pendingBytes,
-    mode: kind === "gateway" ? modesOf(regions?.[name]?.accounts ?? []) : `account ${account}`,
+    mode: kind === "gateway" ? modesOf(gateways?.[servers[0]!.name]?.accounts ?? []) : `account ${account}`,
     inMsgs: link.in.messages,
     inBytes: link.in.bytes,
     outMsgs: link.out.messages,

@@ -1,6 +1,7 @@
 // `isthmus top`: shows the current rates of links, accounts and clients, once or continuously.
 
-import type { Sent } from "../documents/shapes/gatewayz.ts";
+import { roleText } from "../documents/regions.ts";
+import type { OwnRegion, Sent } from "../documents/shapes/gatewayz.ts";
 import type { Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
@@ -50,11 +51,14 @@ function linesOf({ sample: now, links, accounts, clients }: Rates, place: string
     `isthmus ${server.version}  ${server.name}  up ${server.uptime}${isLame ? "  LAME DUCK" : ""}  (${place})`,
     `cpu ${cpuPercent.toFixed(0)} %  memory ${bytesText(memBytes)}  clients ${connections}  ` +
       `subscriptions ${subscriptions}  slow consumers ${slowConsumers}`,
+    ...(now.region === undefined ? [] : [regionLine(now.region)]),
     "",
     ...section(["LINK", "KIND", "STATE", "MODE", "RTT", "PENDING"], links, USAGE, (line) => [
       line.name,
       line.kind,
-      line.state,
+      line.servers === undefined
+        ? line.state
+        : `${line.state}, ${line.servers.up} of ${line.servers.all} servers`,
       line.mode,
       line.rtt,
       bytesText(line.pendingBytes),
@@ -78,6 +82,10 @@ function linesOf({ sample: now, links, accounts, clients }: Rates, place: string
       bytesText(line.pendingBytes),
     ]),
   ];
+}
+
+function regionLine({ name, servers }: OwnRegion): string {
+  return `region ${name}: ${servers.map((server) => `${server.name} ${roleText(server)}`).join("; ")}`;
 }
 
 const RATES = ["IN MSG/S", "OUT MSG/S", "IN B/S", "OUT B/S"];

@@ -3,9 +3,10 @@
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { count, duration, millisOf } from "../documents/format.ts";
-import { countsOf, type LinkHealth } from "../documents/links.ts";
+import type { LinkHealth } from "../documents/links.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
+import { healthOf } from "./health.ts";
 import { hrefOf, useLive, useRoute } from "./hooks.ts";
 import { InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
@@ -81,7 +82,7 @@ function Header(): JSX.Element {
       </div>
       {varz !== undefined && (
         <p class="about">
-          <Name text={varz.server_name} />
+          {varz.server_name !== name && <Name text={varz.server_name} />}
           <span>{varz.metadata?.product_version}</span>
           <span>up {duration(millisOf(varz.uptime))}</span>
           <span>CPU {Math.round(varz.cpu)} %</span>
@@ -115,12 +116,7 @@ function Health(): JSX.Element {
 
 function stateOf({ picture, error }: Live): [LinkHealth, string] {
   if (error !== "") return ["down", "State unknown"];
-  const links = picture?.links ?? [];
-  const { all, up } = countsOf(links, picture?.leafz.leafnodes ?? 0);
-  if (all === 0) return ["off", "No links yet"];
-  if (up === all) return ["up", "All links connected"];
-  const state = links.some((link) => link.state === "down") ? "down" : "connecting";
-  return [state, `${all - up} of ${all} links not connected`];
+  return healthOf(picture?.links ?? [], picture?.leafz.leafnodes ?? 0, picture?.region);
 }
 
 function Controls(): JSX.Element {

@@ -1,7 +1,9 @@
-// Makes the cards of the map: one for each gateway, one for all leaf node links to the same cluster, and
-// one for all routes.
+// Makes the cards of the map: one for each other region, one for all leaf node links to the same cluster,
+// and one for all routes.
 
 import { isAccepted, type LinkHealth, type LinkSummary } from "../documents/links.ts";
+import { regionLinks } from "../documents/regions.ts";
+import type { OwnRegion } from "../documents/shapes/gatewayz.ts";
 
 /** Number of cards for accepted leaf nodes; a table lists the others. */
 const ACCEPTED_MAX = 5;
@@ -13,12 +15,13 @@ export interface Card extends Pick<LinkSummary, Shown> {
   readonly links: readonly LinkSummary[];
 }
 
-/** The state of a card is the first one that one of its links has. */
+/** Except for regions, the state of a card is the first one that one of its links has. */
 const STATES: readonly LinkHealth[] = ["down", "oneway", "connecting", "up", "standby", "off"];
 
 /** Accepted leaf nodes are expected with the busiest first. */
-export function cardsOf(links: readonly LinkSummary[]): Card[] {
-  const groups = Map.groupBy(links, ({ kind, cluster }) => `${kind}:${cluster}`);
+export function cardsOf(links: readonly LinkSummary[], own?: OwnRegion): Card[] {
+  const others = links.filter(({ kind }) => kind !== "gateway");
+  const groups = Map.groupBy(others, ({ kind, cluster }) => `${kind}:${cluster}`);
   const cards = [...groups].map(([key, members]) => {
     const [first] = members as [LinkSummary];
     if (members.length > 1) return merged(key, members);
@@ -26,7 +29,7 @@ export function cardsOf(links: readonly LinkSummary[]): Card[] {
   });
   const accepted = cards.filter((card) => card.links.every(isAccepted));
   const hidden = new Set(accepted.slice(ACCEPTED_MAX));
-  return cards.filter((card) => !hidden.has(card));
+  return [...regionLinks(links, own), ...cards.filter((card) => !hidden.has(card))];
 }
 
 function merged(key: string, links: readonly LinkSummary[]): Card {

@@ -2,10 +2,11 @@
 
 import { many } from "../documents/format.ts";
 import type { ListedServer } from "../documents/shapes/servers.ts";
+import { regionOf } from "../lib/region-name.ts";
 
-/** The name of the server if it has no cluster. */
+/** Its region or cluster; the name of the server if it has none. */
 export function clusterOf({ cluster, name }: ListedServer): string {
-  return cluster || name;
+  return regionOf(cluster) || name;
 }
 
 /** Such as "nats-server 2.15.2". */

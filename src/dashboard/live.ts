@@ -3,7 +3,7 @@
 import { timeOf } from "../documents/format.ts";
 import { type LinkSummary, linksOf } from "../documents/links.ts";
 import { routeLinks } from "../documents/routes.ts";
-import type { Gatewayz, Pair } from "../documents/shapes/gatewayz.ts";
+import type { Gatewayz, OwnRegion } from "../documents/shapes/gatewayz.ts";
 import type { Leafz } from "../documents/shapes/leafz.ts";
 import type { Routez } from "../documents/shapes/routez.ts";
 import type { Varz } from "../documents/shapes/servers.ts";
@@ -25,7 +25,7 @@ export interface Picture {
   readonly varz: Varz;
   readonly leafz: Leafz;
   readonly links: readonly LinkSummary[];
-  readonly pair: Pair | null;
+  readonly region: OwnRegion | undefined;
   /** The server's time in milliseconds since 1970. */
   readonly now: number;
 }
@@ -103,7 +103,7 @@ export class Live {
       const unique = [...new Map(all.map((link) => [link.id, link])).values()];
       const shown = { ...leafz, leafs: unique };
       const links = [...linksOf(gatewayz, shown), ...routeLinks(routez)];
-      this.#show({ varz, links, pair: gatewayz.pair ?? null, leafz: shown });
+      this.#show({ varz, links, region: gatewayz.region, leafz: shown });
       this.error = "";
       this.#readAt = performance.now();
     } catch (error) {

@@ -1,4 +1,5 @@
-// Computes the positions of cards on the map: gateways and hubs above the server, leaf nodes below.
+// Computes the positions of cards on the map: other regions above the server, its cluster beside it, and leaf
+// nodes below.
 
 import type { Card } from "./cards.ts";
 
@@ -27,30 +28,53 @@ const DISTANCE = 238;
 const BOW = 92;
 
 /** Space for half of a card and for half of the server, with a margin. Unit: pixels. */
-const HALF_CARD = 92;
+const HALF_CARD = 100;
 const HALF_SERVER = 80;
 
-/** Returns null if there are too many cards for a map. */
-export function placesOf(cards: readonly Card[]): MapPlaces | null {
-  const above = cards.filter(({ kind }) => kind !== "spoke");
+/** What the line of one server adds to the height of a region. Unit: pixels. */
+const SERVER_LINE = 27;
+
+/** The places to the left and to the right of the server, in percent. */
+const BESIDE = [15, 85];
+
+/** Returns null if there are too many cards for a map. `ownServers`: the number listed in the centre. */
+export function placesOf(cards: readonly Card[], ownServers = 0): MapPlaces | null {
+  const beside = cards.filter(({ kind }) => kind === "hub" || kind === "route").slice(0, BESIDE.length);
+  const above = cards.filter((card) => card.kind !== "spoke" && !beside.includes(card));
   const below = cards.filter(({ kind }) => kind === "spoke");
   if (above.length > ROW_MAX || below.length > ROW_MAX) return null;
-  const room = ({ length }: readonly Card[]): number => (length === 0 ? HALF_SERVER : DISTANCE + HALF_CARD);
+  const servers = Math.max(1, ...above.map(({ kind, links }) => (kind === "gateway" ? links.length : 1)));
+  const cardGrowth = servers > 1 ? (servers * SERVER_LINE) / 2 : 0;
+  const centreGrowth = (Math.max(0, ownServers - 2) * SERVER_LINE) / 2;
+  const isStraight = beside.length > 0 || ownServers > 0;
+  const arc = { distance: DISTANCE + cardGrowth + centreGrowth, bow: isStraight ? 0 : BOW };
+  const halfCentre = (isStraight ? HALF_CARD : HALF_SERVER) + centreGrowth;
+  const room = ({ length }: readonly Card[]): number =>
+    length === 0 ? halfCentre : arc.distance + HALF_CARD + cardGrowth;
   const centre = room(above);
   return {
-    cards: [...row(above, centre, -1), ...row(below, centre, 1)],
+    cards: [
+      ...row(above, centre, -1, arc),
+      ...beside.map((card, i) => ({ card, x: BESIDE[i]!, y: centre })),
+      ...row(below, centre, 1, arc),
+    ],
     height: centre + room(below),
     centre,
   };
 }
 
-function row(cards: readonly Card[], centre: number, side: -1 | 1): CardPlace[] {
+function row(
+  cards: readonly Card[],
+  centre: number,
+  side: -1 | 1,
+  { distance, bow }: { distance: number; bow: number },
+): CardPlace[] {
   const { length } = cards;
   return cards.map((card, i) => {
     const x = length === 2 ? 18 + 64 * i : (100 * (i + 0.5)) / length;
     const outward = Math.abs(x - 50) / 40;
     // One or two cards are not placed on an arc.
-    const y = centre + side * (DISTANCE - (length <= 2 ? BOW / 2 : BOW * Math.min(1, outward) ** 2));
+    const y = centre + side * (distance - (length <= 2 ? bow / 2 : bow * Math.min(1, outward) ** 2));
     return { card, x, y };
   });
 }

@@ -1,8 +1,9 @@
-// The map: the server in the centre, gateways and hubs above, leaf nodes below, with message rates.
+// The map: this server beside its cluster, other regions above, leaf nodes below, with message rates.
 
 import type { JSX } from "preact";
 import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../documents/format.ts";
 import { countsOf, isAccepted, LINK_KINDS } from "../documents/links.ts";
+import { regionLinks } from "../documents/regions.ts";
 import type { ListedServer } from "../documents/shapes/servers.ts";
 import { type Card, cardsOf } from "./cards.ts";
 import { clusterOf } from "./clusters.ts";
@@ -10,7 +11,7 @@ import { hrefOf, useLive } from "./hooks.ts";
 import { LinkTable } from "./link-table.tsx";
 import type { Live, Picture } from "./live.ts";
 import { type CardPlace, type MapPlaces, placesOf } from "./map-places.ts";
-import { PairPanel, roleText } from "./pair.tsx";
+import { Centre, RegionServers } from "./region.tsx";
 import { latest, type Rates, type Series, sumOf } from "./series.ts";
 import { OtherClusters, ServersLine, useServers } from "./servers.tsx";
 import { SPARK_SAMPLES, Spark } from "./spark.tsx";
@@ -24,15 +25,15 @@ export function MapPage(): JSX.Element {
   const clusters = Map.groupBy(useServers(), clusterOf);
   const { picture } = live;
   if (picture === null) return <p class="empty">Loading …</p>;
-  const { links } = picture;
-  const all = cardsOf(links);
-  const home = picture.varz.gateway?.name ?? picture.varz.cluster?.name;
+  const { links, region } = picture;
+  const all = cardsOf(links, region);
+  const home = region?.name ?? picture.varz.gateway?.name ?? picture.varz.cluster?.name;
   const linked = new Set([home, ...links.map(({ cluster }) => cluster)]);
   const serversOf = ({ kind, links: [link] }: Card): readonly ListedServer[] =>
     clusters.get((kind === "route" ? home : link!.cluster) ?? "") ?? [];
   const shownLeafs = all.flatMap((card) => card.links).filter(isAccepted).length;
   const hiddenLeafs = picture.leafz.leafnodes - shownLeafs;
-  const places = placesOf(all);
+  const places = placesOf(all, region?.servers.length);
   const cards = places?.cards ?? worstFirst(all).slice(0, CARDS_MAX).map(unplaced);
   return (
     <>
@@ -66,9 +67,6 @@ export function MapPage(): JSX.Element {
           )}
         </div>
         <div>
-          {picture.pair !== null && (
-            <PairPanel pair={picture.pair} server={picture.varz.server_name} now={picture.now} />
-          )}
           <OtherClusters clusters={[...clusters].filter(([name]) => !linked.has(name))} />
           {links.length > 0 ? (
             <LinkTable links={links} />
@@ -95,7 +93,7 @@ function unplaced(card: Card): CardPlace {
 function Figures({ picture, rates }: { picture: Picture; rates: Rates }): JSX.Element {
   const { varz, links } = picture;
   const { up, all } = countsOf(links, picture.leafz.leafnodes);
-  const suppressed = links.reduce((sum, link) => sum + link.suppressed, 0);
+  const suppressed = regionLinks(links, picture.region).reduce((sum, link) => sum + link.suppressed, 0);
   const dropped = links.reduce((sum, link) => sum + link.dropped, 0);
   const pending = links.reduce((sum, link) => sum + link.pendingBytes, 0);
   return (
@@ -126,22 +124,10 @@ function Figure({ name, text, more }: { name: string; text: string; more: string
   );
 }
 
-function Centre({ picture: { varz, pair } }: { picture: Picture }): JSX.Element {
-  const role = pair === null ? "" : roleText(pair, varz.server_name);
-  return (
-    <div class="centre">
-      <span class="kind">This server</span>
-      <Name text={varz.gateway?.name ?? varz.server_name} />
-      {role !== "" && <span>{role}</span>}
-      <span class="quiet">
-        {many(varz.connections, "client")} · {many(varz.subscriptions, "subscription")}
-      </span>
-    </div>
-  );
-}
-
 /** Distance of a line from the middle between the two of a link, in percent of the map's width. */
 const APART = 0.5;
+/** The same for a level link, in pixels. */
+const LEVEL_APART = 5;
 
 /** Draws two lines per link, one per direction; those with traffic are animated. */
 function Lines(props: { places: MapPlaces; ratesOf: (card: Card) => Rates }): JSX.Element {
@@ -150,13 +136,14 @@ function Lines(props: { places: MapPlaces; ratesOf: (card: Card) => Rates }): JS
     <svg class="lines" viewBox={`0 0 100 ${height}`} preserveAspectRatio="none" aria-hidden="true">
       {cards.map(({ card, x, y }) => {
         const { inMessages, outMessages } = props.ratesOf(card);
+        const shift = y === centre ? LEVEL_APART : 0;
         const lane = (flow: number | null, side: 1 | -1): JSX.Element => (
           <line
             class={`lane lane-${side === 1 ? "out" : "in"} is-${card.state} ${isBusy(flow) ? "is-busy" : ""}`}
             x1={side === 1 ? 50 + APART : x - APART}
-            y1={side === 1 ? centre : y}
+            y1={side === 1 ? centre - shift : y + shift}
             x2={side === 1 ? x + APART : 50 - APART}
-            y2={side === 1 ? y : centre}
+            y2={side === 1 ? y - shift : centre + shift}
             data-weight={weightOf(flow)}
           />
         );
@@ -194,21 +181,21 @@ function CardView(props: { place: CardPlace; servers: readonly ListedServer[] })
   const { links, kind, state, why } = card;
   const isThere = links.some((link) => link.state === "up" || link.state === "oneway");
   const href =
-    links.length === 1 || kind === "route" ? hrefOf("links", links[0]!.key) : hrefOf("leafs", card.name);
+    links.length === 1 || kind === "route" || kind === "gateway"
+      ? hrefOf("links", links[0]!.key)
+      : hrefOf("leafs", card.name);
   return (
     <li class={`card is-${state} is-${kind}`} style={{ left: `${x}%`, top: `${y}px` }}>
       <a href={href}>
         <span class="card-head">
-          <span class="kind">
-            {LINK_KINDS[kind]}
-            {links.length > 1 && ` × ${links.length}`}
-          </span>
+          <span class="kind">{kindText(card, live.picture!)}</span>
           <StateBadge state={state} />
         </span>
         <span class="card-name">
           <Name text={card.name} />
           <span class="rtt">{card.rttMillis === null ? "" : duration(card.rttMillis)}</span>
         </span>
+        {kind === "gateway" && <RegionServers links={links} />}
         {props.servers.length > 0 && <ServersLine servers={props.servers} />}
         {isThere ? (
           <>
@@ -228,6 +215,12 @@ function CardView(props: { place: CardPlace; servers: readonly ListedServer[] })
       </a>
     </li>
   );
+}
+
+function kindText({ kind, links: { length } }: Card, { varz }: Picture): string {
+  if (kind === "gateway") return "Region";
+  if (kind === "hub" && varz.gateway?.name !== undefined) return "Our cluster";
+  return length > 1 ? `${LINK_KINDS[kind]} × ${length}` : LINK_KINDS[kind];
 }
 
 function Flow(props: { of: "out" | "in"; messages: number | null; octets: number | null }): JSX.Element {

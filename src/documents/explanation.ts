@@ -1,5 +1,6 @@
 // The answer of /explainz in words, for `isthmus explain` and the dashboard.
 
+import { regionOf } from "../lib/region-name.ts";
 import type {
   ExplainedQueue,
   ExplainedReceiver,
@@ -22,7 +23,7 @@ export function explanationOf(found: Explainz): ExplanationLine {
   return {
     text: `${subject} in account ${account}, from ${senderText(found)}`,
     below: [
-      ...remark(active && `standby: messages of the cluster beside it take ${active}, ask there`),
+      ...remark(active && `this server is a standby: ask ${active}, which carries the messages`),
       ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
       ...receiverLines(found),
       { text: `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire` },
@@ -44,14 +45,21 @@ function receiverLines(of: ExplainedSubject): ExplanationLine[] {
       below: receiverLines(each),
     }));
   }
-  const denied = of.denied?.map(({ name, rule }) => row([name, `denied by rule: ${rule}`]));
+  const rules = new Map(of.denied?.map(({ name, rule }) => [`${regionOf(name)} ${rule}`, { name, rule }]));
+  const denied = [...rules.values()].map(({ name, rule }) =>
+    row([regionOf(name), `denied by rule: ${rule}`]),
+  );
+  const regions = Map.groupBy(of.gateways ?? [], ({ name }) => regionOf(name));
   const lines = [
-    ...group("not accepted from gateways", denied),
+    ...group("not accepted from regions", denied),
     ...group("clients", of.clients?.map(receiverRow), of.clients_total),
     ...queues.map(queueLine),
     ...group("leaf nodes", of.leafs?.map(receiverRow)),
     ...group("servers of this cluster", of.routes?.map(receiverRow)),
-    ...group("gateways", of.gateways?.map(regionRow)),
+    ...group(
+      "regions",
+      [...regions].map(([name, gateways]) => regionRow(name, gateways)),
+    ),
     ...group("clients in other accounts", of.imported_clients?.map(receiverRow)),
     ...group("leaf nodes in other accounts", of.imported_leafs?.map(receiverRow)),
     ...services.map((service) => ({
@@ -94,16 +102,32 @@ function receiverRow(receiver: ExplainedReceiver): ExplanationLine {
   ]);
 }
 
-function regionRow(region: ExplainedRegion): ExplanationLine {
-  const { name, sends, says, mode = "", by = [], queues = [], rule, bytes, cost_per_million: cost } = region;
+/** One sentence for all servers of a region. A standby has no interest, so the server with interest speaks. */
+function regionRow(name: string, gateways: readonly ExplainedRegion[]): ExplanationLine {
+  const rank = ({ sends, by, reason }: ExplainedRegion): number =>
+    reason === "down" ? -1 : 2 * Number(sends) + Number(by !== undefined);
+  const best = gateways.toSorted((a, b) => rank(b) - rank(a))[0]!;
+  const { sends, says, mode = "", by = [], queues = [], rule, bytes, cost_per_million: cost } = best;
   const names = [...by, ...queues.map((queue) => `group ${queue}`)].join(", ");
   const interest = names === "" ? "" : sends ? `: ${names}` : `; its interest: ${names}`;
-  const why = (rule === undefined ? says : `${says}: ${rule}`) + interest;
+  const why = (rule === undefined ? says : `${says}: ${rule}`) + interest + serversText(name, gateways);
   const price = cost === undefined ? "" : `${Number(cost.toPrecision(3))} for a million messages`;
   return {
     text: `${name} ${sends ? "gets" : "does not get"} the message (${why}).`,
     cells: [name, sends ? "sends" : "does not send", mode, why, sizeText(bytes), price],
   };
+}
+
+/** Names the servers of a region that get the message, or else those that might want it but are missing. */
+function serversText(region: string, gateways: readonly ExplainedRegion[]): string {
+  const names = (some: readonly ExplainedRegion[]): string =>
+    some.map(({ name }) => (name === region ? "one of its servers" : name)).join(" and ");
+  const receivers = gateways.filter(({ sends }) => sends);
+  const missing = gateways.filter(({ reason }) => reason === "down");
+  if (receivers.length > 0) return receivers[0]!.name === region ? "" : `; through ${names(receivers)}`;
+  return missing.length === 0 || missing.length === gateways.length
+    ? ""
+    : `; no connection to ${names(missing)}`;
 }
 
 function row(cells: readonly string[]): ExplanationLine {

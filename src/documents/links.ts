@@ -1,6 +1,7 @@
 // Combines the gateway and leaf node documents into one list of links. A gateway link consists of an outbound
 // and inbound connections; a leaf node link is a single connection.
 
+import { regionOf } from "../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
 import type { GatewayEntry, Gatewayz, OutboundGateway } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
@@ -27,7 +28,7 @@ export interface LinkSummary {
   readonly id?: number;
   /** The name that the peer gives itself. */
   readonly name: string;
-  /** The cluster of the peer; if that is unknown, the name of the link. */
+  /** The region of a gateway, else the cluster of the peer; if that is unknown, the name of the link. */
   readonly cluster: string;
   /** The account of a leaf node link; "" for gateways, which carry all accounts. */
   readonly account: string;
@@ -135,7 +136,7 @@ function gatewayLink(
     key: `gateway:${name}`,
     kind: "gateway",
     name,
-    cluster: name,
+    cluster: regionOf(name),
     account: "",
     sent,
     ...gatewayState(outbound, out !== undefined, inbounds),
@@ -192,11 +193,8 @@ function gatewayState(
   return { ...dialling, state: "oneway", why: `no outbound connection: ${dialling.why}` };
 }
 
-/** Returns the state of a remote that is not connected. `active`: the server that is instead. */
-function dialState(
-  remote: RemoteFields,
-  active?: string,
-): Pick<LinkSummary, "state" | "why" | "since" | "nextAttempt"> {
+/** Returns the state of a remote that is not connected. */
+function dialState(remote: RemoteFields): Pick<LinkSummary, "state" | "why" | "since" | "nextAttempt"> {
   const { down_since, last_error, reason, state } = remote;
   const since = timeOf(down_since);
   const nextAttempt = timeOf(remote.next_attempt);
@@ -204,8 +202,7 @@ function dialState(
   const texts = [reason === NEVER_TRIED ? "" : reason, last_error];
   const reasons = texts.filter((text) => text !== undefined && text !== "");
   const why = [...new Set(reasons)].join("; ");
-  if (state === "standby")
-    return { state, why: active === undefined ? "" : `${active} is active`, since, nextAttempt };
+  if (state === "standby") return { state, why: "another server is active", since, nextAttempt };
   const isDown = reasons.length > 0;
   return { state: isDown ? "down" : "connecting", why: why || "no response yet", since, nextAttempt };
 }
@@ -216,9 +213,6 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
   const more = facts({
     URLs: remote.urls.join(" "),
     Loops: remote.loops === 0 ? undefined : String(remote.loops),
-    "Active server":
-      remote.active && `${remote.active} since ${remote.active_since}, because: ${remote.active_reason}`,
-    Standbys: remote.standbys?.join(" "),
   });
   if (base !== null) {
     return {
@@ -235,7 +229,7 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
     name: remote.remote_cluster ?? remote.name,
     cluster: remote.remote_cluster ?? remote.name,
     account: remote.account,
-    ...(remote.state === "connected" ? UNSEEN : dialState(remote, remote.active)),
+    ...(remote.state === "connected" ? UNSEEN : dialState(remote)),
     rttMillis: null,
     out: NO_COUNTS,
     in: NO_COUNTS,

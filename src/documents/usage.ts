@@ -10,12 +10,12 @@ export interface CurrentUsage {
 /** The sums over several links or accounts. `now`: the server's time, which begins with the date in UTC. */
 export function currentUsage(now: string, usages: readonly (UsageByDate | undefined)[]): CurrentUsage {
   return {
-    today: sumOf(usages.map((usage) => usage?.days[now.slice(0, "2026-12-31".length)])),
-    month: sumOf(usages.map((usage) => usage?.months[now.slice(0, "2026-12".length)])),
+    today: sumOfSent(usages.map((usage) => usage?.days[now.slice(0, "2026-12-31".length)])),
+    month: sumOfSent(usages.map((usage) => usage?.months[now.slice(0, "2026-12".length)])),
   };
 }
 
-function sumOf(all: readonly (Sent | undefined)[]): Sent {
+export function sumOfSent(all: readonly (Sent | undefined)[]): Sent {
   const sum = (of: (sent: Sent) => number): number =>
     all.reduce((total, sent) => total + (sent === undefined ? 0 : of(sent)), 0);
   return {

@@ -7,7 +7,7 @@ import { ACCSTATZ_OPTIONS, accstatz } from "./documents/accstatz.ts";
 import { CONNZ_OPTIONS, connz } from "./documents/connz.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "./documents/explainz.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "./documents/gatewayz.ts";
-import { HEALTHZ_OPTIONS, type Health, healthz, livez, readyz } from "./documents/healthz.ts";
+import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } from "./documents/healthz.ts";
 import { LEAFZ_OPTIONS, leafz } from "./documents/leafz.ts";
 import { ROUTEZ_OPTIONS, routez } from "./documents/routez.ts";
 import { SERVERSZ_OPTIONS, serversz } from "./documents/serversz.ts";
@@ -100,7 +100,7 @@ export const REQUESTS: readonly MonitorRequest[] = [
 
   probe({ path: "/healthz", title: "Health" }, HEALTHZ_OPTIONS, healthz),
   probe({ path: "/livez", title: "Alive" }, NO_OPTIONS, livez),
-  probe({ path: "/readyz", title: "Ready" }, NO_OPTIONS, readyz),
+  probe({ path: "/readyz", title: "Ready" }, READYZ_OPTIONS, readyz),
   row({ server: "HEALTHZ" }, HEALTHZ_OPTIONS, (source, options) => {
     const { status, document } = healthz(source, options);
     return { ...document, status_code: status };

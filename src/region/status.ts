@@ -6,7 +6,7 @@ export type RegionRole = "listening" | "standby" | "active" | "leaving" | "joini
 
 /** Why the active server changed. "It" is the one that was active before. */
 export const CHANGE_REASONS = {
-  start: "no other server was",
+  start: "no other server was active",
   gone: "its connections have ended",
   silent: "it does not respond",
   yield: "isthmus yield",

@@ -17,6 +17,7 @@ import { BRIDGE_WAITS } from "./bridge.ts";
 import type { Core, OpenSocket } from "./core.ts";
 import type { Waiter } from "./password-checks.ts";
 import { ReachedRegions } from "./reached-regions.ts";
+import { RegionStateLog } from "./region-states.ts";
 import { closeOlderInbounds } from "./returning-peers.ts";
 import { reviewGateways } from "./review-gateways.ts";
 import { WireUsage } from "./wire-usage.ts";
@@ -33,6 +34,7 @@ export class Gateways implements GatewayHost {
   /** Outbound connections whose handshake is done, nearest first. */
   readonly outbounds: GatewayOutbound[] = [];
   readonly regions: ReachedRegions;
+  readonly #stateLog: RegionStateLog;
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   /** Up to date after `countUsage`. */
@@ -47,6 +49,7 @@ export class Gateways implements GatewayHost {
     this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
     this.remotes = new GatewayRemotes(core.world, options, (name) => this.regions.connectsHere(name));
     this.regions = new ReachedRegions(core, this);
+    this.#stateLog = new RegionStateLog(core);
   }
 
   // ---- called by the network driver, through the core ----
@@ -94,6 +97,7 @@ export class Gateways implements GatewayHost {
 
   /** Must be called at least every few seconds. */
   tick(): void {
+    this.#stateLog.tick(this.core.now());
     if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
     this.core.forwarder.flushCounters();
     this.countUsage();

@@ -287,7 +287,7 @@ test("the timeline shows changes of interest modes only on request", () => {
 
 test("cards of the map do not overlap with up to five in a row; more are shown as a list", () => {
   const card = (kind: LinkSummary["kind"], i: number): Card =>
-    ({ kind, key: `${kind}${i}` }) as unknown as Card;
+    ({ kind, key: `${kind}${i}`, links: [] }) as unknown as Card;
   const many = (kind: LinkSummary["kind"], length: number) => Array.from({ length }, (_, i) => card(kind, i));
   // The size of a card and of the appliance in the middle: in percent of the smallest map's width, which is
   // 930 pixels, and in pixels.

@@ -180,20 +180,23 @@ describeInBrowser("the page", () => {
     await page.getByText("1 GB, 3 GB saved, cost 0.09").first().waitFor();
   });
 
-  test("shows which server of a pair is active in each account, since when and why", async () => {
+  test("shows the servers of our region, which one is active and why", async () => {
     const { page } = await open(peopled());
-    const active = { active_since: "2026-01-02T03:04:05Z", standbys: ["other"] };
-    await changed(page, "gatewayz", (gatewayz: Gatewayz) => {
-      const accounts = {
-        SHOP: { ...active, active: "isthmus", active_reason: "it connected first" },
-        BILLING: { ...active, active: "other", active_reason: '"isthmus" handed over' },
-      };
-      Object.assign(gatewayz, { pair: { accounts } });
-    });
-    await page.getByText("active in 1 of 2 accounts").waitFor();
-    const rows = page.getByRole("table", { name: "Active servers" }).getByRole("row");
-    await rows.filter({ hasText: "SHOP" }).getByText("this server").waitFor();
-    await rows.filter({ hasText: "BILLING" }).getByText('"isthmus" handed over').waitFor();
+    const servers = [
+      { name: "home/1", role: "standby", link: "self", lacks: ["WEST"] },
+      { name: "home/2", role: "active", link: "up", lacks: [] },
+    ];
+    const region = {
+      name: "home",
+      active: "home/2",
+      since: "2026-01-02T03:04:05Z",
+      reason: "it stops",
+      servers,
+    };
+    await changed(page, "gatewayz", (gatewayz: Gatewayz) => void Object.assign(gatewayz, { region }));
+    await page.getByText(/Last change .* ago: it stops/).waitFor();
+    const rows = page.getByRole("list", { name: "Servers of this region" }).getByRole("listitem");
+    expect(await rows.allTextContents()).toEqual(["home/1this serverstandby, lacks WEST", "home/2active"]);
   });
 
   test("a suggested account that comes late does not change what is being typed", async () => {

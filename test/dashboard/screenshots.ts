@@ -1,14 +1,12 @@
 // `bun run screenshots`: takes the screenshots in docs/images from a running topology. An argument selects
 // those whose names contain it.
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { findChromium, launchBrowser, openPage } from "../support/browser.ts";
 import { REPO_ROOT } from "../support/nats-server.ts";
-import { pairUp, type Scene } from "./pair.ts";
 import { Regions, type Spoke } from "./regions.ts";
+import { type Scene, sidecarsUp } from "./sidecars.ts";
 
 const IMAGES = join(REPO_ROOT, "docs/images");
 const BYTES_MAX = 200_000;
@@ -42,7 +40,18 @@ const SHOTS: readonly Shot[] = [
   { name: "interest-light", hash: "#/interest", height: 600, act: (page) => chooseOrders(page) },
 ];
 
-const PAIR_SHOTS: readonly Shot[] = [{ name: "pair-light", hash: "#/map", height: 1_060 }];
+const SIDECAR_SHOTS: readonly Shot[] = [
+  { name: "region-light", hash: "#/map", height: 725 },
+  { name: "region-explain-light", hash: "#/interest", height: 760, act: (page) => explainOrder(page) },
+];
+
+async function explainOrder(page: Page): Promise<void> {
+  await page.getByLabel("Region or leaf node").selectOption("gateway:singapore/1");
+  await page.getByLabel("Account", { exact: true }).fill("ORDERS");
+  await page.getByLabel("Subject in account ORDERS").fill("orders.eu.1");
+  await page.getByRole("button", { name: "Explain" }).click();
+  await page.getByText("gets the message").first().waitFor();
+}
 
 async function chooseOrders(page: Page): Promise<void> {
   await page.getByLabel("Region or leaf node").selectOption("gateway:virginia");
@@ -68,10 +77,8 @@ async function regionsUp(): Promise<Scene> {
 
 async function main(only = ""): Promise<void> {
   if (findChromium() === undefined) throw new Error("there is no Chromium; run: bun test/support/fetch.ts");
-  const dir = mkdtempSync(join(tmpdir(), "isthmus-"));
   await takeAll(SHOTS, only, regionsUp);
-  await takeAll(PAIR_SHOTS, only, () => pairUp(dir));
-  rmSync(dir, { recursive: true });
+  await takeAll(SIDECAR_SHOTS, only, sidecarsUp);
 }
 
 async function takeAll(all: readonly Shot[], only: string, up: () => Promise<Scene>): Promise<void> {

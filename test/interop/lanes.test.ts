@@ -78,7 +78,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     publish(logs, "logs.a", 1_500);
     const dropped = async (): Promise<number> => {
       const metrics = await (await fetch(`${monitorUrl}/metrics`)).text();
-      const of = 'gateway="PEER",lane="logs",account="TWO",cause="max_pending"';
+      const of = 'gateway="PEER",region="PEER",lane="logs",account="TWO",cause="max_pending"';
       const line = metrics
         .split("\n")
         .find((one) => one.startsWith(`isthmus_gateway_lane_dropped_messages_total{${of}}`));

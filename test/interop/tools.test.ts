@@ -106,7 +106,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
   test("explain names the rule by which a message from a gateway is not accepted", async () => {
     const { out } = await isthmus("explain", "EU", "private.a", "--from", "gateway", "--url", url);
     const rule = /gateway\.gateways\[WEST\]\.accounts\.EU\.import/.source;
-    expect(out).toMatch(new RegExp(`not accepted from gateways \\(1\\)\n +WEST +denied by rule: ${rule}\n`));
+    expect(out).toMatch(new RegExp(`not accepted from regions \\(1\\)\n +WEST +denied by rule: ${rule}\n`));
     const received = await collect(here, ">");
     await reaches(west.client, here);
     west.client.publish("private.a");

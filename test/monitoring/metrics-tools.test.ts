@@ -2,26 +2,17 @@
 // uses, run against the same appliance.
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { MonitorServer } from "../../src/monitoring/server.ts";
-import { CACHE_DIR } from "../support/nats-server.ts";
 import { freePort } from "../support/ports.ts";
+import { findTool } from "../support/promtool.ts";
 import { until } from "../support/wait.ts";
 import { readPrometheus, type Sample } from "./prometheus.ts";
 import { MonitoredInstance } from "./support.ts";
 
 setDefaultTimeout(30_000);
 
-/** From the environment, PATH or the cache of this repository. */
-function find(name: string): string | undefined {
-  const variable = process.env[name.toUpperCase().replaceAll("-", "_")];
-  const candidates = [variable, Bun.which(name) ?? undefined, join(CACHE_DIR, name, name)];
-  return candidates.find((path) => path !== undefined && existsSync(path));
-}
-
-const promtool = find("promtool");
-const exporter = find("prometheus-nats-exporter");
+const promtool = findTool("promtool");
+const exporter = findTool("prometheus-nats-exporter");
 if (promtool === undefined) console.error("SKIPPED /metrics by promtool: it is not here");
 if (exporter === undefined) console.error("SKIPPED /metrics beside prometheus-nats-exporter: it is not here");
 
@@ -60,18 +51,24 @@ async function check(text: string): Promise<{ code: number; said: string }> {
   return { code, said };
 }
 
+/** The name has the unit of its key in the configuration, `price_per_gb`. */
+const PRICE = "isthmus_gateway_price_per_gb metric names should not contain abbreviated units";
+
 describe.skipIf(promtool === undefined)("promtool", () => {
-  test("finds no problems in Isthmus's own metrics", async () => {
-    expect(await check(await read(`${peopled()}/metrics?only=isthmus`))).toEqual({ code: 0, said: "" });
+  test("finds no problems in Isthmus's own metrics, except for one name", async () => {
+    expect(await check(await read(`${peopled()}/metrics?only=isthmus`))).toEqual({
+      code: 3,
+      said: `${PRICE}\n`,
+    });
   });
 
-  test("finds problems only in the names of the exporter's metrics", async () => {
+  test("finds further problems only in the names of the exporter's metrics", async () => {
     const { said } = await check(await read(`${peopled()}/metrics`));
     const others = said
       .trim()
       .split("\n")
       .filter((line) => !line.startsWith("gnatsd_"));
-    expect(others).toEqual([]);
+    expect(others).toEqual([PRICE]);
   });
 
   test("rejects invalid metrics", async () => {

@@ -271,7 +271,16 @@ describe("/healthz", () => {
       status: 200,
       document: {
         status: "ok",
-        details: [{ type: "GATEWAY", gateway: "WEST", state: "waiting", ...refused, down_since: began }],
+        details: [
+          {
+            type: "GATEWAY",
+            region: "WEST",
+            gateway: "WEST",
+            state: "waiting",
+            ...refused,
+            down_since: began,
+          },
+        ],
       },
     });
     instance.now += 5_000;

@@ -53,12 +53,12 @@ test("a file imports from its own folder and from lower lines only", () => {
 });
 
 test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {
-  const isInBrowser = (path: string): boolean => ["dashboard", "documents"].includes(roomOf(path));
+  const isInBrowser = (path: string): boolean => roomOf(path) === "dashboard" || isShared(path);
+  const isShared = (path: string): boolean =>
+    roomOf(path) === "documents" || path === "src/lib/region-name.ts";
   const crossing = sources.flatMap(({ path, imports }) =>
     imports
-      .filter(
-        ({ file }) => file !== "" && roomOf(file) !== "documents" && isInBrowser(path) !== isInBrowser(file),
-      )
+      .filter(({ file }) => file !== "" && !isShared(file) && isInBrowser(path) !== isInBrowser(file))
       .map(({ from }) => `${path} imports ${from}`),
   );
   expect(crossing).toEqual([]);

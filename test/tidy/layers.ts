@@ -20,7 +20,7 @@ export const LAYERS: readonly Layer[] = [
   { rooms: ["monitoring"], is: "/varz to /metrics, the system account and the admin API." },
   {
     rooms: ["documents"],
-    is: "The shapes of the monitoring documents, and what the command line and the dashboard make of them. It imports nothing.",
+    is: "The shapes of the monitoring documents, and what the command line and the dashboard make of them. It imports only `lib/region-name.ts`.",
   },
   { rooms: ["config"], is: "YAML or nats.conf to one typed configuration; check, plan and import." },
   { rooms: ["net"], is: "Sockets, TLS, WebSocket and timers; `net/linux` has what only Linux offers." },

@@ -1,7 +1,6 @@
 // The shape of /gatewayz.
 
 import type {
-  Active,
   ConnectionInfo,
   DocumentHead,
   EndedLately,
@@ -14,11 +13,11 @@ export interface Gatewayz extends DocumentHead {
   readonly name?: string;
   readonly host?: string;
   readonly port?: number;
-  /** Absent if this server is alone. */
-  readonly pair?: Pair;
   /** Absent if the gateway name has no slash. */
   readonly region?: OwnRegion;
-  /** By region. As in nats-server, null if the requested region is unknown. */
+  /** The other regions, by name. */
+  readonly regions?: Readonly<Record<string, OtherRegion>>;
+  /** By gateway name. As in nats-server, null if the requested one is unknown. */
   readonly outbound_gateways: Readonly<Record<string, OutboundGateway>> | null;
   readonly inbound_gateways: Readonly<Record<string, readonly GatewayEntry[]>>;
   /** Only with `history`. */
@@ -116,9 +115,12 @@ export interface Sent {
   readonly cost?: number;
 }
 
-export interface Pair {
-  /** "*" for all accounts. */
-  readonly accounts: Readonly<Record<string, Active>>;
+export interface OtherRegion {
+  /** up: one of its gateways is connected in both directions. */
+  readonly state: "up" | "one way" | "down";
+  readonly configured: boolean;
+  /** Its keys in `outbound_gateways` and `inbound_gateways`. */
+  readonly gateways: readonly string[];
 }
 
 /** The servers of our region, and which of them is active. */

@@ -1,7 +1,6 @@
 // The shape of /leafz.
 
 import type {
-  Active,
   ConnectionFields,
   DocumentHead,
   EndedLately,
@@ -58,7 +57,7 @@ export interface LeafPeer {
 }
 
 /** A leaf node remote that the server dials, as hub or spoke. */
-export interface LeafRemoteInfo extends RemoteFields, Partial<Active> {
+export interface LeafRemoteInfo extends RemoteFields {
   readonly remote: number;
   readonly name: string;
   readonly is_spoke: boolean;

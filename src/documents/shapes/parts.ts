@@ -132,11 +132,3 @@ export interface EndedLately {
   readonly last: string;
   readonly peer?: string | undefined;
 }
-
-/** The one of several servers beside a cluster that is active in an account. */
-export interface Active {
-  readonly active: string;
-  readonly active_since: string;
-  readonly active_reason: string;
-  readonly standbys?: readonly string[];
-}

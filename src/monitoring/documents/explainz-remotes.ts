@@ -5,6 +5,7 @@ import type { DeniedRegion, ExplainedRegion } from "../../documents/shapes/expla
 import { MatchList } from "../../interest/store.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
 import type { TargetSet } from "../../routing/targets.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
@@ -47,8 +48,7 @@ export function explainGateways(
 ): ExplainedRegion[] {
   // Other servers of this cluster send their messages to the regions themselves.
   if (source === Source.Route && !core.routes.isActiveBridge) return [];
-  const remotes = [...(core.remotes?.all.values() ?? [])];
-  return remotes.map((remote) => {
+  return otherRemotes(core).map((remote) => {
     const session = connected(core, remote);
     if (session === null) return shown(remote.name, "down", { state: remoteState(remote) });
     const state = session.accounts.get(account);
@@ -77,17 +77,21 @@ export function explainGateways(
 }
 
 /** The regions from which our rules accept no message with this subject, and the rule of each. */
-export function deniedRegions(
-  { gateways, accounts }: Core,
-  account: number,
-  subject: Uint8Array,
-): DeniedRegion[] {
+export function deniedRegions(core: Core, account: number, subject: Uint8Array): DeniedRegion[] {
+  const { gateways, accounts } = core;
   if (gateways === null) return [];
-  return [...gateways.remotes.all.keys()].flatMap((name) => {
+  return otherRemotes(core).flatMap(({ name }) => {
     const rules = rulesOf(gateways.options, name, accounts).in(account);
     const rule = rules.names[rules.denyingRule(subject, 0, subject.length)];
     return rule === undefined ? [] : [{ name, rule }];
   });
+}
+
+/** No message goes to a server of our own region. */
+function otherRemotes({ gateways }: Core): GatewayRemote[] {
+  if (gateways === null) return [];
+  const own = gateways.options.identity.gateway;
+  return [...gateways.remotes.all.values()].filter(({ name }) => !isOwnRegion(own, name));
 }
 
 function connected(core: Core, { session }: GatewayRemote): GatewayOutbound | null {

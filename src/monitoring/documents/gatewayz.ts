@@ -7,11 +7,14 @@ import type {
   GatewayEntry,
   Gatewayz,
   ModeEvent,
+  OtherRegion,
   OutboundGateway,
 } from "../../documents/shapes/gatewayz.ts";
 import type { LaneFields } from "../../documents/shapes/parts.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
+import { regionStates } from "../../server/region-states.ts";
 import { gatewayKey, LinkTotals } from "../../server/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -37,7 +40,7 @@ import { usageFields } from "./usage.ts";
 
 export const GATEWAYZ_OPTIONS = declared(
   {
-    /** "": all. */
+    /** A gateway, or all of a region; "": all. */
     name: text("gw_name", "name"),
     /** Only with `accounts`. */
     subs: SUBS,
@@ -73,6 +76,7 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
     host: gateway.listen.host,
     port: gateway.listen.port,
     ...regionDocument(core),
+    regions: view.regions(),
     outbound_gateways: yield* view.outbounds([...core.remotes.all.values()]),
     inbound_gateways: yield* view.inbounds(),
     ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "gateway") }) : {}),
@@ -93,10 +97,15 @@ class GatewayView {
     this.#now = source.core.now();
   }
 
+  regions(): Record<string, OtherRegion> {
+    const all = [...regionStates(this.#core)];
+    return Object.fromEntries(all.filter(([, { gateways }]) => gateways.some((name) => this.#isAsked(name))));
+  }
+
   /** As in nats-server, null if the requested gateway is unknown. */
   *outbounds(remotes: readonly GatewayRemote[]): Sliced<Gatewayz["outbound_gateways"]> {
     const { name } = this.options;
-    const shown = remotes.filter((remote) => name === "" || remote.name === name);
+    const shown = remotes.filter((remote) => this.#isAsked(remote.name));
     if (name !== "" && shown.length === 0) return null;
     shown.sort((a, b) => (a.name < b.name ? -1 : 1));
     const byName: [string, OutboundGateway][] = [];
@@ -111,18 +120,17 @@ class GatewayView {
     const byName = new Map<string, GatewayEntry[]>();
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
-      if (
-        !ready ||
-        session.awaySince !== NEVER ||
-        (this.options.name !== "" && gateway !== this.options.name)
-      )
-        continue;
+      if (!ready || session.awaySince !== NEVER || !this.#isAsked(gateway)) continue;
       const document = this.#inbound(session, yield* this.#accountsOf(session));
       const list = byName.get(gateway);
       if (list === undefined) byName.set(gateway, [document]);
       else list.push(document);
     }
     return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
+  }
+
+  #isAsked(gateway: string): boolean {
+    return ["", gateway, regionOf(gateway)].includes(this.options.name);
   }
 
   #outbound(

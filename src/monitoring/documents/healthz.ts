@@ -2,12 +2,15 @@
 // the details but do not make the server unhealthy: a restart would not help.
 
 import type { Healthz } from "../../documents/shapes/servers.ts";
+import { regionOf } from "../../lib/region-name.ts";
+import { regionStates } from "../../server/region-states.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { declared, flag, text } from "../options.ts";
 import type { MonitorSource } from "../source.ts";
 import { type Document, omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
 import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";
+import { whyInactive } from "./region.ts";
 import { downSince, remoteReason, remoteState } from "./remote.ts";
 
 export interface Health {
@@ -42,18 +45,51 @@ export function healthz(source: MonitorSource, { details }: { readonly details: 
 
 /** Remotes that are down, recently closed connections except normal closes, and those that went on. */
 function detailsOf(source: MonitorSource): Document {
-  const down = [...gatewaysDown(source), ...hubsDown(source), ...duplicateLinks(source), ...tooSlow(source)];
+  const down = [
+    ...ownRegion(source),
+    ...gatewaysDown(source),
+    ...hubsDown(source),
+    ...duplicateLinks(source),
+    ...tooSlow(source),
+  ];
   const resumed = recentlyResumed(source);
-  return omitEmpty({ details: down, ended_lately: recentlyClosed(source), resumed_lately: resumed });
+  return omitEmpty({
+    ...roleFields(source),
+    details: down,
+    ended_lately: recentlyClosed(source),
+    resumed_lately: resumed,
+  });
 }
 
+/** Empty if the gateway name has no slash. */
+function roleFields({ core: { region } }: MonitorSource): Document {
+  if (region === null) return {};
+  const { name, role, active } = region.status;
+  return { region: { name, role, active } };
+}
+
+/** The worst problem of our own region, if it has one. */
+function ownRegion({ core: { region } }: MonitorSource): Document[] {
+  if (region === null) return [];
+  const { name, active, marks, standbys, servers } = region.status;
+  const problem = (error: string): Document[] => [{ type: "REGION", region: name, error }];
+  if (active === "") return problem("no server is active");
+  if (marks === "lost") return problem("the cluster seems to be cut in two");
+  if (marks === "hidden") return problem("the cluster does not show the marks of the active server");
+  return standbys === 0 && servers.length > 1 ? problem("there is no standby") : [];
+}
+
+/** GATEWAY: its region cannot be reached. SERVER: a server of our own region, or of one that is reached. */
 function gatewaysDown({ core }: MonitorSource): Document[] {
+  const regions = regionStates(core);
   const down: Document[] = [];
   for (const remote of core.remotes?.all.values() ?? []) {
     const state = remoteState(remote);
     if (!remote.explicit || state === "connected") continue;
     const why = { ...remoteReason(remote), ...downSince(core.world.clock, remote), error: remote.lastError };
-    down.push(omitEmpty({ type: "GATEWAY", gateway: remote.name, state, ...why }));
+    const region = regionOf(remote.name);
+    const type = (regions.get(region)?.state ?? "up") === "up" ? "SERVER" : "GATEWAY";
+    down.push(omitEmpty({ type, region, gateway: remote.name, state, ...why }));
   }
   return down;
 }
@@ -106,7 +142,8 @@ function tooSlow({ core }: MonitorSource): Document[] {
       error,
     });
   };
-  for (const session of core.outbounds) add(session, { type: "GATEWAY", gateway: session.gateway });
+  for (const session of core.outbounds)
+    add(session, { type: "GATEWAY", region: regionOf(session.gateway), gateway: session.gateway });
   for (const session of core.leafs?.all ?? []) {
     add(session, {
       type: "LEAFNODE",
@@ -122,9 +159,15 @@ export function livez(): Health {
   return { status: 200, document: { status: "ok" } };
 }
 
-/** /readyz: 503 with the reason until all listeners accept connections, and again during shutdown. */
-export function readyz(source: MonitorSource): Health {
-  const error = source.notReady();
-  if (error === null) return { status: 200, document: { status: "ok" } };
-  return { status: 503, document: { status: "unavailable", error } };
+export const READYZ_OPTIONS = declared({
+  /** Also fail on a server that is not active: for a load balancer in front of clients and leaf nodes. */
+  active: flag("active"),
+});
+
+/** /readyz: 503 with the reason until all listeners accept connections, and again during shutdown. A standby
+ *  is ready, because other regions must connect to it. */
+export function readyz(source: MonitorSource, { active } = { active: false }): Health {
+  const error = source.notReady() ?? (active ? whyInactive(source.core) : null);
+  if (error === null) return { status: 200, document: { status: "ok", ...roleFields(source) } };
+  return { status: 503, document: { status: "unavailable", error, ...roleFields(source) } };
 }

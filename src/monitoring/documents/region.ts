@@ -1,6 +1,7 @@
 // Which server of our region is active, since when and why.
 
 import type { OwnRegion } from "../../documents/shapes/gatewayz.ts";
+import { carries } from "../../region/roles.ts";
 import type { Core } from "../../server/core.ts";
 import { timeText } from "./format.ts";
 
@@ -17,4 +18,12 @@ export function standbyOf({ region, routes, sidecar }: Core, account: string): s
   if (region?.election.role === "standby") return region.status.active;
   const session = [...sidecar.sessions].find(({ options }) => options.account === account);
   return session === undefined ? "" : sidecar.strangers.strangerOf(session);
+}
+
+/** Why this server does not carry the messages of its region; null if it does. */
+export function whyInactive({ region, routes, sidecar }: Core): string | null {
+  if (routes.bridge?.isActive === false) return "this bridge waits";
+  if (region === null || carries(region.election.role)) return sidecar.strangers.problem;
+  const { name, active } = region.status;
+  return active === "" ? `no server of region "${name}" is active` : `standby: "${active}" is active`;
 }

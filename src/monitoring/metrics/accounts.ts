@@ -20,7 +20,7 @@ import type { OutboundMode } from "../../sessions/gateway/outbound-account.ts";
 import { pick } from "../pick.ts";
 import { forEachInSlices, type Sliced } from "../slices.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
-import { type GatewayLink, stillOpen } from "./gateways.ts";
+import { type GatewayLink, gatewayLabels, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** Maximum number of accounts with series, counted per gateway and direction: each has about two dozen
@@ -109,7 +109,7 @@ function scrapeSeries(
     .filter((state) => state !== undefined);
   for (const state of states) addAccount(totals, state);
   const account = core.accounts.text(crossing.account);
-  const of = labelsOf({ gateway, account, direction });
+  const of = withLabels(gatewayLabels(gateway), { account, direction });
   scrape.add("isthmus_gateway_account_messages_total", of, totals.messages);
   scrape.add("isthmus_gateway_account_payload_bytes_total", of, totals.bytes);
   scrape.add("isthmus_gateway_account_suppressed_messages_total", of, totals.suppressed);
@@ -137,7 +137,7 @@ function scrapeSeries(
   scrape.add("isthmus_gateway_account_last_transition_seconds", of, lastMillis / 1_000);
   scrape.add("isthmus_gateway_account_muted_subjects", of, muted);
   if (direction !== "outbound") return;
-  const sent = labelsOf({ gateway, account });
+  const sent = withLabels(gatewayLabels(gateway), { account });
   scrapeInterest(scrape, sent, totals, states);
   const usage = core.gateways?.usage.total.clusters.get(gateway)?.accounts.get(account);
   scrape.add("isthmus_gateway_account_sent_wire_bytes_total", sent, Math.round(usage?.wireBytes ?? 0));

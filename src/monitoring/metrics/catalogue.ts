@@ -16,8 +16,8 @@ const metric = (type: OwnMetric["type"], labels: string, help: string): OwnMetri
 const counter = (labels: string, help: string): OwnMetric => metric("counter", labels, help);
 const gauge = (labels: string, help: string): OwnMetric => metric("gauge", labels, help);
 
-const LINK = "gateway direction";
-const GATEWAY_ACCOUNT = "gateway account direction";
+const LINK = "gateway region direction";
+const GATEWAY_ACCOUNT = "gateway region account direction";
 const LEAF = "leaf account role";
 const LEAF_REMOTE = "remote leaf account";
 
@@ -75,36 +75,60 @@ const PROCESS = {
   ),
 } as const;
 
+const REGIONS = {
+  isthmus_region_up: gauge(
+    "region own_region",
+    "1 while a gateway of this other, configured region is connected in both directions, else 0.",
+  ),
+  isthmus_region_active: gauge(
+    "gateway region",
+    "1 while this server carries the messages of its region; 0 on a standby and on a bridge that waits.",
+  ),
+  isthmus_region_standbys: gauge("region", "Servers that could take over now. A standby counts itself."),
+  isthmus_region_link_up: gauge(
+    "region server",
+    "1 while this server hears that other server of its region by a gateway connection, else 0.",
+  ),
+  isthmus_region_changes_total: counter(
+    "region reason",
+    "Changes of the active server: planned (yield, stop, reload) or not (gone, silent, lacks, conflict).",
+  ),
+  isthmus_region_cluster_split: gauge(
+    "region",
+    "1 on a standby that hears the active server, but no longer sees it at the cluster.",
+  ),
+} as const;
+
 const GATEWAYS = {
   isthmus_bridge_active: gauge("", "1 while this bridge is active, 0 while it waits. Only of a bridge."),
   isthmus_gateway_up: gauge(
-    "gateway configured",
+    "gateway region configured",
     "1 while messages can be sent to the remote cluster, else 0.",
   ),
   isthmus_gateway_state: gauge(
-    "gateway state",
+    "gateway region state",
     "1 for the current state of the outbound connection, 0 for the other states.",
   ),
   isthmus_gateway_down_info: gauge(
-    "gateway reason",
+    "gateway region reason",
     "1 while the remote cluster is not connected, with the reason of the last failure.",
   ),
-  isthmus_gateway_reconnects_total: counter("gateway", "Reconnections to the remote cluster."),
+  isthmus_gateway_reconnects_total: counter("gateway region", "Reconnections to the remote cluster."),
   isthmus_gateway_resumptions_total: counter(
-    "gateway",
+    "gateway region",
     "Broken connections to the remote cluster that a new one continued without loss.",
   ),
   isthmus_gateway_failed_dials: gauge(
-    "gateway",
+    "gateway region",
     "Failed connection attempts since the last successful connection.",
   ),
   isthmus_gateway_last_close_time_seconds: gauge(
-    "gateway",
+    "gateway region",
     "Time at which the outbound connection was last closed, as Unix time; 0 if never.",
   ),
   isthmus_gateway_connections: gauge(LINK, "Connections with a completed handshake."),
   isthmus_gateway_closed_total: counter(
-    "gateway direction reason",
+    "gateway region direction reason",
     "Connections closed after their handshake, by reason, see docs/operate/troubleshooting.md.",
   ),
   isthmus_gateway_rtt_seconds: gauge(LINK, "Last measured round-trip time; 0 before the first measurement."),
@@ -116,25 +140,25 @@ const GATEWAYS = {
   isthmus_gateway_blocked_seconds: gauge(LINK, "Time for which writes have been blocked; 0 if they are not."),
   isthmus_gateway_sent_wire_bytes_total: counter(LINK, "Bytes written to the connection, before TLS."),
   isthmus_gateway_price_per_gb: gauge(
-    "gateway",
+    "gateway region",
     "Configured price of 1,000,000,000 bytes sent; 0 if there is none.",
   ),
   isthmus_gateway_messages_total: counter(LINK, "Messages of all accounts on this connection."),
   isthmus_gateway_payload_bytes_total: counter(LINK, "Payload bytes of these messages, including headers."),
   isthmus_gateway_dropped_messages_total: counter(
-    "gateway direction cause",
+    "gateway region direction cause",
     "Messages dropped although the receiver had interest.",
   ),
   isthmus_gateway_lane_pending_bytes: gauge(
-    "gateway lane",
+    "gateway region lane",
     "Bytes that wait for a slow link, by lane (gateway.link.lanes).",
   ),
   isthmus_gateway_lane_pending_age_seconds: gauge(
-    "gateway lane",
+    "gateway region lane",
     "Age of the oldest message that waits for a slow link; 0 if none does.",
   ),
   isthmus_gateway_lane_dropped_messages_total: counter(
-    "gateway lane account cause",
+    "gateway region lane account cause",
     "Messages dropped while they waited for a slow link.",
   ),
 } as const;
@@ -157,7 +181,7 @@ const ACCOUNTS = {
     "Bytes of these messages including protocol lines, before compression and TLS.",
   ),
   isthmus_gateway_account_sent_wire_bytes_total: counter(
-    "gateway account",
+    "gateway region account",
     "Bytes sent to the remote cluster for the account, after compression and before TLS.",
   ),
   isthmus_gateway_account_refused_messages_total: counter(
@@ -165,11 +189,11 @@ const ACCOUNTS = {
     "Messages denied by a rule of this server. The label has the rule's key in the configuration.",
   ),
   isthmus_gateway_account_refused_interest_total: counter(
-    "gateway account",
+    "gateway region account",
     "Subscriptions of the remote cluster that a rule of this server denies.",
   ),
   isthmus_gateway_account_mode: gauge(
-    "gateway account direction mode",
+    "gateway region account direction mode",
     "1 for the current interest mode, 0 for the other modes.",
   ),
   isthmus_gateway_account_transitions_total: counter(
@@ -185,7 +209,7 @@ const ACCOUNTS = {
     "Duration of the last switch to interest-only mode; 0 before the first.",
   ),
   isthmus_gateway_account_interest: gauge(
-    "gateway account kind",
+    "gateway region account kind",
     "Subjects with interest in the remote cluster, without and with queue group.",
   ),
   isthmus_gateway_account_muted_subjects: gauge(
@@ -266,7 +290,7 @@ const ROUTES = {
   ),
 } as const;
 
-export const OWN_METRICS = { ...PROCESS, ...GATEWAYS, ...ACCOUNTS, ...LEAFS, ...ROUTES };
+export const OWN_METRICS = { ...PROCESS, ...REGIONS, ...GATEWAYS, ...ACCOUNTS, ...LEAFS, ...ROUTES };
 
 export type OwnName = keyof typeof OWN_METRICS;
 

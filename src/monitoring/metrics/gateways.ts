@@ -2,6 +2,7 @@
 // include closed connections.
 
 import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
+import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
 import {
   type Direction,
@@ -18,7 +19,7 @@ import { remoteState } from "../documents/remote.ts";
 import type { Sliced } from "../slices.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { dropsOf, scrapeLanes } from "./lanes.ts";
-import { labelsOf, NO_LABELS, withLabels } from "./text.ts";
+import { type Labels, labelsOf, NO_LABELS, withLabels } from "./text.ts";
 
 /** Maximum number of gateways with series; the others are counted as left out. */
 const GATEWAYS_MAX = 1_000;
@@ -60,6 +61,11 @@ function rank({ remote, sessions: { outbound, inbound } }: GatewayLink): number 
   return outbound.length + inbound.length > 0 ? 1 : 2;
 }
 
+/** The first labels of each series of a gateway. */
+export function gatewayLabels(gateway: string): Labels {
+  return labelsOf({ gateway, region: regionOf(gateway) });
+}
+
 /** The gateways that get series. */
 export function shownLinks(core: Core, past: PastTraffic): GatewayLink[] {
   return gatewayLinks(core, past).slice(0, GATEWAYS_MAX);
@@ -78,7 +84,7 @@ export function* scrapeGateways(
   for (const link of links) {
     scrapeRemote(scrape, link, core.world.clock);
     const price = optionsOf(core.options.gateway!.links, link.name).pricePerGb;
-    scrape.add("isthmus_gateway_price_per_gb", labelsOf({ gateway: link.name }), price);
+    scrape.add("isthmus_gateway_price_per_gb", gatewayLabels(link.name), price);
     for (const direction of DIRECTIONS) scrapeDirection(scrape, core, link, direction, past);
     yield;
   }
@@ -87,7 +93,7 @@ export function* scrapeGateways(
 }
 
 function scrapeRemote(scrape: OwnMetricsWriter, { name, remote }: GatewayLink, clock: Clock): void {
-  const gateway = labelsOf({ gateway: name });
+  const gateway = gatewayLabels(name);
   if (remote === null) return; // Not a remote any more, so it has no state.
   const configured = String(remote.explicit);
   const state = remoteState(remote);
@@ -114,7 +120,7 @@ function scrapeDirection(
   past: PastTraffic,
 ): void {
   const now = core.now();
-  const link = labelsOf({ gateway: name, direction });
+  const link = withLabels(gatewayLabels(name), { direction });
   const open = stillOpen(core, sessions[direction]);
   const totals = new LinkTotals(past.gateways.get(gatewayKey(name, direction)), open);
   const out = direction === "outbound";
@@ -143,7 +149,7 @@ function scrapeDirection(
   }
   const { links = null } = core.options.gateway ?? {};
   if (!out || links === null) return;
-  scrapeLanes(scrape, "gateway", labelsOf({ gateway: name }), optionsOf(links, name), open, totals.losses);
+  scrapeLanes(scrape, "gateway", gatewayLabels(name), optionsOf(links, name), open, totals.losses);
 }
 
 /** Those whose counters are not yet part of the closed connections' counters. */

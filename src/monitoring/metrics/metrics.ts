@@ -10,6 +10,7 @@ import { ExporterScrape } from "./exporter.ts";
 import { scrapeGateways, shownLinks } from "./gateways.ts";
 import { scrapeLeafs } from "./leafs.ts";
 import { scrapeProcess } from "./process.ts";
+import { scrapeRegions } from "./regions.ts";
 import { scrapeRoutes } from "./routes.ts";
 import { MetricsText } from "./text.ts";
 
@@ -42,6 +43,7 @@ export function* metrics(
   if (only === "" || only === "isthmus") {
     const own = new OwnMetricsWriter(text);
     scrapeProcess(own, source, listener, removedRemotes);
+    scrapeRegions(own, core);
     yield;
     yield* scrapeAccounts(own, core, removedRemotes, yield* scrapeGateways(own, core, removedRemotes));
     yield* scrapeLeafs(own, core, removedRemotes);

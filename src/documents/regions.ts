@@ -1,0 +1,66 @@
+// Combines the gateway links of a region's servers into one link, and puts our own region into words. For
+// `isthmus top` and the dashboard.
+
+import type { LinkCounts, LinkHealth, LinkSummary } from "./links.ts";
+import type { OwnRegion } from "./shapes/gatewayz.ts";
+import { sumOfSent } from "./usage.ts";
+
+export interface RegionLink extends LinkSummary {
+  /** One for each server, at least one. The first has the best state, and then the most messages. */
+  readonly links: readonly LinkSummary[];
+}
+
+const BEST_FIRST: readonly LinkHealth[] = ["up", "oneway", "down", "connecting"];
+
+/** Returns one link for each region but our own. It has the state of the region's best server. */
+export function regionLinks(links: readonly LinkSummary[], own: OwnRegion | undefined): RegionLink[] {
+  const gateways = links.filter(({ kind, cluster }) => kind === "gateway" && cluster !== own?.name);
+  return [...Map.groupBy(gateways, ({ cluster }) => cluster).values()].map(regionLink);
+}
+
+function regionLink(servers: readonly LinkSummary[]): RegionLink {
+  const rank = ({ state }: LinkSummary): number => BEST_FIRST.indexOf(state);
+  const messages = (link: LinkSummary): number => link.out.messages + link.in.messages;
+  const links = servers.toSorted((a, b) => rank(a) - rank(b) || messages(b) - messages(a));
+  const sum = (of: (link: LinkSummary) => number): number => links.reduce((all, link) => all + of(link), 0);
+  const counts = (way: "out" | "in"): LinkCounts => ({
+    messages: sum((link) => link[way].messages),
+    bytes: sum((link) => link[way].bytes),
+  });
+  const best = links[0]!;
+  return {
+    ...best,
+    key: `gateway:${best.cluster}`,
+    name: best.cluster,
+    links,
+    out: counts("out"),
+    in: counts("in"),
+    sent: {
+      today: sumOfSent(links.map(({ sent }) => sent?.today)),
+      month: sumOfSent(links.map(({ sent }) => sent?.month)),
+    },
+    pendingBytes: sum((link) => link.pendingBytes),
+    // A standby wants nothing, so its link counts every message as suppressed.
+    suppressed: best.suppressed,
+    dropped: sum((link) => link.dropped),
+    reconnects: sum((link) => link.reconnects),
+  };
+}
+
+/** Returns the links with one for each other region in place of the gateways. */
+export function byRegion(
+  links: readonly LinkSummary[],
+  own: OwnRegion | undefined,
+): (LinkSummary | RegionLink)[] {
+  return [...regionLinks(links, own), ...links.filter(({ kind }) => kind !== "gateway")];
+}
+
+/** Such as "standby, lacks west". */
+export function roleText({ role, link, lacks }: OwnRegion["servers"][number]): string {
+  const texts = [
+    role === "unknown" ? "" : role,
+    link === "down" ? "not connected" : "",
+    lacks.length === 0 ? "" : `lacks ${lacks.join(", ")}`,
+  ];
+  return texts.filter((text) => text !== "").join(", ");
+}

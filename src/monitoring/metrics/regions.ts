@@ -1,0 +1,36 @@
+// Metrics of whole regions: whether the others can be reached, and which server of ours is active.
+
+import { regionOf } from "../../lib/region-name.ts";
+import { CHANGE_REASONS, type ChangeCause, type RegionStatus } from "../../region/status.ts";
+import type { Core } from "../../server/core.ts";
+import { regionStates } from "../../server/region-states.ts";
+import { whyInactive } from "../documents/region.ts";
+import type { OwnMetricsWriter } from "./catalogue.ts";
+import { gatewayLabels } from "./gateways.ts";
+import { labelsOf, withLabels } from "./text.ts";
+
+export function scrapeRegions(scrape: OwnMetricsWriter, core: Core): void {
+  if (core.options.gateway === null) return;
+  const { gateway } = core.options.gateway.identity;
+  scrape.add("isthmus_region_active", gatewayLabels(gateway), whyInactive(core) === null ? 1 : 0);
+  for (const [region, { state, configured }] of regionStates(core)) {
+    const labels = labelsOf({ region, own_region: regionOf(gateway) });
+    if (configured) scrape.add("isthmus_region_up", labels, state === "up" ? 1 : 0);
+  }
+  if (core.region !== null) scrapeOwnRegion(scrape, core.region.status);
+}
+
+function scrapeOwnRegion(scrape: OwnMetricsWriter, status: RegionStatus): void {
+  const own = labelsOf({ region: status.name });
+  scrape.add("isthmus_region_standbys", own, status.standbys);
+  scrape.add("isthmus_region_cluster_split", own, status.marks === "lost" ? 1 : 0);
+  // Each series starts at 0, or Prometheus would not see the first change as an increase.
+  for (const reason of Object.keys(CHANGE_REASONS) as ChangeCause[]) {
+    const count = status.changes[reason] ?? 0;
+    if (reason !== "start") scrape.add("isthmus_region_changes_total", withLabels(own, { reason }), count);
+  }
+  for (const { name: server, link } of status.servers) {
+    if (link !== "self")
+      scrape.add("isthmus_region_link_up", withLabels(own, { server }), link === "up" ? 1 : 0);
+  }
+}
