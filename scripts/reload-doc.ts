@@ -83,7 +83,7 @@ reload applies all changes or none: if one changed key requires a restart, the r
 Changed rules of a region (\`allow\`, \`deny\`, \`export\`, \`import\`, \`accounts\`) reconnect its link in
 the direction that they apply to, because gateways send all of their interest only when they connect. Messages
 in that direction are lost meanwhile: to the region for some milliseconds, from a nats-server for about a
-second. [A pair](../guide/high-availability.md#rules) loses none if its servers are reloaded one after the
+second. [A pair](regions.md#rules) loses none if its servers are reloaded one after the
 other. Changes of \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` of \`cluster\` reconnect
 all routes, which takes about a second too.
 

@@ -102,7 +102,7 @@ function receiverRow(receiver: ExplainedReceiver): ExplanationLine {
   ]);
 }
 
-/** One sentence for all servers of a region. A standby has no interest, so the server with interest speaks. */
+/** One sentence for all servers of a region. It is about the one with interest: a standby has none. */
 function regionRow(name: string, gateways: readonly ExplainedRegion[]): ExplanationLine {
   const rank = ({ sends, by, reason }: ExplainedRegion): number =>
     reason === "down" ? -1 : 2 * Number(sends) + Number(by !== undefined);

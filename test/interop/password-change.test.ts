@@ -1,5 +1,5 @@
-// The steps of docs/operate/change-passwords.md: the password between two regions, of a leaf node and of
-// clients is changed in its files. No connection is closed, and at each step a server can restart.
+// The steps of docs/operate/certificates-and-passwords.md: the password between two regions, of a leaf node
+// and of clients is changed in its files. No connection is closed, and at each step a server can restart.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -20,7 +20,7 @@ guardProcesses();
 /** The content of the two files in each step, from the table of the page. */
 type Passwords = readonly [password: string, other: string];
 const STEPS = [
-  ...readPage("docs/operate/change-passwords.md").matchAll(/^\| \d \| `(\w+)` \| `(\w+)` \|/gm),
+  ...readPage("docs/operate/certificates-and-passwords.md").matchAll(/^\| \d \| `(\w+)` \| `(\w+)` \|/gm),
 ].map(([, password, other]): Passwords => [password!, other!]);
 
 const REGIONS = ["EAST", "WEST"] as const;

@@ -1,4 +1,4 @@
-// The way from 0.3 in docs/operate/upgrade.md: a pair is upgraded one by one under traffic.
+// The way from 0.3 in docs/guide/high-availability.md: a pair is upgraded one by one under traffic.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { withGateways, withName } from "../../examples/pair/layout.ts";

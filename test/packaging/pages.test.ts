@@ -46,7 +46,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     const said = await stage.follow(readPage("docs/guide/getting-started.md"));
     expect(said.match(/ is valid /g)?.length).toBe(2);
     expect(said).toContain('"name": "edge-1"');
-    expect(said).toMatch(/^isthmus_gateway_up\{gateway="west",configured="true"\} 1$/m);
+    expect(said).toMatch(/^isthmus_gateway_up\{gateway="west",region="west",configured="true"\} 1$/m);
   });
 
   test("replace nats-server's gateways", async () => {
@@ -74,7 +74,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(block("sh run", `${ask} check.west ''`));
     await stage.follow(block("sh run refused", `${ask} internal.west ''`));
     await stage.follow(block("sh start at=gw-1.east", "systemctl start isthmus"));
-    await stage.follow(readPage("docs/operate/production.md"));
+    await stage.follow(readPage("docs/operate/certificates-and-passwords.md"));
     const others = "curl -s http://127.0.0.1:8221/serversz";
     await stage.follow(`${block("sh run at=gw-1.east", others)}\nIt prints \`west/1\` and \`west/2\`.\n`);
     await stage.follow(readPage("docs/guide/jetstream.md"));
@@ -91,12 +91,20 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(block("sh start at=gw-1.west,gw-2.west", "systemctl start isthmus"));
     for (const stream of ["ORDERS_WEST", "ORDERS_ALL"])
       await stage.follow(block("sh run", `nats -s nats-1.east.example.com:4222 stream get ${stream} 2`));
+    const regions = readPage("docs/operate/regions.md");
+    await stage.follow(regions.replace("```yaml part", "$& into=appliance.yaml at=gw-1.east,gw-2.east"));
+    await stage.follow(block("sh run", `${ask} check.west ''`));
   });
 
   test("troubleshooting, and the commands for a running server", async () => {
     await stage.follow(block("yaml file=appliance.yaml", SERVER));
     await stage.follow(block("sh start", "isthmus -c appliance.yaml"));
-    for (const page of ["troubleshooting", "admin", "upgrade"])
-      await stage.follow(readPage(`docs/operate/${page}.md`));
+    for (const page of [
+      "operate/troubleshooting",
+      "operate/alerts",
+      "operate/admin",
+      "guide/high-availability",
+    ])
+      await stage.follow(readPage(`docs/${page}.md`));
   });
 });
