@@ -27,11 +27,11 @@ const SPREAD_MILLIS_MAX = 1_000;
 const WEIGHT = 100;
 
 type LeavingStep = "shares" | "clears" | "opens" | "withdraws" | "drains" | "left";
-type HandOverStep = LeavingStep | "joins" | "waits" | "replaces" | "ends" | "ended";
+type HandOverStep = LeavingStep | "learns" | "joins" | "waits" | "replaces" | "ends" | "ended";
 
 /** known: the cluster and the regions know what the step has changed. joined: the heir's beat says so.
- *  alone: the election has made this server active. */
-type HandOverEvent = "known" | "joined" | "alone";
+ *  stored: the heir has all interest of the cluster. alone: the election has made this server active. */
+type HandOverEvent = "known" | "stored" | "joined" | "alone";
 
 /** An empty cell waits. `#enter` has what each step does. */
 const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOverStep>>>> = {
@@ -43,6 +43,7 @@ const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOve
   drains: { known: "left" },
   left: {},
   // Its heir, which begins during `opens`.
+  learns: { stored: "joins", alone: "replaces" },
   joins: { known: "waits", alone: "replaces" },
   waits: { alone: "replaces" },
   // The one that carries in the end.
@@ -89,12 +90,13 @@ export class HandOver {
       if (joins) marks?.show(term);
     }
     this.#tellRegions("add");
-    this.step = joins ? "joins" : "shares";
+    this.step = joins ? "learns" : "shares";
     this.#enter(now);
   }
 
   tick(hasJoined: boolean, now: Millis): void {
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
+    if (this.#hubs.every((hub) => hub.closing !== null || hub.isListed)) this.#on("stored", now);
     if (hasJoined) this.#on("joined", now);
   }
 
@@ -153,12 +155,15 @@ export class HandOver {
       case "withdraws":
         this.#tellHubs(false, 0);
         return this.#tellRegions("withdraw");
-      case "joins":
+      case "learns":
+        // It draws no message yet: a job for a group that it has not stored would go to a region as well.
         for (const hub of this.#hubs) {
-          hub.interestSender.startAs(group, WEIGHT);
+          hub.interestSender.startSilent(WEIGHT);
           hub.carry(now);
         }
         return;
+      case "joins":
+        return this.#tellHubs(false, group);
       case "replaces":
         this.#shared.isExclusive = false;
         return this.#tellHubs(true, group);

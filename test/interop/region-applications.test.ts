@@ -9,7 +9,7 @@ import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { headers, type NatsConnection, nanos } from "@nats-io/transport-node";
 import { outbound, rttMillis } from "../support/gatewayz.ts";
 import type { JsonObject, Member } from "../support/member.ts";
-import { allReach, unique } from "../support/messages.ts";
+import { allReach, collect, unique } from "../support/messages.ts";
 import { usePair } from "../support/pair-suite.ts";
 import { guardProcesses } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
@@ -22,9 +22,15 @@ guardProcesses();
 const PAUSE_MILLIS = 10;
 /** How much of each kind must work before a takeover, and again after it. */
 const ENOUGH = 20;
+const LONG_LIST = 2_000;
+/** The heir leaves the queue group of a hand-over in this time after it has become active. */
+const ENDING_MILLIS = 500;
 
 /** How much farther an active server with a standby seems to be. */
 const FARTHER_MILLIS = 20;
+
+/** Those of a failed test must not run on into the next one. */
+const timers: Timer[] = [];
 
 /** How often something happened, by its number. */
 class Tally {
@@ -55,7 +61,12 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
       WEST: { top: { ping_interval: "1s", ping_max: 1_000 } },
     },
   });
-  afterEach(() => pair().world.closeClients());
+  const client = (cluster: string, account = "APP") => pair().world.client(cluster, { account });
+  afterEach(async () => {
+    for (const timer of timers) clearInterval(timer);
+    await pair().world.closeClients();
+    for (const server of pair().servers) if (!server.running) await server.start();
+  });
   afterAll(() => rmSync(store, { recursive: true, force: true }));
 
   /** Freezes the active server when the standby seems to be the nearer one to the region. */
@@ -78,12 +89,9 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
     "%s: everything goes on, and nothing arrives twice",
     async (how) => {
       await pair().settled();
-      const { world, active } = pair();
-      const [home, away] = [
-        await world.client("EAST", { account: "APP" }),
-        await world.client("WEST", { account: "APP" }),
-      ];
-      const services = await world.client("EAST", { account: "SERVICES" });
+      const { active } = pair();
+      const [home, away] = [await client("EAST"), await client("WEST")];
+      const services = await client("EAST", "SERVICES");
       await allReach(home, away);
       const uses = [
         asks(away, home, unique("home")),
@@ -111,9 +119,37 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
       for (const { stop } of uses) stop();
       for (const { what, tally, mayRepeat } of uses)
         if (!mayRepeat) expect([what, tally.doubled]).toEqual([what, []]);
-      if (!active.running) await active.start();
     },
   );
+
+  test("yield with a long list of interest: each job of a queue group arrives exactly once", async () => {
+    await pair().settled();
+    const [home, away] = [await client("EAST"), await client("WEST")];
+    const [both, atHome, abroad] = [unique("both"), unique("home"), unique("away")];
+    // The heir reads of the groups long after it has begun to read the list.
+    for (let i = 0; i < LONG_LIST; i++) home.subscribe(`other.${i}`, { callback: () => {} });
+    const members = await Promise.all([
+      ...[both, atHome].map((subject) => collect(home, subject, "workers")),
+      ...[both, abroad].map((subject) => collect(away, subject, "workers")),
+    ]);
+    await allReach(home, away);
+    const jobs: string[] = [];
+    const stop = repeat((number) => {
+      for (const [from, subject] of [
+        [home, both],
+        [home, abroad],
+        [away, atHome],
+      ] as const) {
+        jobs.push(`${subject} ${number}`);
+        from.publish(subject, jobs.at(-1));
+      }
+    });
+    await pair().yield();
+    await Bun.sleep(ENDING_MILLIS);
+    stop();
+    await allReach(home, away);
+    expect(members.flatMap(({ texts }) => texts).sort()).toEqual(jobs.sort());
+  });
 });
 
 interface Use {
@@ -128,6 +164,7 @@ interface Use {
 function repeat(act: (number: string) => unknown): () => void {
   let number = 0;
   const timer = setInterval(() => act(String(number++)), PAUSE_MILLIS);
+  timers.push(timer);
   return () => clearInterval(timer);
 }
 

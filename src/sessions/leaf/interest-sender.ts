@@ -62,10 +62,9 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     this.#listAll();
   }
 
-  /** Call it before start(): the peer then gets only the lines of this hand-over group. */
-  startAs(group: number, weight: number): void {
+  /** Call it before start(): the peer then gets no lines until tellAs(), and a group with this weight. */
+  startSilent(weight: number): void {
     this.#isOwn = false;
-    this.#group = group;
     this.#groupWeight = weight;
   }
 
@@ -79,7 +78,8 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     this.#group = group;
     for (const subject of MAPPED_REPLIES) {
       if (own !== "skip") this.write(subject, 0, subject.length, 0, own === "add" ? 1 : 0);
-      if (shared !== "skip") this.write(subject, 0, subject.length, changed, shared === "add" ? 1 : 0);
+      if (shared !== "skip")
+        this.write(subject, 0, subject.length, changed, shared === "add" ? this.#groupWeight : 0);
     }
     this.#replaceList(own, shared, changed);
   }
