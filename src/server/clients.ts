@@ -32,10 +32,12 @@ export class Clients implements ClientHost {
     // Client lines have debug level, as in nats-server: there may be thousands a second.
     if (session.log.debugs) session.log.debug(`${session.name} - Client connection created`, session.fields);
     this.all.add(session);
+    // A standby sends no INFO. After one, nats.js would wait for its timeout before it tries the next URL.
+    core.region?.admit(session);
+    if (session.closing === null) session.greet();
     if (this.all.size > core.options.client.maxConnections) {
       session.close("Maximum Connections Exceeded", "maximum connections exceeded");
     }
-    core.region?.admit(session);
     return session;
   }
 

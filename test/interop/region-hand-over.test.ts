@@ -20,6 +20,7 @@ import { allReach } from "../support/messages.ts";
 import { expectKept, testSteps, usePair } from "../support/pair-suite.ts";
 import { guardProcesses } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
+import { within } from "../support/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -84,11 +85,12 @@ describeWith("three servers of one region", ["2.15"], () => {
     );
   });
 
-  test("a standby sends clients to the active server", async () => {
+  test("a client that tries a standby first goes on to its next URL, without waiting for its timeout", async () => {
     const { world, active, standby } = pair();
-    await expect(world.client(standby.name, { account: "APP" })).rejects.toThrow(
-      `"${active.name}" is active`,
-    );
+    const more = { servers: [standby.clientUrl, active.clientUrl], noRandomize: true, timeout: 20_000 };
+    const client = await within("it connects", world.client("EAST", { account: "APP", more }), 10_000);
+    expect(client.info?.server_name).toBe(active.name);
+    await client.close();
   });
 
   test("after a yield, all say which one is active since when and why, and are healthy", async () => {

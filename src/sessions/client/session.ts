@@ -91,6 +91,10 @@ export class ClientSession extends ProtocolSession {
     this.limits = limitsOf(options, null);
     this.reader.payloadMax = options.maxPayload;
     this.nonce = options.asksSignatures ? base62(core.random, NONCE_CHARACTERS) : "";
+  }
+
+  /** Sends the first INFO. */
+  greet(): void {
     this.asyncInfo.send(this.nonce === "" ? {} : { nonce: this.nonce });
   }
 
