@@ -93,7 +93,7 @@ async function main(): Promise<number> {
     }
   }
   const load = loadavg().map((each) => each.toFixed(1));
-  console.log(`\nTimers of this machine were up to ${machineMillis} ms late. Load: ${load.join(", ")}.`);
+  console.log(`\nThe machine held processes up for at most ${machineMillis} ms. Load: ${load.join(", ")}.`);
   console.log(broken.length === 0 ? green("All promises held.") : red(broken.join("\n")));
   return broken.length === 0 ? 0 : 1;
 }

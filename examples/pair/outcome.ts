@@ -11,7 +11,7 @@ export interface Outcome extends Delivery {
   readonly changes: number;
   /** Log lines about interest that has come back to its cluster. */
   readonly loops: readonly string[];
-  /** The longest delay of a timer of the measuring process: what the machine adds to the other times. */
+  /** What the machine may have added to the other times, see MachineDelay. */
   readonly machineMillis: number;
 }
 

@@ -10,12 +10,12 @@ import type { Member } from "../../test/support/member.ts";
 import { SteadyTraffic } from "../../test/support/steady-traffic.ts";
 import { until } from "../../test/support/wait.ts";
 import { descriptionOf, type Layout, SMALLEST, socketOf } from "./layout.ts";
+import { MachineDelay } from "./machine-delay.ts";
 import { type Outcome, type Promises, totalOf } from "./outcome.ts";
 
 /** Messages before and after a step, in each direction. */
 const MESSAGES = 30;
 const WITHIN_MILLIS = 25_000;
-const TIMER_MILLIS = 10;
 const LOOP = /^.*(?:Loop detected|Subscription Violation|Permissions Violation).*$/gim;
 
 export interface Step extends Promises {
@@ -113,14 +113,10 @@ export class Pair {
     const ends = await this.#clients(hubs);
     const traffic = ends.flatMap(([a, b]) => [new SteadyTraffic(a, b), new SteadyTraffic(b, a)]);
     const flow = () => Promise.all(traffic.map((each) => each.flows(MESSAGES, WITHIN_MILLIS)));
-    let [firedAt, machineMillis] = [performance.now(), 0];
-    const timer = setInterval(() => {
-      machineMillis = Math.max(machineMillis, Math.round(performance.now() - firedAt - TIMER_MILLIS));
-      firedAt = performance.now();
-    }, TIMER_MILLIS);
     try {
       await flow();
       const logs = this.world.members().map((member) => ({ name: member.name, read: logFromNow(member) }));
+      using delay = new MachineDelay(this.world.members());
       await act();
       await flow();
       const total = totalOf(await Promise.all(traffic.map((each) => each.stop())));
@@ -128,9 +124,8 @@ export class Pair {
         ({ name, read }) => read().match(RegExp(`"${name}" is active[,:]`, "g")) ?? [],
       );
       const loops = logs.flatMap(({ read }) => read().match(LOOP) ?? []);
-      return { ...total, changes: changes.length, loops, machineMillis };
+      return { ...total, changes: changes.length, loops, machineMillis: delay.millis };
     } finally {
-      clearInterval(timer);
       for (const each of traffic) each.stopPublishing();
       await Promise.all(ends.flat().map((client) => client.close()));
     }
