@@ -30,7 +30,7 @@ export const DEFER_MILLIS: Millis = 3_000;
 /** A server that gave no sign of life for this time is not expected to take over. */
 export const ABSENT_MILLIS: Millis = 8_000;
 
-/** A hand-over is given up when one of its steps takes this long. */
+/** A hand-over is given up when one of its steps makes no progress for this time. */
 export const STUCK_MILLIS: Millis = 5_000;
 
 /** Time in which a cluster forgets the interest of a connection that has ended. */

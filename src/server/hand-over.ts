@@ -10,8 +10,9 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
+import type { Beat } from "../region/beat.ts";
 import type { Situation } from "../region/election.ts";
-import { PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
+import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
 import type { GroupChange, HandOverGroup } from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
@@ -25,6 +26,9 @@ const SPREAD_MILLIS_MAX = 1_000;
 /** The weight of the heir in the group. The leaving server has weight 1 and gets few of the last messages:
  *  a nats-server can lose one that it gives to a member in the moment in which that one leaves. */
 const WEIGHT = 100;
+
+/** Long lists of interest extend the time limits of a step by this much at most. */
+const LISTS_MILLIS_MAX = 30_000;
 
 type LeavingStep = "shares" | "clears" | "opens" | "withdraws" | "drains" | "left";
 type HandOverStep = LeavingStep | "learns" | "joins" | "waits" | "replaces" | "ends" | "ended";
@@ -66,7 +70,9 @@ export class HandOver {
   readonly group: string;
   readonly #shared: HandOverGroup;
   #hubs: readonly HubSession[];
+  /** When the step began, and when its lists last made progress. */
   #enteredAt: Millis = 0;
+  #movedAt: Millis = 0;
   /** When we asked the peers whether they have read the change, and when all servers will know it. */
   #askedAt: Millis = NEVER;
   #knownAt: Millis = NEVER;
@@ -94,10 +100,17 @@ export class HandOver {
     this.#enter(now);
   }
 
-  tick(hasJoined: boolean, now: Millis): void {
+  /** `heir`: for the leaving server, the recent beat of its heir. */
+  tick(heir: Beat | null, now: Millis): void {
+    if (this.step === "ended") return;
+    const isListing = (peer: Session): boolean =>
+      !peer.isListed && this.#waitsFor(peer) && now - peer.blockedSince < BEAT_MILLIS;
+    const isHeirListing = heir?.role === "joining" && !heir.joined && heir.accountsUp >= this.#hubs.length;
+    if (isHeirListing || [...this.#hubs, ...this.core.inbounds].some(isListing))
+      this.#movedAt = Math.min(now, this.#enteredAt + LISTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isListed)) this.#on("stored", now);
-    if (hasJoined) this.#on("joined", now);
+    if (heir?.joined === true) this.#on("joined", now);
   }
 
   carryAlone(now: Millis): void {
@@ -106,7 +119,7 @@ export class HandOver {
 
   progress(now: Millis): Situation["handOver"] {
     const { step } = this;
-    const isStuck = now - this.#enteredAt >= STUCK_MILLIS;
+    const isStuck = now - this.#movedAt >= STUCK_MILLIS;
     if (step === "withdraws" || step === "drains") return isStuck ? "over" : "withdrawing";
     if (step === "left") return "over";
     return isStuck && step !== "ended" ? "stuck" : "running";
@@ -143,7 +156,7 @@ export class HandOver {
   /** Makes the change of interest with which the current step begins. */
   #enter(now: Millis): void {
     const { id: group } = this.#shared;
-    this.#enteredAt = now;
+    this.#enteredAt = this.#movedAt = now;
     this.#askedAt = this.#knownAt = NEVER;
     switch (this.step) {
       case "shares":
@@ -190,7 +203,7 @@ export class HandOver {
     // A hub needs each list to its end, because the next change begins another one in its place.
     if (!hubs.every(isDone)) return false;
     const slow = regions.filter((each) => !isDone(each));
-    if (slow.length > 0 && now - (hasAsked ? this.#askedAt : this.#enteredAt) < PATIENCE_MILLIS) return false;
+    if (slow.length > 0 && now - (hasAsked ? this.#askedAt : this.#movedAt) < PATIENCE_MILLIS) return false;
     for (const each of slow) this.#late.add(each);
     if (hasAsked) {
       const spread = Math.max(SPREAD_MILLIS, slow.length > 0 ? 0 : 2 * (now - this.#askedAt));

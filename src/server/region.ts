@@ -86,7 +86,7 @@ export class Region {
     this.deadline = now + STEP_MILLIS;
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     hubs.wait(election.awakeMillis(now), now);
-    this.#handOver?.tick(election.heir?.heard(now)?.joined === true, now);
+    this.#handOver?.tick(election.heir?.heard(now) ?? null, now);
     const before = election.role;
     const event = election.step(this.#situation(now));
     if (event !== null) this.#roleChanged(before, event, now);

@@ -54,6 +54,23 @@ test("without its heir, the server is active again in a later term, and the next
   expect([group, ""]).not.toContain(leaving(scene).group);
 });
 
+test("the leaving server waits for an heir that is still joining, but not without end", () => {
+  const { scene } = leaving();
+  scene.says = { role: "joining", term: 1 };
+  expect([scene.pass(20_000).role, scene.pass(16_000).role]).toEqual(["leaving", "active"]);
+});
+
+test("a region that reads a long list slowly gets all of it before the next step", () => {
+  const scene = Scene.active();
+  scene.hub.send(...Array.from({ length: 4_000 }, (_, i) => `LS+ ${"long".repeat(30)}.${i}`));
+  scene.forget().fromRegion.readableBytes = 0;
+  scene.region.yield("yield", scene.server.now);
+  for (let i = 0; i < 8; i++) scene.pass(1_000).fromRegion.resumeReading(1_000);
+  expect(scene.beat).toMatchObject({ role: "leaving", group: "" });
+  scene.fromRegion.resumeReading();
+  expect(scene.pass(500).beat?.group).toStartWith("_ISTHMUS_");
+});
+
 test("what a region has not read at the end is dropped", () => {
   const { scene, group } = leaving();
   scene.toRegion.readableBytes = 0;
