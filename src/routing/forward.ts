@@ -23,7 +23,7 @@ import { MessageWriter } from "./message-writer.ts";
 import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
 import { isNamed } from "./queue-list.ts";
 import { Resolver } from "./resolve.ts";
-import { type ReplyDestination, ReplyRouter } from "./routed-replies/reply-router.ts";
+import { plainTarget, type ReplyDestination, ReplyRouter } from "./routed-replies/reply-router.ts";
 import { isUnreachable, type Sender, TargetSet } from "./targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { Tracer } from "./trace/tracer.ts";
@@ -278,7 +278,11 @@ export class Forwarder {
     const views = viewsOf(this.#views, frame, start);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host.seed, now);
     this.delivery.fanOut(frame, set, views, null, false, now);
-    if (!isServiceReply(buf, start, subjectTo))
+    // The request left before a hand-over. The active server passes the response on to regions.
+    const session = this.host.region?.standbyHub(account);
+    if (session?.maySend(buf, start, subjectTo) === true)
+      this.delivery.toLeafs(frame, views.forServers, [plainTarget(session)], null, now);
+    else if (!isServiceReply(buf, start, subjectTo))
       this.delivery.toGateways(frame, views.forServers, set.gateways, null, false);
     if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, null, now);
   }

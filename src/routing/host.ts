@@ -28,6 +28,10 @@ export interface RoutingHost extends SessionCore {
   leafsOf(account: number): readonly LeafSession[];
   /** Any leaf node connection that still has rows. */
   leaf(id: number): LeafSession | undefined;
+  readonly region: {
+    /** On a standby, its connection to the cluster in this account. */
+    standbyHub(account: number): LeafSession | undefined;
+  } | null;
   readonly routes: RouteTable;
   /** The subjects that were subscribed to recently, to which replies may arrive. */
   replyWindow(account: number): ReplyWindow | undefined;

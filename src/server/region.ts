@@ -12,6 +12,7 @@ import { carries, type RegionEvent } from "../region/roles.ts";
 import type { PlannedCause, RegionRole, RegionStatus } from "../region/status.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
+import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
 import type { Gateways } from "./gateways.ts";
 import { HandOver } from "./hand-over.ts";
@@ -223,6 +224,12 @@ export class Region {
   }
 
   // ---- other peers ----
+
+  /** For responses to requests that this server has carried. In the system account they are its own. */
+  standbyHub(account: number): HubSession | undefined {
+    if (this.election.role !== "standby" || this.core.isSystem(account)) return undefined;
+    return this.core.sidecar.sessions.values().find((session) => session.account === account);
+  }
 
   /** Refuses a new client or leaf node if another server is active, so that it goes on to its next URL. */
   admit(session: Session): void {

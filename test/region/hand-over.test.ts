@@ -83,6 +83,16 @@ test("what a region has not read at the end is dropped", () => {
   ]);
 });
 
+test("a response that comes back to the old server after the hand-over still reaches the cluster", () => {
+  const scene = Scene.active().forget();
+  scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
+  const reply = scene.toRegion.received()[0]!.split(" ")[3]!;
+  leaving(scene).scene.says = { role: "joining", term: 1, joined: true };
+  scene.hub = scene.pass(500).accept();
+  scene.forget().fromRegion.send(`RMSG $G ${reply} 1`, "!");
+  expect([scene.role, scene.hub.received()]).toEqual(["standby", ["LMSG _INBOX.1 1", "!"]]);
+});
+
 test("a server says why it cannot yield", () => {
   const scenes = [Scene.standby(), new Scene().pass(1_200), new Scene().meet({ reaches: [], lacks: ["B"] })];
   expect(scenes.map(({ region, server }) => region.yield("yield", server.now))).toEqual([

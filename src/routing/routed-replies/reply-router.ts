@@ -78,7 +78,7 @@ export class ReplyRouter {
     const session = this.host.leaf(leaf);
     if (session === undefined || session.closing !== null) return LOST;
     if (!session.maySend(prefixed, 0, prefixed.length)) return DENIED;
-    return { to: "leaf", target: { session, plain: true, chosenBy: NO_QUEUE, chosenBytes: 0 } };
+    return { to: "leaf", target: plainTarget(session) };
   }
 
   /** Returns where a response goes whose subject has a prefix. Counts it if a rule of a region denies it. */
@@ -126,6 +126,11 @@ export class ReplyRouter {
     }
     return undefined;
   }
+}
+
+/** A leaf node that gets a response, whatever its interest. */
+export function plainTarget(session: LeafTarget["session"]): LeafTarget {
+  return { session, plain: true, chosenBy: NO_QUEUE, chosenBytes: 0 };
 }
 
 function prefixesOf(cluster: string, serverId: string): ReplyPrefixes {
