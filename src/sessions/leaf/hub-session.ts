@@ -5,6 +5,7 @@
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HUB_LIST_MILLIS } from "../../lib/limits.ts";
+import { namesServer } from "../../lib/region-name.ts";
 import { isLoopSubject, isOtherDomainApi } from "../../protocol/subject/reserved.ts";
 import { HubMarks } from "../../region/hub-marks.ts";
 import { MARK_PREFIX } from "../../region/mark.ts";
@@ -76,8 +77,8 @@ export abstract class HubSession extends LeafSession {
     this.#storeKept();
   }
 
-  /** Rule 11: turns the withholding of some interest on or off. A cluster may have it from another server, on
-   *  behalf of the regions. If those got it back, they would report a loop and disconnect. */
+  /** Rule 11: turns on or off that the JetStream API of other domains is withheld. A cluster may have that
+   *  interest from another server, on behalf of the regions, which must not get it back. */
   withhold(isOn: boolean): void {
     const before = this.#withheld;
     this.#withheld = isOn ? (before ?? new KeptInterest()) : null;
@@ -103,6 +104,7 @@ export abstract class HubSession extends LeafSession {
   override takesInterest(line: LeafInterestLine, isThere: boolean): boolean {
     if (this.#takesMark(line, isThere)) return true;
     if (!this.#isSidecar) return false;
+    if (this.#isForeignLoopSubject(line)) return true;
     this.#kept.remove(line);
     this.#withheld?.remove(line);
     return isThere && this.#keeps(line);
@@ -117,15 +119,21 @@ export abstract class HubSession extends LeafSession {
     return true;
   }
 
+  /** Rule 11: the cluster may have such a subject from a partner, for as long as a route is cut. The region
+   *  that got it back would disconnect from its own cluster. Our own subject still finds loops through us. */
+  #isForeignLoopSubject({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
+    return isLoopSubject(buf, from, to) && namesServer(this.identity.cluster);
+  }
+
   #keeps(line: LeafInterestLine): boolean {
     const kept = this.ready ? this.#withheld : this.#kept;
-    if (kept === null || (this.ready && !this.#showsLoop(line))) return false;
+    if (kept === null || (this.ready && !this.#isOtherDomainApi(line))) return false;
     if (!kept.add(line)) this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
     return true;
   }
 
-  #showsLoop({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
-    return isLoopSubject(buf, from, to) || isOtherDomainApi(buf, from, to, this.ownApi);
+  #isOtherDomainApi({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
+    return isOtherDomainApi(buf, from, to, this.ownApi);
   }
 
   /** Sends a PING, whose answer the host learns by probed(). */
