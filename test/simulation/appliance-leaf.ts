@@ -5,6 +5,7 @@ import { DEFAULT_LANE, type LinkOptions } from "../../src/sessions/common/lanes/
 import { NO_STREAM } from "../../src/sessions/common/stream.ts";
 import type { LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LinkPlan } from "./plan.ts";
+import { LEAF_PORT } from "./server.ts";
 
 /** Subjects of the workload in lanes of their own. Messages wait for however long, so that each loss is one
  *  of a fault. */
@@ -18,7 +19,6 @@ export const SIMULATED_LINK: LinkOptions = {
   pricePerGb: 0,
 };
 
-export const LEAF_PORT = 7422;
 const RTT_THRESHOLDS_MILLIS = [10, 50, 100] as const;
 
 export interface ApplianceLeafOptions {

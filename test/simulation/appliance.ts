@@ -1,25 +1,15 @@
-// A simulated region served by the appliance: the real core with a simulated driver. It can be stopped and
-// restarted.
+// An Isthmus server of a plan, with checks of its output buffers at each turn.
 
 import { LARGE_BLOCK_BYTES, LISTING_SLICE_BYTES } from "../../src/lib/limits.ts";
-import { Log, SILENT } from "../../src/lib/log.ts";
-import { makeServerId, type Random } from "../../src/lib/random.ts";
-import { NoErrors } from "../../src/lib/unexpected.ts";
-import { Driver } from "../../src/net/driver.ts";
-import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { StreamOptions } from "../../src/sessions/common/stream.ts";
 import type { GatewayOptions } from "../../src/sessions/gateway/options.ts";
-import { ALL_CLEAR } from "../net/fake-core.ts";
-import { type ApplianceLeafOptions, LEAF_PORT, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
-import type { VirtualClock } from "./clock.ts";
-import type { Ledger } from "./ledger.ts";
-import type { Network } from "./network.ts";
+import { type ApplianceLeafOptions, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
 import { serverName } from "./plan.ts";
-import { READS_MILLIS, SimulatedProcess } from "./process.ts";
+import { READS_MILLIS } from "./process.ts";
+import { CLIENT_PORT, GATEWAY_PORT, SimulatedServer } from "./server.ts";
+import type { World } from "./world.ts";
 
-export const GATEWAY_PORT = 7222;
-export const CLIENT_PORT = 4222;
 const MAX_PAYLOAD = 1_048_576;
 /** With little memory, output blocks run out often. */
 const ARENA_BYTES = [64 * 1024, 2 * 1024 * 1024] as const;
@@ -42,62 +32,24 @@ export interface ApplianceOptions {
   readonly hasLittleMemory: boolean;
 }
 
-export class SimulatedAppliance {
-  core!: Core;
-  process!: SimulatedProcess;
-  driver!: Driver;
-  isUp = false;
-
+export class SimulatedAppliance extends SimulatedServer {
   constructor(
-    private readonly clock: VirtualClock,
-    private readonly random: Random,
-    private readonly network: Network,
-    private readonly ledger: Ledger,
+    world: World,
     readonly options: ApplianceOptions,
-    private readonly trace: (line: string) => void,
-  ) {}
+  ) {
+    super(world, options.region);
+  }
 
-  start(): void {
-    const { random, trace } = this;
-    const { region } = this.options;
-    const process = new SimulatedProcess(this.clock, random, this.network, region);
-    const driver = new Driver(process, ALL_CLEAR, process);
-    const sink = { ...SILENT, write: (_: string, _at: number, text: string) => trace(`${region}: ${text}`) };
-    const core = new Core(coreOptions(this.options, makeServerId(random)), {
-      clock: process,
-      random,
-      log: new Log(sink, process, "info", new NoErrors()),
-      dial: (request) => driver.dial(request),
-      dialLeaf: (request) => driver.dialLeaf(request),
-      dialRoute: (remote) => driver.dialRoute(remote),
-      flushLarge: (leastBytes) => driver.flushLarge(leastBytes),
-      passwordMatches: (given, wanted) => given === wanted,
-    });
-    driver.core = core;
-    process.arena = core.arena;
-    process.beforeTurn = () => {
+  protected coreOptions(serverId: string): CoreOptions {
+    return coreOptions(this.options, serverId);
+  }
+
+  override start(): void {
+    super.start();
+    this.process.beforeTurn = () => {
       this.#checkPendingBytes();
       this.#checkFlushed();
     };
-    driver.listen("client", region, CLIENT_PORT);
-    if (core.gateways !== null) driver.listen("gateway", region, GATEWAY_PORT);
-    if (core.options.leaf?.listen != null) driver.listen("leaf", region, LEAF_PORT);
-    this.core = core;
-    this.process = process;
-    this.driver = driver;
-    this.isUp = true;
-    driver.start();
-  }
-
-  /** Stops the server: `politely` shuts it down, otherwise it crashes. */
-  stop(politely: boolean): void {
-    this.isUp = false;
-    this.driver.stopListening();
-    if (politely) {
-      this.core.stop();
-      this.driver.turn();
-    }
-    this.process.kill();
   }
 
   /** Checks that each output buffer is within its bound: the configured maximum, the open blocks, and one
@@ -106,19 +58,19 @@ export class SimulatedAppliance {
     const bound = this.options.pendingMax + 2 * LARGE_BLOCK_BYTES + LISTING_SLICE_BYTES;
     for (const session of this.core.sessions.values()) {
       const { pendingBytes } = session.egress;
-      if (pendingBytes > bound) this.ledger.fail(`${pendingBytes} bytes wait for ${session.name}`);
+      if (pendingBytes > bound) this.world.fail(`${pendingBytes} bytes wait for ${session.name}`);
     }
   }
 
   /** Checks that output waits no longer than one turn of the event loop while its socket is writable. */
   #checkFlushed(): void {
-    const now = this.clock.now();
+    const now = this.world.clock.now();
     for (const socket of this.process.sockets) {
       const session = socket?.data?.session;
       if (!socket?.isWritable || !session || session.egress.pendingBytes === 0) continue;
       socket.unsentSince = Math.min(socket.unsentSince, now);
       if (now - socket.unsentSince > READS_MILLIS)
-        this.ledger.fail(`${session.egress.pendingBytes} bytes for ${session.name} are not flushed`);
+        this.world.fail(`${session.egress.pendingBytes} bytes for ${session.name} are not flushed`);
     }
   }
 }

@@ -3,21 +3,21 @@
 import { expect, test } from "bun:test";
 import type { ModelClient } from "./model-client.ts";
 import type { Plan } from "./plan.ts";
+import { PlannedWorld } from "./planned-world.ts";
 import { expectClean, QUIET, region } from "./support.ts";
-import { World } from "./world.ts";
 
 /** Long enough for interest to settle, as defined by the checker. */
 const SETTLED_MILLIS = 5_000;
 
-function world(more: Partial<Plan> = {}): World {
+function world(more: Partial<Plan> = {}): PlannedWorld {
   const regions = [region("isthmus", "a", ["ONE"]), region("isthmus", "b", ["ONE"])];
-  const made = new World({ ...QUIET, seed: 1, regions, ...more });
+  const made = new PlannedWorld({ ...QUIET, seed: 1, regions, ...more });
   made.start();
   return made;
 }
 
 /** A user with this echo setting; the seed decides which users have it. */
-function userOf(made: World, place: string, echo: boolean): ModelClient {
+function userOf(made: PlannedWorld, place: string, echo: boolean): ModelClient {
   const found = made.actors.find(({ party }) => party.region === place && party.echo === echo);
   expect(found).toBeDefined();
   return found as ModelClient;

@@ -5,8 +5,8 @@ import { bytesOf } from "../../src/lib/bytes.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { VirtualClock } from "./clock.ts";
 import { Ledger, type SubscriptionPeriod, type User } from "./ledger.ts";
+import { PlannedWorld } from "./planned-world.ts";
 import { QUIET, region } from "./support.ts";
-import { World } from "./world.ts";
 
 const party = (name: string, more: Partial<User> = {}): User => ({
   name,
@@ -71,15 +71,15 @@ test("the ledger reports a message that arrives after a later one", () => {
 const REGIONS = [region("isthmus", "a", ["ONE"]), region("isthmus", "b", ["ONE"])];
 
 /** Runs a correct simulation in which `meddle` changes something in appliance a halfway. */
-function meddled(meddle: (world: World) => void): string {
-  const world = new World({ ...QUIET, watchers: false, seed: 2, regions: REGIONS });
+function meddled(meddle: (world: PlannedWorld) => void): string {
+  const world = new PlannedWorld({ ...QUIET, watchers: false, seed: 2, regions: REGIONS });
   world.start();
   world.clock.after(6_000, () => meddle(world));
   world.act();
   return world.check().violations.join("\n");
 }
 
-const outboundOf = (world: World): Session => world.appliances.get("a")!.core.outbounds[0]!;
+const outboundOf = (world: PlannedWorld): Session => world.appliances.get("a")!.core.outbounds[0]!;
 
 test("a simulation without planted faults has no findings", () => {
   expect(meddled(() => {})).toBe("");
@@ -119,7 +119,7 @@ test("the checker finds wrong interest", () => {
 });
 
 test("the tap finds messages without interest, duplicates, and messages sent back", () => {
-  const line = (world: World, from: string, times: number): void => {
+  const line = (world: PlannedWorld, from: string, times: number): void => {
     const letter = world.ledger.published(world.actor(from).party, "nobody", "plain", 5, "");
     const words = `RMSG ONE nobody 5\r\n${letter.body}\r\n`;
     outboundOf(world).egress.bytes(bytesOf(words.repeat(times)));
@@ -133,7 +133,7 @@ test("the tap finds messages without interest, duplicates, and messages sent bac
 test("a simulation has the same result for the same seed", () => {
   const run = (seed: number): string => {
     const regions = [region("isthmus", "a"), region("old", "m")];
-    const world = new World({ ...QUIET, faults: true, requests: true, queues: true, seed, regions });
+    const world = new PlannedWorld({ ...QUIET, faults: true, requests: true, queues: true, seed, regions });
     world.run();
     return world.trace.tail(Number.MAX_SAFE_INTEGER);
   };

@@ -66,7 +66,7 @@ export class VirtualClock implements Clock {
     heap[0] = last;
     for (let parent = 0; ; ) {
       let least = parent;
-      for (const child of [parent * 2 + 1, parent * 2 + 2]) {
+      for (let child = parent * 2 + 1; child <= parent * 2 + 2; child++) {
         if (child < heap.length && before(heap[child]!, heap[least]!)) least = child;
       }
       if (least === parent) return;

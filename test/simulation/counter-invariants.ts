@@ -5,10 +5,11 @@ import { ClientSession } from "../../src/sessions/client/session.ts";
 import { Count } from "../../src/sessions/common/counters.ts";
 import { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
-import { CLIENT_PORT, GATEWAY_PORT, type SimulatedAppliance } from "./appliance.ts";
+import type { SimulatedAppliance } from "./appliance.ts";
 import type { Line } from "./frames.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Connection, Side } from "./network.ts";
+import { CLIENT_PORT, GATEWAY_PORT } from "./server.ts";
 
 class Tally {
   messages = 0;

@@ -7,15 +7,15 @@ import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import { ExpectedInterest } from "./expected-interest.ts";
 import { FLEET, HYBRID, link, SIDECARS, TWO } from "./leaf-worlds.ts";
 import { Ledger } from "./ledger.ts";
+import { PlannedWorld } from "./planned-world.ts";
 import { QUIET, region } from "./support.ts";
 import { Topology } from "./topology.ts";
-import { World } from "./world.ts";
 
 const PLAN = { ...QUIET, users: 1, watchers: false, calmMillis: 3_000 };
 
 /** Runs a correct simulation of two appliances in which `meddle` changes something halfway. */
-function meddled(meddle: (world: World) => void): string {
-  const world = new World({ ...PLAN, ...TWO, seed: 2 });
+function meddled(meddle: (world: PlannedWorld) => void): string {
+  const world = new PlannedWorld({ ...PLAN, ...TWO, seed: 2 });
   world.start();
   world.clock.after(1_500, () => meddle(world));
   world.act();
@@ -23,7 +23,7 @@ function meddled(meddle: (world: World) => void): string {
 }
 
 /** One end of the link of account ONE. */
-function linkOf(world: World, place: string): LeafSession {
+function linkOf(world: PlannedWorld, place: string): LeafSession {
   const { core } = world.appliances.get(place)!;
   return core.leafsOf(core.accounts.idOf("ONE"))[0]!;
 }
@@ -119,7 +119,7 @@ test("the expected interest has the members of a queue group in each place", () 
 test("a simulation with leaf nodes has the same result for the same seed", () => {
   const run = (seed: number): string => {
     const plan = { ...PLAN, faults: true, faultMillis: 3_000, queues: true, requests: true };
-    const world = new World({ ...plan, ...HYBRID, compression: "s2_auto", seed });
+    const world = new PlannedWorld({ ...plan, ...HYBRID, compression: "s2_auto", seed });
     world.run();
     return world.trace.tail(Number.MAX_SAFE_INTEGER);
   };

@@ -2,11 +2,11 @@
 // multiply in the meantime.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { LEAF_PORT } from "./appliance-leaf.ts";
 import { link } from "./leaf-worlds.ts";
 import type { LinkPlan, RegionPlan } from "./plan.ts";
+import { PlannedWorld } from "./planned-world.ts";
+import { LEAF_PORT } from "./server.ts";
 import { QUIET, region, seeds } from "./support.ts";
-import { World } from "./world.ts";
 
 setDefaultTimeout(60_000);
 
@@ -16,7 +16,7 @@ const RING_OF = (...names: string[]): LinkPlan[] =>
 
 /** All messages and loops of a simulation in which users act for a while. */
 interface Seen {
-  readonly world: World;
+  readonly world: PlannedWorld;
   /** Number of lines on leaf node connections, by message. */
   readonly lines: ReadonlyMap<string, number>;
   readonly loops: number;
@@ -35,7 +35,7 @@ function live(
   millis: number,
 ): Seen {
   const plan = { ...QUIET, users: 2, queues: true, ring: true, calmMillis: millis };
-  const world = new World({ ...plan, seed, regions, links });
+  const world = new PlannedWorld({ ...plan, seed, regions, links });
   const lines = new Map<string, number>();
   world.network.watch = (connection, { port }) => {
     if (port !== LEAF_PORT) return;
@@ -63,7 +63,7 @@ function live(
 }
 
 /** The violations after a loop was opened; those that happened while it existed don't count. */
-function wrongs({ ledger, clock }: World, from: number, to: number): string[] {
+function wrongs({ ledger, clock }: PlannedWorld, from: number, to: number): string[] {
   expect(clock.now()).toBeGreaterThan(to);
   return ledger.violations.filter((what) => {
     const at = Number.parseFloat(what);

@@ -3,9 +3,9 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { TWO } from "./leaf-worlds.ts";
+import { PlannedWorld } from "./planned-world.ts";
 import { LEAF_NODES } from "./scenarios.ts";
 import { expectClean, QUIET, runAll, seeds, sum } from "./support.ts";
-import { World } from "./world.ts";
 
 setDefaultTimeout(120_000);
 
@@ -66,7 +66,7 @@ test("a list of interest longer than a slice agrees with the changes made while 
   for (const seed of seeds([21])) {
     const compression = seed % 2 === 0 ? "off" : "s2_fast";
     const plan = { ...QUIET, users: 1, bulk: 800, queues: true, faults: true, faultMillis: 0 };
-    const world = new World({ ...plan, calmMillis: 2_500, compression, regions, links, seed });
+    const world = new PlannedWorld({ ...plan, calmMillis: 2_500, compression, regions, links, seed });
     world.start();
     for (const at of [500, 1_600])
       world.clock.after(at, () => world.network.cut(world.network.path("a", "b")));

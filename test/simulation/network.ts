@@ -19,11 +19,13 @@ export interface ConnectionEvents {
 
 /** Time after which a connection attempt without an answer fails, in milliseconds. */
 const CONNECT_MILLIS = 1_000;
+/** How long the system tries to send the rest of a closed socket. */
+const ORPHAN_MILLIS = 5_000;
 /** Maximum size of the pieces in which bytes arrive; each connection uses one of these values. */
 const PIECE_BYTES = [7, 100, 1_500, 65_536, 65_536] as const;
 
 /** All connections between two places, or within one place. */
-class Path {
+export class Path {
   stalledUntil: Millis = 0;
   partitionedUntil: Millis = 0;
   /** Periods with faults, as [from, to]. */
@@ -31,12 +33,13 @@ class Path {
   /** The same for faults that only delay messages, since the connections are streams. */
   readonly pauses: [Millis, Millis][] = [];
   hasStreams = false;
+  pieceBytes: readonly number[] = PIECE_BYTES;
   readonly connections = new Set<Connection>();
 
   constructor(
     readonly name: string,
-    readonly delayMillis: Millis,
-    readonly jitterMillis: Millis,
+    public delayMillis: Millis,
+    public jitterMillis: Millis,
     /** Bytes per millisecond. */
     public rate: number,
     /** Maximum number of bytes in transit. */
@@ -67,14 +70,19 @@ export class End {
 
   /** Closes after the accepted bytes are delivered; data received from now on is answered with a reset. */
   end(): void {
-    if (this.isGone) return;
     this.isClosed = true;
-    this.out.finish(() => this.connection.over());
+    this.connection.clock.after(ORPHAN_MILLIS, () => this.terminate());
+    this.shutdown();
+  }
+
+  /** The same, but data is received until then. */
+  shutdown(): void {
+    if (!this.isGone) this.out.finish(() => this.terminate());
   }
 
   /** Closes at once. */
   terminate(): void {
-    if (!this.isGone) this.connection.over();
+    this.connection.close(this.side);
   }
 
   /** Stops calling `data`; arrived bytes can be read until resume(). */
@@ -115,12 +123,12 @@ export class Connection {
   readonly #toAcceptor: Stream;
 
   constructor(
-    private readonly clock: VirtualClock,
+    readonly clock: VirtualClock,
     private readonly random: Random,
     readonly path: Path,
     readonly port: number,
   ) {
-    const pieceMax = PIECE_BYTES[below(random, PIECE_BYTES.length)]!;
+    const pieceMax = path.pieceBytes[below(random, path.pieceBytes.length)]!;
     this.#toAcceptor = this.#stream(pieceMax, "dialer", "acceptor");
     this.#toDialer = this.#stream(pieceMax, "acceptor", "dialer");
     this.dialer = new End(this, "dialer", this.#toAcceptor, this.#toDialer);
@@ -152,10 +160,25 @@ export class Connection {
    *  meanwhile. */
   forsake(millis: Millis): void {
     if (this.isOver || this.dialer.isGone) return;
-    this.dialer.isGone = true;
-    this.#toAcceptor.drop();
-    this.clock.after(0, () => this.dialer.events?.gone());
+    this.#leave("dialer");
     this.clock.after(millis, () => this.over());
+  }
+
+  /** One end closes. The other one cannot notice that while the path is stalled. */
+  close(side: Side): void {
+    if (this.isOver || this[side].isGone) return;
+    const tell = (): void => {
+      if (this.path.stalledUntil > this.clock.now()) this.clock.at(this.path.stalledUntil, tell);
+      else this.over();
+    };
+    tell();
+    if (!this.isOver) this.#leave(side);
+  }
+
+  #leave(side: Side): void {
+    this[side].isGone = true;
+    (side === "dialer" ? this.#toAcceptor : this.#toDialer).drop();
+    this.clock.after(0, () => this[side].events?.gone());
   }
 
   /** Closes the connection for both ends; bytes in transit are lost. */
@@ -167,7 +190,7 @@ export class Connection {
     this.#toAcceptor.drop();
     this.clock.after(0, () => {
       if (!this.dialer.isGone) this.dialer.events?.gone();
-      this.acceptor.events?.gone();
+      if (!this.acceptor.isGone) this.acceptor.events?.gone();
     });
   }
 

@@ -1,4 +1,4 @@
-// The operating system as one simulated appliance sees it: sockets, timers and an event loop, in virtual
+// The operating system as one simulated server sees it: sockets, timers and an event loop, in virtual
 // time. Nothing runs after the process has ended.
 
 import { ptr } from "bun:ffi";
@@ -8,8 +8,8 @@ import { type Clock, type Millis, NEVER } from "../../src/lib/clock.ts";
 import { below, type Random } from "../../src/lib/random.ts";
 import type { Link } from "../../src/net/link.ts";
 import type { SocketPoll, Sockets } from "../../src/net/sockets.ts";
-import type { VirtualClock } from "./clock.ts";
-import type { End, Network } from "./network.ts";
+import type { End } from "./network.ts";
+import type { World } from "./world.ts";
 
 /** Maximum time in which the event loop reads all ready sockets, in milliseconds. */
 export const READS_MILLIS = 1;
@@ -22,36 +22,75 @@ const EVENT_LOOP_ONE_IN = 3;
 
 type Handlers = TCPSocketConnectOptions<Link>["socket"];
 
+/** How the monotonic clock of a process differs from virtual time. */
+export interface ClockError {
+  readonly offsetMillis: Millis;
+  /** 1.01: it runs one percent fast. */
+  readonly rate: number;
+}
+
 export class SimulatedProcess implements Clock, Sockets {
+  /** How far the date of this machine is wrong. */
+  dateAhead: Millis = 0;
+  #frozenUntil: Millis = 0;
+  /** What waits for the frozen process, by its socket; null: it runs. */
+  #backlog: Map<SimulatedSocket | null, (() => void)[]> | null = null;
   #hasEnded = false;
   /** By descriptor. As on a real system, a new socket gets the lowest free one. */
   readonly sockets: (SimulatedSocket | undefined)[] = [];
-  /** Called before each timer and at the end of each turn; inspects the appliance. */
+  /** Called before each timer and at the end of each turn; inspects the server. */
   beforeTurn: () => void = () => {};
   /** Assigned after construction, because the core needs the process. */
   arena!: Arena;
 
   constructor(
-    private readonly clock: VirtualClock,
+    private readonly world: World,
     private readonly random: Random,
-    private readonly network: Network,
     private readonly place: string,
+    private readonly clockError: ClockError = { offsetMillis: 0, rate: 1 },
   ) {}
 
   now(): Millis {
-    return this.clock.now();
+    return this.world.clock.now() * this.clockError.rate + this.clockError.offsetMillis;
   }
 
   ahead(): Millis {
-    return this.clock.ahead();
+    return this.world.clock.ahead() + this.dateAhead;
   }
 
   after(millis: Millis, act: () => void): () => void {
-    return this.clock.after(millis, () => {
-      if (this.#hasEnded) return;
+    let isCancelled = false;
+    const fire = (): void => {
+      if (isCancelled) return;
       this.beforeTurn();
       act();
+    };
+    this.world.clock.after(millis / this.clockError.rate, () => this.#run(null, fire));
+    return () => {
+      isCancelled = true;
+    };
+  }
+
+  /** Runs no code for this time. The system still accepts connections and bytes. */
+  freeze(millis: Millis): void {
+    const { clock } = this.world;
+    this.#frozenUntil = Math.max(this.#frozenUntil, clock.now() + millis);
+    this.#backlog ??= new Map();
+    clock.at(this.#frozenUntil, () => {
+      if (this.#backlog === null || clock.now() < this.#frozenUntil) return;
+      const sources = [...this.#backlog.values()];
+      this.#backlog = null;
+      // The event loop does not know which socket or timer was ready first.
+      while (sources.length > 0)
+        for (const act of sources.splice(below(this.random, sources.length), 1)[0]!) this.#run(null, act);
     });
+  }
+
+  #run(source: SimulatedSocket | null, act: () => void): void {
+    if (this.#hasEnded) return;
+    if (this.#backlog === null) act();
+    else if (this.#backlog.has(source)) this.#backlog.get(source)!.push(act);
+    else this.#backlog.set(source, [act]);
   }
 
   afterReads(act: () => void): void {
@@ -59,21 +98,19 @@ export class SimulatedProcess implements Clock, Sockets {
   }
 
   listen({ port, socket: handlers }: TCPSocketListenOptions<Link>): TCPSocketListener<Link> {
-    this.network.listen(this.place, port, (end, from) => this.#open(end, handlers, from, port));
-    const stop = (): void => this.network.stopListening(this.place, port);
+    this.world.network.listen(this.place, port, (end, from) => this.#open(end, handlers, from, port));
+    const stop = (): void => this.world.network.stopListening(this.place, port);
     return { port, stop } as TCPSocketListener<Link>;
   }
 
   /** The result is reported to the handlers; the promise is never settled, because that would need real
    *  time. */
   connect({ hostname, port, socket: handlers }: TCPSocketConnectOptions<Link>): Promise<Socket<Link>> {
-    this.network.dial({
+    this.world.network.dial({
       from: this.place,
       to: hostname,
       port,
-      failed: (why) => {
-        if (!this.#hasEnded) handlers.connectError?.({} as Socket<Link>, new Error(why));
-      },
+      failed: (why) => this.#run(null, () => handlers.connectError?.({} as Socket<Link>, new Error(why))),
       opened: (end) => {
         if (this.#hasEnded) end.terminate();
         else this.#open(end, handlers, hostname, port);
@@ -101,21 +138,23 @@ export class SimulatedProcess implements Clock, Sockets {
     const socket = new SimulatedSocket(end, fd, remoteAddress, remotePort);
     this.sockets[fd] = socket;
     const real = socket as unknown as Socket<Link>;
-    end.events = {
-      data: (chunk) => void handlers.data?.(real, Buffer.from(chunk)),
-      drain: () => {
-        socket.isWritable = true;
-        void handlers.drain?.(real);
-      },
-      gone: () => {
-        this.sockets[fd] = undefined;
-        void handlers.close?.(real);
-      },
+    const drain = (): void => {
+      socket.isWritable = true;
+      void handlers.drain?.(real);
     };
-    void handlers.open?.(real);
+    const gone = (): void => {
+      this.sockets[fd] = undefined;
+      void handlers.close?.(real);
+    };
+    end.events = {
+      data: (chunk) => this.#run(socket, () => socket.isOpen && handlers.data?.(real, chunk as Buffer)),
+      drain: () => this.#run(socket, drain),
+      gone: () => this.#run(socket, gone),
+    };
+    this.#run(socket, () => handlers.open?.(real));
   }
 
-  /** Ends at once, as when the machine loses power. */
+  /** Ends at once. The system resets its connections. */
   kill(): void {
     this.#hasEnded = true;
     for (const socket of this.sockets) {
@@ -129,6 +168,8 @@ export class SimulatedProcess implements Clock, Sockets {
 /** The methods of Bun's sockets that the driver calls. */
 class SimulatedSocket {
   data: Link | undefined;
+  /** False once the process has closed it. */
+  isOpen = true;
   /** False from a partial write until the socket reports that it has room again. */
   isWritable = true;
   /** When a check first saw output that was not written since. */
@@ -150,12 +191,19 @@ class SimulatedSocket {
     return taken;
   }
 
+  shutdown(): void {
+    this.wire.shutdown();
+  }
+
   end(): void {
+    this.isOpen = false;
     this.wire.end();
   }
 
+  /** After end(), the system still sends the rest. */
   terminate(): void {
-    this.wire.terminate();
+    if (this.isOpen) this.wire.terminate();
+    this.isOpen = false;
   }
 
   pause(): void {

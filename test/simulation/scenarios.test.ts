@@ -1,7 +1,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { PlannedWorld } from "./planned-world.ts";
 import { GATEWAYS, LEAF_NODES } from "./scenarios.ts";
 import { expectClean, QUIET, region, runAll, seeds, sum } from "./support.ts";
-import { World } from "./world.ts";
 
 setDefaultTimeout(120_000);
 
@@ -67,7 +67,7 @@ test("the results are the same without the fast path", () => {
 });
 
 test("the fast path forwards many of the messages, and sockets are read directly", () => {
-  const world = new World({ ...GATEWAYS.plain, fastPath: true, seed: 24 });
+  const world = new PlannedWorld({ ...GATEWAYS.plain, fastPath: true, seed: 24 });
   expectClean(24, world.run());
   for (const { core, driver } of world.appliances.values()) {
     expect(core.fastPath?.messages).toBeGreaterThan(200);
@@ -87,7 +87,7 @@ test("a list of interest longer than a slice agrees with the changes made while 
   };
   const regions = [region("isthmus", "a", ["ONE"]), region("isthmus", "b", ["ONE"])];
   for (const seed of seeds([20])) {
-    const world = new World({ ...plan, regions, seed });
+    const world = new PlannedWorld({ ...plan, regions, seed });
     world.start();
     const path = world.network.path("a", "b");
     for (let at = 500; at < plan.calmMillis; at += 1_700)

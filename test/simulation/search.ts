@@ -1,8 +1,8 @@
 // Runs new seeds of all scenarios until one fails or the time is over:
 // `bun test/simulation/search.ts [seconds] [first seed] [scenario]`.
 
+import { PlannedWorld } from "./planned-world.ts";
 import { GATEWAYS, LEAF_NODES, type Scenario } from "./scenarios.ts";
-import { World } from "./world.ts";
 
 const SECONDS = 60;
 
@@ -18,7 +18,7 @@ function main(seconds: number, firstSeed: number, only?: string): number {
         return 0;
       }
       runs++;
-      const [violation] = new World({ ...scenario, seed }).run().violations;
+      const [violation] = new PlannedWorld({ ...scenario, seed }).run().violations;
       if (violation === undefined) continue;
       console.log(`found in run ${runs}: scenario ${name}, seed ${seed}: ${violation}`);
       return 1;

@@ -2,9 +2,9 @@
 // is lost, doubled or reordered on its subject.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { PlannedWorld } from "./planned-world.ts";
 import { GATEWAYS } from "./scenarios.ts";
 import { expectClean, seeds, sum } from "./support.ts";
-import { World } from "./world.ts";
 
 setDefaultTimeout(120_000);
 
@@ -15,7 +15,7 @@ const DELAY_MILLIS = 1_000;
 test("messages of several lanes that wait for a link all arrive, in order on their subject", () => {
   let waited = 0;
   const reports = seeds([7]).map((seed) => {
-    const world = new World({ ...GATEWAYS.streams, streams: false, faults: false, seed });
+    const world = new PlannedWorld({ ...GATEWAYS.streams, streams: false, faults: false, seed });
     world.start();
     const { clock, network } = world;
     const path = network.path("a", "b");

@@ -2,7 +2,7 @@
 
 import { expect } from "bun:test";
 import type { Plan, RegionPlan } from "./plan.ts";
-import { type Report, World } from "./world.ts";
+import { PlannedWorld, type Report } from "./planned-world.ts";
 
 /** Number of new seeds per scenario, in addition to the fixed ones. */
 const FRESH = Number(process.env["SIM_SEEDS"] ?? 0);
@@ -60,7 +60,7 @@ export function expectClean(seed: number, report: Report): void {
 /** All reports, each without violations. Together they must contain enough messages to be meaningful. */
 export function runAll(plan: Omit<Plan, "seed">, fixed: readonly number[]): Report[] {
   return seeds(fixed).map((seed) => {
-    const report = new World({ ...plan, seed }).run();
+    const report = new PlannedWorld({ ...plan, seed }).run();
     expectClean(seed, report);
     return report;
   });

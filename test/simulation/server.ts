@@ -1,0 +1,74 @@
+// An Isthmus server in the simulated world: the real core and the real driver in a simulated process.
+
+import { Log } from "../../src/lib/log.ts";
+import { makeServerId, type Random } from "../../src/lib/random.ts";
+import { NoErrors } from "../../src/lib/unexpected.ts";
+import { Driver } from "../../src/net/driver.ts";
+import { Core } from "../../src/server/core.ts";
+import type { CoreOptions } from "../../src/server/options.ts";
+import { ALL_CLEAR } from "../net/fake-core.ts";
+import { type ClockError, SimulatedProcess } from "./process.ts";
+import type { World } from "./world.ts";
+
+export const CLIENT_PORT = 4222;
+export const ROUTE_PORT = 6222;
+export const GATEWAY_PORT = 7222;
+export const LEAF_PORT = 7422;
+
+export abstract class SimulatedServer {
+  core!: Core;
+  process!: SimulatedProcess;
+  driver!: Driver;
+  isUp = false;
+  readonly #random: Random;
+
+  constructor(
+    protected readonly world: World,
+    readonly host: string,
+  ) {
+    this.#random = world.fork();
+  }
+
+  protected abstract coreOptions(serverId: string): CoreOptions;
+
+  start(clockError?: ClockError): void {
+    const { world, host } = this;
+    const random = this.#random;
+    const process = new SimulatedProcess(world, random, host, clockError);
+    const driver = new Driver(process, ALL_CLEAR, process);
+    const sink = { write: (_: string, _at: number, text: string) => world.trace.add(`${host}: ${text}`) };
+    const core = new Core(this.coreOptions(makeServerId(random)), {
+      clock: process,
+      random,
+      log: new Log(sink, process, "info", new NoErrors()),
+      dial: (request) => driver.dial(request),
+      dialLeaf: (request) => driver.dialLeaf(request),
+      dialRoute: (remote) => driver.dialRoute(remote),
+      flushLarge: (leastBytes) => driver.flushLarge(leastBytes),
+      wakeIn: (millis) => driver.wakeIn(millis),
+      passwordMatches: (given, wanted) => given === wanted,
+    });
+    driver.core = core;
+    process.arena = core.arena;
+    driver.listen("client", host, CLIENT_PORT);
+    if (core.gateways !== null) driver.listen("gateway", host, GATEWAY_PORT);
+    if (core.acceptsLeafs) driver.listen("leaf", host, LEAF_PORT);
+    if (core.options.route != null) driver.listen("route", host, ROUTE_PORT);
+    this.core = core;
+    this.process = process;
+    this.driver = driver;
+    this.isUp = true;
+    driver.start();
+  }
+
+  /** Stops the server: `politely` shuts it down, otherwise it crashes. */
+  stop(politely: boolean): void {
+    this.isUp = false;
+    this.driver.stopListening();
+    if (politely) {
+      this.core.stop();
+      this.driver.turn();
+    }
+    this.process.kill();
+  }
+}
