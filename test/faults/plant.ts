@@ -1,10 +1,7 @@
 // `bun run test:faults [seconds] [number…]` plants each fault of planted-faults.ts in a copy of the
 // repository, and reports whether the tests find it. The exit code is the number of missed faults.
 
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { REPO_ROOT } from "../support/nats-server.ts";
+import { inCopy, plant } from "./copy.ts";
 import { PLANTED_FAULTS, type PlantedFault, placesOf } from "./planted-faults.ts";
 
 /** How long the simulation searches for each fault. */
@@ -24,18 +21,10 @@ async function main([seconds = SEARCH_SECONDS, ...only]: readonly number[]): Pro
 }
 
 /** The verdict begins with "found" if the fault was found. */
-async function tryInCopy(fault: PlantedFault, seconds: number): Promise<string> {
-  const copy = mkdtempSync(join(tmpdir(), "planted-"));
-  try {
-    for (const name of ["src", "test", "scripts", "examples", "package.json", "tsconfig.json"])
-      cpSync(join(REPO_ROOT, name), join(copy, name), { recursive: true });
-    for (const name of ["node_modules", ".cache"]) symlinkSync(join(REPO_ROOT, name), join(copy, name));
-    return await (fault.tests === undefined
-      ? search(copy, fault, seconds)
-      : runTests(copy, fault, ...fault.tests));
-  } finally {
-    rmSync(copy, { recursive: true });
-  }
+function tryInCopy(fault: PlantedFault, seconds: number): Promise<string> {
+  return inCopy((copy) =>
+    fault.tests === undefined ? search(copy, fault, seconds) : runTests(copy, fault, ...fault.tests),
+  );
 }
 
 async function search(copy: string, fault: PlantedFault, seconds: number): Promise<string> {
@@ -55,22 +44,6 @@ async function runTests(copy: string, fault: PlantedFault, file: string, names: 
   await plant(copy, fault);
   const failed = /^\(fail\) (.*)/m.exec(`${run().stderr}`);
   return failed === null ? `missed by ${file}` : `found by ${file}: ${failed[1]}`;
-}
-
-async function plant(copy: string, { file, from, to }: PlantedFault): Promise<void> {
-  const path = join(copy, file);
-  writeFileSync(
-    path,
-    readFileSync(path, "utf8").replace(from, () => to),
-  );
-  if (file.endsWith(".as")) await compile(copy, file);
-}
-
-/** Compiles the module of this source, in the copy. */
-async function compile(copy: string, file: string): Promise<void> {
-  const compiler: typeof import("../../scripts/compile.ts") = await import(join(copy, "scripts/compile.ts"));
-  const module = compiler.MODULES.find(({ folder }) => file.startsWith(folder))!;
-  writeFileSync(compiler.targetOf(module), await compiler.compiled(module));
 }
 
 process.exit(await main(process.argv.slice(2).map(Number)));

@@ -1,4 +1,4 @@
-// A world of Isthmus servers that start from configuration files, with clients that exchange numbered messages.
+// A world of Isthmus servers from configuration files, with clients that exchange numbered messages.
 
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import type { Configuration } from "../../src/config/config.ts";
@@ -53,7 +53,7 @@ export class Deployment extends World {
     this.trace.add(`VIOLATION ${violation}`);
   }
 
-  /** Starts servers and clients. All ports are open at once; a pause makes the timers of the servers differ. */
+  /** Starts servers and clients. All ports are open at once; a pause makes their timers differ. */
   start(): void {
     for (const server of this.servers) {
       server.start();

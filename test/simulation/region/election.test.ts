@@ -1,0 +1,53 @@
+// The election with whole servers. `SIM_SEEDS=50` adds new seeds; `bun run sim:region replay SEED` shows one.
+
+import { expect, test } from "bun:test";
+import { seeds } from "../support.ts";
+import { RegionDeployment } from "./deployment.ts";
+import { PAIR } from "./layout.ts";
+import { trialOf, violationsOf } from "./seeds.ts";
+import { FAILURE_TABLE, trialOfRow } from "./table.ts";
+import { runTrial } from "./trial.ts";
+
+const FIRST_SEEDS = Array.from({ length: 24 }, (_, i) => i + 1);
+/** Seeds that once found a fault. */
+const FINDERS = [68, 110];
+
+test.each(FAILURE_TABLE.map((row) => [row.what, row] as const))("%s", (_, row) => {
+  const trial = trialOfRow(row, 1, 100);
+  const outcome = runTrial(trial);
+  expect(violationsOf(trial, outcome)).toEqual([]);
+  expect(outcome.changes).toBeLessThanOrEqual(row.changesMax);
+  if (row.gapMillisMax === 0) expect(outcome.strayed).toBe(0);
+  else expect(outcome.gapMillis).toBeLessThanOrEqual(row.gapMillisMax + trial.periodMillis);
+});
+
+test.each(seeds([...FIRST_SEEDS, ...FINDERS]))(
+  "seed %d: the region recovers from several faults at once",
+  (seed) => {
+    const trial = trialOf(seed);
+    expect(violationsOf(trial, runTrial(trial))).toEqual([]);
+  },
+);
+
+test("a seed always runs the same way", () => {
+  const run = (): string => runTrial(trialOf(3)).trace.tail(Number.POSITIVE_INFINITY);
+  expect(run()).toBe(run());
+});
+
+test.each([0, 300, 700, 3_000])(
+  "two regions hand over %d ms apart, and each message arrives once",
+  (apart) => {
+    const world = new RegionDeployment(apart + 1, { ...PAIR, west: 2 }, 25);
+    world.start();
+    const from = world.clock.now();
+    const before = world.servers.filter(({ core }) => core.region?.status.role === "active");
+    for (const { core, driver } of before) {
+      expect(core.region!.yield("yield", core.now())).toBeNull();
+      driver.planTurn();
+      world.pass(apart);
+    }
+    world.pass(2_500);
+    expect(before.map(({ core }) => core.region!.status.role)).toEqual(["standby", "standby"]);
+    expect([...world.violations, ...world.probes.strayed(from, world.clock.now() - 100)]).toEqual([]);
+  },
+);

@@ -1,0 +1,113 @@
+// `bun run sim:region`: the election of a region in the simulated world.
+
+import { inCopy, plant } from "../../faults/copy.ts";
+import { RULE_FAULTS } from "../../faults/region-rules.ts";
+import { describeTrial, trialOf, violationsOf } from "./seeds.ts";
+import { FAILURE_TABLE, trialOfRow } from "./table.ts";
+import { runTrial, type TrialOutcome } from "./trial.ts";
+
+const USAGE = `bun run sim:region COMMAND
+  table [runs]             prints the failure table
+  seeds [count] [first]    runs random faults, and prints the seeds that fail
+  replay SEED              prints all that happens in one seed
+  rules [count] [rule…]    runs the seeds with each rule left out, and counts those that notice`;
+
+const TABLE_PERIOD_MILLIS = 20;
+
+/** Each returns whether all is well. */
+const COMMANDS: Record<string, (...numbers: number[]) => boolean | Promise<boolean>> = {
+  table,
+  seeds,
+  replay,
+  rules,
+};
+
+function table(runs = 20): boolean {
+  console.log(`Median and worst of ${runs} runs. Times are in ms, exact to ${TABLE_PERIOD_MILLIS}.\n`);
+  console.log("| fault | gap | twice | old behind new | changes |\n| --- | --- | --- | --- | --- |");
+  const failed: string[] = [];
+  for (const row of FAILURE_TABLE) {
+    const outcomes = Array.from({ length: runs }, (_, i) => {
+      const trial = trialOfRow(row, i + 1, TABLE_PERIOD_MILLIS);
+      const outcome = runTrial(trial);
+      for (const violation of violationsOf(trial, outcome))
+        failed.push(`${describeTrial(trial)}: ${violation}`);
+      return outcome;
+    });
+    const cells = (["gapMillis", "twiceMillis", "lateMillis", "changes"] as const).map((key) =>
+      quantiles(
+        outcomes.map((outcome) => outcome[key]),
+        [0.5, 1],
+      ),
+    );
+    console.log(`| ${row.what} | ${cells.join(" | ")} |`);
+  }
+  for (const line of failed) console.log(line);
+  return failed.length === 0;
+}
+
+function seeds(count = 1_000, first = 1): boolean {
+  const measured: Pick<TrialOutcome, "twiceMillis" | "lateMillis">[] = [];
+  const kinds: string[] = [];
+  for (let seed = first; seed < first + count; seed++) {
+    const trial = trialOf(seed);
+    const outcome = runTrial(trial);
+    const violations = violationsOf(trial, outcome);
+    measured.push({ twiceMillis: outcome.twiceMillis, lateMillis: outcome.lateMillis });
+    if (violations.length === 0) continue;
+    kinds.push(violations[0]!.split(":")[0]!);
+    console.log([describeTrial(trial), ...violations].join("\n    "));
+  }
+  for (const [what, key] of [
+    ["twice", "twiceMillis"],
+    ["old behind new", "lateMillis"],
+  ] as const) {
+    const values = measured.map((each) => each[key]);
+    const seen = values.filter((millis) => millis > 0).length;
+    console.log(
+      `${what}: in ${seen} seeds; 99 %, 99.9 % and all are within ${quantiles(values, [0.99, 0.999, 1])} ms`,
+    );
+  }
+  const counts = [...Map.groupBy(kinds, (kind) => kind)].map(([kind, all]) => `${kind} ${all.length}`);
+  console.log([`${kinds.length} of ${count} seeds fail`, ...counts].join(", "));
+  return kinds.length === 0;
+}
+
+function replay(seed = 1): boolean {
+  const trial = trialOf(seed);
+  const outcome = runTrial(trial);
+  const violations = violationsOf(trial, outcome);
+  console.log([outcome.trace.tail(Number.POSITIVE_INFINITY), describeTrial(trial), ...violations].join("\n"));
+  return violations.length === 0;
+}
+
+async function rules(count = 1_000, ...only: number[]): Promise<boolean> {
+  // A seed that fails with all rules would seem to notice each of them.
+  if (!seeds(count)) return false;
+  let areNoticed = true;
+  for (const [rule, faults] of Map.groupBy(RULE_FAULTS, (fault) => fault.rule)) {
+    if (only.length > 0 && !only.includes(rule)) continue;
+    const verdict = await inCopy(async (cwd) => {
+      for (const fault of faults) await plant(cwd, fault);
+      const command = [process.execPath, "test/simulation/region/main.ts", "seeds", `${count}`];
+      const { stdout, stderr } = Bun.spawnSync(command, { cwd });
+      return /^\d+ of \d+ seeds fail.*/m.exec(`${stdout}`)?.[0] ?? `no result:\n${stderr}`;
+    });
+    areNoticed &&= /^[1-9]/.test(verdict);
+    console.log(`without rule ${rule} (${faults[0]!.what}): ${verdict}`);
+  }
+  return areNoticed;
+}
+
+function quantiles(values: readonly number[], shares: readonly number[]): string {
+  const sorted = values.toSorted((a, b) => a - b);
+  return shares.map((share) => sorted[Math.ceil(share * sorted.length) - 1]!.toFixed()).join(", ");
+}
+
+const [name = "", ...words] = process.argv.slice(2);
+if (Object.hasOwn(COMMANDS, name) && words.every((word) => /^[1-9]\d*$/.test(word))) {
+  process.exitCode = (await COMMANDS[name]!(...words.map(Number))) ? 0 : 1;
+} else {
+  console.error(USAGE);
+  process.exitCode = 2;
+}

@@ -1,0 +1,54 @@
+// Random trials with one to six faults at once, and what must hold in each of them.
+
+import { below, SeededRandom } from "../../../src/lib/random.ts";
+import { REGION_FAULTS, type RegionFaultName } from "./faults.ts";
+import { PAIR } from "./layout.ts";
+import type { Trial, TrialFault, TrialOutcome } from "./trial.ts";
+
+const NAMES = Object.keys(REGION_FAULTS) as RegionFaultName[];
+const PERIOD_MILLIS = 250;
+/** While two servers carry, a fault can delay one of them until the election notices it. */
+const SHARED_DELAY_MILLIS = 2_000;
+
+export function trialOf(seed: number): Trial {
+  const random = new SeededRandom(seed);
+  const oneIn = (count: number): boolean => below(random, count) === 0;
+  const fault = (): TrialFault => ({
+    name: NAMES[below(random, NAMES.length)]!,
+    hits: oneIn(3) ? "standby" : "active",
+    at: oneIn(3) ? 0 : below(random, 3_000),
+    millis: 100 + below(random, oneIn(20) ? 15_000 : 5_000),
+  });
+  const faults = Array.from({ length: 1 + below(random, 6) }, fault).sort((a, b) => a.at - b.at);
+  const hasNorth = oneIn(4) || faults.some(({ name }) => name === "old configuration");
+  const layout = { ...PAIR, east: oneIn(3) ? 3 : 2, hasNorth, isBusy: oneIn(4), hasFirewall: oneIn(10) };
+  return { seed, layout, faults, periodMillis: PERIOD_MILLIS };
+}
+
+/** Each begins with its kind and a colon. */
+export function violationsOf(trial: Trial, outcome: TrialOutcome): string[] {
+  const { falseChanges, twiceMillis, lateMillis } = outcome;
+  const violations = [...outcome.violations];
+  if (falseChanges > 0) violations.push(`false change: ${falseChanges}`);
+  const allowed = allowanceOf(trial, outcome);
+  if (twiceMillis > allowed.twiceMillis) violations.push(`twice: for ${twiceMillis} ms`);
+  if (lateMillis > allowed.lateMillis) violations.push(`old behind new: by ${lateMillis} ms`);
+  return violations;
+}
+
+function allowanceOf({ faults, periodMillis }: Trial, { hasShared }: TrialOutcome) {
+  // Each part of the cluster may get its own copy, and the routes deliver all that they hold when they heal.
+  const cuts = faults.filter(({ name }) => name === "routes cut" || name === "sites cut");
+  const heldMillis = cuts.reduce((sum, { millis }) => sum + millis + SHARED_DELAY_MILLIS, 0);
+  return {
+    // One message can fall into the moment in which two active servers find each other.
+    twiceMillis: heldMillis + periodMillis,
+    lateMillis: heldMillis + (hasShared ? SHARED_DELAY_MILLIS : 0),
+  };
+}
+
+export function describeTrial({ seed, layout, faults }: Trial): string {
+  const traits = Object.entries(layout).flatMap(([trait, value]) => (value === true ? trait : []));
+  const texts = faults.map(({ name, hits, at, millis }) => `${name} (${hits}) ${at}+${millis}`);
+  return `seed ${seed}, ${[`${layout.east} servers`, ...traits].join(", ")}: ${texts.join("; ")}`;
+}

@@ -1,0 +1,80 @@
+// The failure table: single faults, and the most that clients may notice of each.
+
+import type { Millis } from "../../../src/lib/clock.ts";
+import type { RegionFaultName } from "./faults.ts";
+import { PAIR, type RegionLayout } from "./layout.ts";
+import type { Trial, TrialFault } from "./trial.ts";
+
+export interface FailureRow {
+  readonly what: string;
+  readonly faults: readonly TrialFault[];
+  /** 0: no message may be lost. */
+  readonly gapMillisMax: Millis;
+  readonly changesMax: number;
+  readonly layout: Partial<RegionLayout>;
+}
+
+const active = (name: RegionFaultName, millis = 0, at = 0): TrialFault => ({
+  name,
+  hits: "active",
+  at,
+  millis,
+});
+const standby = (name: RegionFaultName, millis: Millis): TrialFault => ({
+  name,
+  hits: "standby",
+  at: 0,
+  millis,
+});
+
+function row(
+  what: string,
+  faults: readonly TrialFault[],
+  gapMillisMax: Millis,
+  changesMax: number,
+  layout: Partial<RegionLayout> = {},
+): FailureRow {
+  return { what, faults, gapMillisMax, changesMax, layout };
+}
+
+const KILL = active("kill", 3_000, 100);
+const FREEZE = active("freeze", 5_000);
+const NORTH = { hasNorth: true };
+
+export const FAILURE_TABLE: readonly FailureRow[] = [
+  row("the active server is killed", [KILL], 200, 1),
+  row("the same, and it is back after 0.1 s", [active("kill", 100)], 200, 1),
+  row("the same, and a client keeps its marks", [active("marks copied", 3_000), KILL], 2_400, 1),
+  row("it yields", [active("yield", 1_000)], 0, 1),
+  row("it stops", [active("stop", 1_000)], 0, 1),
+  row("it freezes for 5 s", [FREEZE], 2_400, 1),
+  row("it has no network for 5 s", [active("no network", 5_000)], 2_400, 1),
+  row("its way to the cluster is cut", [active("cluster cut", 5_000)], 2_600, 1),
+  row("its connections to the cluster are reset", [active("cluster reset")], 300, 0),
+  row("the same, with the direct link", [active("cluster reset"), active("link reset")], 300, 1),
+  row("its server of the cluster is killed", [active("hub killed", 3_000)], 300, 0),
+  row("it loses the only other region", [active("region blocked", 5_000)], 2_300, 1),
+  row("it loses one of two regions", [active("region blocked", 5_000)], 3_000, 1, NORTH),
+  row("its way to a region is cut for 15 s", [active("region cut", 15_000)], 13_000, 1),
+  row("it is refused in an account", [active("account refused", 4_000)], 2_000, 1),
+  row("it has an old configuration", [active("old configuration", 3_000)], 5_000, 1, NORTH),
+  row("its date is set", [active("date set", 2_000)], 0, 0),
+  row("the direct link is reset", [active("link reset", 2_000)], 0, 0),
+  row("the direct link is cut for 20 s", [active("link cut", 20_000)], 0, 0),
+  row("the direct link is blocked for 20 s", [active("link blocked", 20_000)], 0, 0),
+  row("the standby freezes for 5 s", [standby("freeze", 5_000)], 0, 0),
+  row("the standby has no network for 5 s", [standby("no network", 5_000)], 0, 0),
+  row("a client invents marks of the standby", [standby("marks invented", 3_000)], 0, 0),
+  row("two sites are cut apart for 5 s", [active("sites cut", 5_000)], 7_000, 3),
+  row("the cluster is cut in two for 5 s", [active("routes blocked", 5_000)], 7_500, 0),
+  row("never a direct link: killed", [KILL], 2_400, 1, { hasFirewall: true }),
+  row("never a direct link: frozen", [FREEZE], 2_400, 1, { hasFirewall: true }),
+  row("the cluster hides marks: killed", [KILL], 2_400, 1, { hidesMarks: true }),
+  row("the cluster hides marks: frozen", [FREEZE], 2_400, 1, { hidesMarks: true }),
+];
+
+export function trialOfRow({ faults, layout }: FailureRow, seed: number, periodMillis: Millis): Trial {
+  // A connection that ends in its first second is not dialed again at once.
+  const later = faults.map((fault) => ({ ...fault, at: fault.at + 1_000 }));
+  return { seed, faults: later, layout: { ...PAIR, ...layout }, periodMillis };
+}

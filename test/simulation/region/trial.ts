@@ -1,0 +1,64 @@
+// One run of the election: a layout, its faults, and what the clients have noticed.
+
+import type { Millis } from "../../../src/lib/clock.ts";
+import type { Disturbance } from "../probes.ts";
+import type { Trace } from "../trace.ts";
+import { RegionDeployment } from "./deployment.ts";
+import { REGION_FAULTS, type RegionFaultName } from "./faults.ts";
+import type { RegionLayout } from "./layout.ts";
+
+export interface TrialFault {
+  readonly name: RegionFaultName;
+  /** The role of the server when the fault begins. */
+  readonly hits: "active" | "standby";
+  /** Its start after that of the trial, and its length. */
+  readonly at: Millis;
+  readonly millis: Millis;
+}
+
+export interface Trial {
+  readonly seed: number;
+  readonly layout: RegionLayout;
+  readonly faults: readonly TrialFault[];
+  /** Time between two messages of one client. */
+  readonly periodMillis: Millis;
+}
+
+export interface TrialOutcome extends Disturbance {
+  readonly changes: number;
+  readonly falseChanges: number;
+  readonly hasShared: boolean;
+  /** Number of deliveries that were missing or doubled. */
+  readonly strayed: number;
+  readonly violations: readonly string[];
+  readonly trace: Trace;
+}
+
+/** Time after the last fault, in which its effects show. */
+const EFFECT_MILLIS = 1_000;
+
+export function runTrial({ seed, layout, faults, periodMillis }: Trial): TrialOutcome {
+  const world = new RegionDeployment(seed, layout, periodMillis);
+  const { clock, probes, trace, violations } = world;
+  world.start();
+  const startedAt = clock.now();
+  const lasts = Math.max(...faults.map(({ at, millis }) => at + millis)) + EFFECT_MILLIS;
+  for (const fault of faults) clock.after(fault.at, () => begin(world, fault));
+  if (layout.isBusy) world.keepBusy(lasts);
+  world.pass(lasts);
+  world.settle();
+  const loop = trace.tail(1, ["Loop detected", "Loop Detected"]);
+  if (loop !== "") world.fail(`a loop: ${loop.trim()}`);
+  const { changes, falseChanges, hasShared } = world;
+  const strayed = probes.strayed(startedAt, clock.now() - 100).length;
+  return { ...probes.worst, changes, falseChanges, hasShared, strayed, violations, trace };
+}
+
+function begin(world: RegionDeployment, { name, hits, millis }: TrialFault): void {
+  const { active, east } = world;
+  const server = hits === "active" ? active : world.pick(east.filter((other) => other !== active));
+  const fault = REGION_FAULTS[name];
+  world.trace.add(`fault "${name}" of ${server.host} for ${millis}`);
+  world.harm({ it: [server], all: east, none: [] }[fault.harms], millis);
+  fault.begin(world, server, millis);
+}
