@@ -21,8 +21,9 @@ _isthmus() {
     kick) words="--json --admin -h --help" ;;
     log-level) words="--json --admin -h --help" ;;
     yield) words="--json --admin -h --help" ;;
+    rollout) words="--restart --timeout -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
-      if [ "$COMP_CWORD" = 1 ]; then words="check import plan explain healthcheck top tap diag reload drain kick log-level yield $words"; fi ;;
+      if [ "$COMP_CWORD" = 1 ]; then words="check import plan explain healthcheck top tap diag reload drain kick log-level yield rollout $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [ ${#COMPREPLY[@]} = 0 ]; then COMPREPLY=($(compgen -f -- "$current")); fi

@@ -14,7 +14,7 @@ export interface Flag {
 }
 
 export interface Command {
-  /** Its arguments as the help shows them: `<required>` or `[optional]`. */
+  /** Its arguments as the help shows them: `<required>`, `[optional]` or `<repeated>...`. */
   readonly words: readonly string[];
   /** What to write instead of an argument too many (default: a pointer to the help). */
   readonly extraWordAdvice?: string;

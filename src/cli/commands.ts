@@ -9,6 +9,7 @@ import { healthcheck } from "./healthcheck.ts";
 import { importFile } from "./import.ts";
 import type { Out } from "./output.ts";
 import { plan } from "./plan.ts";
+import { rollout } from "./rollout.ts";
 import { SERVER_FLAGS, serve } from "./serve.ts";
 import { ServerClient } from "./server-client.ts";
 import { tap } from "./tap.ts";
@@ -148,6 +149,19 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: BY_SOCKET,
     run: asking(yieldToStandby),
+  },
+  rollout: {
+    says: "Reload the servers of a region one by one, by their admin sockets",
+    words: ["<socket>..."],
+    flags: [
+      { names: ["--restart"], says: "Wait for a restart of each server instead" },
+      {
+        names: ["--timeout"],
+        ...SECONDS,
+        says: "Time limit for each wait (default: 30, with --restart 600)",
+      },
+    ],
+    run: rollout,
   },
 };
 

@@ -72,6 +72,6 @@ function checkWords({ words: wanted, extraWordAdvice = SEE_HELP }: Command, word
   const missing = wanted.slice(words.length).filter((word) => word.startsWith("<"));
   if (missing.length > 0) throw new Error(`missing ${missing.join(" ")}; ${SEE_HELP}`);
   const extra = words[wanted.length];
-  if (extra !== undefined)
+  if (extra !== undefined && wanted.at(-1)?.endsWith("...") !== true)
     throw new Error(`unexpected argument ${JSON.stringify(extra)}; ${extraWordAdvice}`);
 }

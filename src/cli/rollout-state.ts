@@ -1,0 +1,79 @@
+// What `isthmus rollout` reads from each server of a region, and how it compares that with the state before.
+
+import type { Change } from "../config/plan.ts";
+import type { Gatewayz } from "../documents/shapes/gatewayz.ts";
+import type { Leafz } from "../documents/shapes/leafz.ts";
+import { regionOf } from "../lib/region-name.ts";
+import type { ServerClient } from "./server-client.ts";
+
+export interface ServerState {
+  readonly name: string;
+  /** New with each start. */
+  readonly id: string;
+  readonly region: NonNullable<Gatewayz["region"]>;
+  /** The gateways that are connected in both directions. */
+  readonly gateways: readonly string[];
+  /** The accounts whose connection to the cluster is down. */
+  readonly accountsDown: readonly string[];
+}
+
+const HUB_IS_FINE = ["connected", "standby", "disabled"];
+
+/** Throws if the server cannot be reached, or has no name of the form region/server. */
+export async function readState(server: ServerClient): Promise<ServerState> {
+  const gatewayz = (await server.get("/gatewayz")) as Gatewayz;
+  const { name = "", server_id: id, region, outbound_gateways, inbound_gateways } = gatewayz;
+  if (region === undefined)
+    throw new Error(`${server.address}: gateway.name is not of the form region/server; use isthmus reload`);
+  const gateways = Object.entries(outbound_gateways ?? {})
+    .filter(([gateway, { state }]) => state === "connected" && Object.hasOwn(inbound_gateways, gateway))
+    .map(([gateway]) => gateway);
+  const { remotes = [] } = (await server.get("/leafz")) as Leafz;
+  const down = remotes.filter(({ state }) => !HUB_IS_FINE.includes(state));
+  return { name, id, region, gateways, accountsDown: down.map(({ account }) => account) };
+}
+
+/** Returns why a rollout over these servers must not begin; empty if it may. */
+export function startProblems(states: readonly ServerState[]): string[] {
+  const names = states.map(({ name }) => name);
+  if (new Set(names).size < names.length || new Set(names.map(regionOf)).size > 1)
+    return [`the sockets lead to ${names.join(", ")}; write one for each server of one region`];
+  const servers = states.flatMap(({ region }) => region.servers);
+  const omitted = servers.find(({ name, link }) => link === "up" && !names.includes(name));
+  if (omitted !== undefined) return [`${omitted.name} is in this region too; add its socket`];
+  if (states.length === 1) return [`${names[0]} is the only connected server of its region`];
+  const lacking = servers.filter(({ link, lacks }) => link === "self" && lacks.length > 0);
+  return [...roleProblems(states), ...lacking.map(({ name, lacks }) => `${name} lacks ${lacks.join(", ")}`)];
+}
+
+/** Empty if one server is active, all others are its standbys, and all are connected to each other. */
+export function roleProblems(states: readonly ServerState[]): string[] {
+  const roles = states.map(({ region }) => region.servers.find(({ link }) => link === "self")?.role);
+  const problems = states.flatMap(({ name, gateways }) =>
+    states
+      .filter((other) => other.name !== name && !gateways.includes(other.name))
+      .map((other) => notConnected(name, other.name)),
+  );
+  if (roles.filter((role) => role !== "standby").join() !== "active")
+    problems.push(states.map(({ name }, at) => `${name} is ${roles[at]}`).join(" and "));
+  return problems;
+}
+
+/** Returns the connections that a server has lost, except to the regions that its `changes` remove. */
+export function lossesOf(before: ServerState, now: ServerState, changes: readonly Change[]): string[] {
+  const has = (what: Change["what"], gateway: string): boolean => {
+    const keys = [gateway, regionOf(gateway)].map((name) => `gateway.gateways[${name}]`);
+    return changes.some((change) => change.what === what && keys.includes(change.key));
+  };
+  const wanted = before.gateways.filter((name) => !has("removed", name) || has("added", name));
+  const gateways = wanted.filter((name) => !now.gateways.includes(name));
+  const accounts = now.accountsDown.filter((account) => !before.accountsDown.includes(account));
+  return [
+    ...gateways.map((name) => notConnected(now.name, name)),
+    ...accounts.map((account) => `${now.name} is not connected to the cluster in account ${account}`),
+  ];
+}
+
+function notConnected(server: string, gateway: string): string {
+  return `${server} is not connected to ${gateway} in both directions`;
+}

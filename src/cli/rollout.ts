@@ -1,0 +1,128 @@
+// `isthmus rollout`: reloads the servers of a region one by one, or guides their restarts. Standbys come
+// first, so a bad configuration or version stops the rollout before it reaches the active server.
+
+import { type Finding, formatFinding } from "../config/finding.ts";
+import { type Change, planLine } from "../config/plan.ts";
+import type { Millis } from "../lib/clock.ts";
+import type { Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
+import { lossesOf, readState, roleProblems, type ServerState, startProblems } from "./rollout-state.ts";
+import { ServerClient } from "./server-client.ts";
+
+const POLL_MILLIS: Millis = 100;
+
+/** How long all must be well before the next step. New connections get their interest in this time. */
+const STABLE_MILLIS: Millis = 1_000;
+
+/** Time limit for a reload or a hand-over. */
+const RESPONSE_MILLIS: Millis = 60_000;
+
+/** The defaults of --timeout. A restart may wait for a person. */
+const WAIT_SECONDS = { reload: 30, restart: 600 };
+
+interface RolloutServer {
+  readonly client: ServerClient;
+  readonly before: ServerState;
+  /** How its file differs from the configuration in use when the rollout begins. */
+  readonly changes: readonly Change[];
+}
+
+/** Exits with 0 when all servers are done. Otherwise it throws an Error that says how far it came. */
+export async function rollout({ words, flags }: Invocation, out: Out): Promise<number> {
+  const action = flags["restart"] === "true" ? "restart" : "reload";
+  const servers = await inspect(words, action);
+  const steps = new RolloutSteps(servers, Number(flags["timeout"] ?? WAIT_SECONDS[action]), out);
+  for (const [at, server] of servers.entries()) {
+    const { name } = server.before;
+    try {
+      await steps[action](server);
+      out.line(`${name}: healthy; ${await steps.healthy()} is active`);
+    } catch (error) {
+      const left = servers.slice(at + 1).map(({ before }) => before.name);
+      const rest = left.length === 0 ? "All other servers are done." : `Not changed: ${left.join(", ")}.`;
+      throw new Error(`the rollout stopped at ${name}: ${(error as Error).message}. ${rest}`);
+    }
+  }
+  return 0;
+}
+
+/** Checks the region and the file of each server. Returns the servers, the active one last. */
+async function inspect(sockets: readonly string[], action: "reload" | "restart"): Promise<RolloutServer[]> {
+  const servers: RolloutServer[] = [];
+  const problems: string[] = [];
+  for (const admin of sockets) {
+    const client = new ServerClient({ admin });
+    const before = await readState(client);
+    const changes = await post(client, "/-/plan").catch((error: Error) => {
+      // The file may have keys that only the next version knows.
+      if (action === "reload") problems.push(`${before.name}: ${error.message}`);
+      return [];
+    });
+    const stuck = changes.find(({ effect }) => effect === "restart");
+    if (action === "reload" && stuck !== undefined)
+      problems.push(`${before.name}: ${stuck.key} needs a restart; write --restart`);
+    servers.push({ client, before, changes });
+  }
+  problems.push(...startProblems(servers.map(({ before }) => before)));
+  if (problems.length > 0) throw new Error(`nothing was changed: ${problems.join("; ")}`);
+  const rank = ({ before }: RolloutServer): number => Number(before.name === before.region.active);
+  return servers.sort((a, b) => rank(a) - rank(b));
+}
+
+class RolloutSteps {
+  constructor(
+    private readonly servers: readonly RolloutServer[],
+    private readonly timeoutSeconds: number,
+    private readonly out: Out,
+  ) {}
+
+  /** The server itself hands over first, if the reload would interrupt messages. */
+  async reload({ client, before: { name } }: RolloutServer): Promise<void> {
+    const changes = await post(client, "/-/reload");
+    for (const line of changes.length === 0 ? ["nothing changed"] : changes.map(planLine))
+      this.out.line(`${name}: ${line}`);
+  }
+
+  async restart({ client, before: { name, id } }: RolloutServer): Promise<void> {
+    if ((await readState(client)).region.active === name) {
+      await post(client, "/-/yield");
+      this.out.line(`${name}: handed over to ${await this.healthy()}`);
+    }
+    this.out.line(`${name}: restart it now`);
+    await this.#wait(0, async () => ((await readState(client)).id === id ? ["it has not restarted"] : []));
+  }
+
+  /** Waits until all servers have their roles and connections again. Returns the name of the active one. */
+  async healthy(): Promise<string> {
+    let states: ServerState[] = [];
+    await this.#wait(STABLE_MILLIS, async () => {
+      states = await Promise.all(this.servers.map(({ client }) => readState(client)));
+      const losses = this.servers.flatMap(({ before, changes }, at) =>
+        lossesOf(before, states[at]!, changes),
+      );
+      return [...new Set([...losses, ...roleProblems(states)])];
+    });
+    return states[0]!.region.active;
+  }
+
+  /** Waits until `check` has found no problem for `stableMillis`. Throws the problems after the timeout. */
+  async #wait(stableMillis: Millis, check: () => Promise<string[]>): Promise<void> {
+    const from = performance.now();
+    for (let wellSince = from; ; await Bun.sleep(POLL_MILLIS)) {
+      const problems = await check().catch((error: Error) => [error.message]);
+      const now = performance.now();
+      if (problems.length === 0) {
+        if (now - wellSince >= stableMillis) return;
+      } else if (now - from < this.timeoutSeconds * 1_000) wellSince = now;
+      else throw new Error(`after ${this.timeoutSeconds} s, ${problems.join("; ")}`);
+    }
+  }
+}
+
+/** Sends an admin request, and returns the changes in its answer. Throws the reason of a refusal. */
+async function post(client: ServerClient, path: string): Promise<readonly Change[]> {
+  const { status, body } = await client.request(path, { method: "POST", timeoutMillis: RESPONSE_MILLIS });
+  const answer = body as { changes?: Change[]; findings?: Finding[]; error?: string };
+  if (status === 200) return answer.changes ?? [];
+  throw new Error(answer.error ?? answer.findings?.map(formatFinding).join("; ") ?? `status ${status}`);
+}
