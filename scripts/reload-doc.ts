@@ -83,9 +83,15 @@ reload applies all changes or none: if one changed key requires a restart, the r
 Changed rules of a region (\`allow\`, \`deny\`, \`export\`, \`import\`, \`accounts\`) reconnect its link in
 the direction that they apply to, because gateways send all of their interest only when they connect. Messages
 in that direction are lost meanwhile: to the region for some milliseconds, from a nats-server for about a
-second. [A pair](regions.md#rules) loses none if its servers are reloaded one after the
-other. Changes of \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` of \`cluster\` reconnect
+second. A changed entry of \`leafnodes.remotes\` reconnects to its hub.
+Changes of \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` of \`cluster\` reconnect
 all routes, which takes about a second too.
+
+The active server of a region hands over to its [standby](../guide/high-availability.md) before it applies
+changed rules or a changed hub, so no message is lost. Reload one server after the other, as [\`isthmus
+rollout\`](tools.md#rollout) does. If no standby is ready within 3 seconds, the reload goes on with a
+warning. A hand-over closes the clients of the server itself, also one that has asked for the reload in the
+system account. Other changes leave the roles as they are, also adding or removing a region.
 
 Adding or removing a block counts as a change of its keys. Adding or removing \`gateway\` or
 \`operator\` requires a restart. In the last column, *yes* means that a reload of nats-server applies

@@ -21,10 +21,12 @@ import { Driver } from "../net/driver.ts";
 import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/sockets.ts";
 import type { PlannedCause } from "../region/status.ts";
 import { Core } from "../server/core.ts";
+import { wouldInterrupt } from "../server/interruptions.ts";
 import type { CoreOptions } from "../server/options.ts";
 import type { AccountFile } from "../server/resolver.ts";
 import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
+import { handOverBeforeReload } from "./before-reload.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";
@@ -272,13 +274,20 @@ export class Appliance {
 
   /** Applies another configuration completely or not at all. Returns the changes; throws an Error with the
    *  reason if nothing was changed, such as a key that needs a restart or an unusable file. */
-  reload(next: Loaded): Change[] {
+  async reload(next: Loaded): Promise<Change[]> {
     const started = this.#started;
     if (started === null) throw new Error("the server is still starting");
-    if (this.#isLame || this.#stopped !== null) throw new Error("the server is shutting down");
+    const { core } = started;
     const changes = this.planOf(next);
     requireReloadable(changes);
-    const { parts, options, tls, accountFiles } = this.#prepare(next, started);
+    let prepared = this.#prepare(next, started);
+    if (core.region !== null && wouldInterrupt(core, prepared.options)) {
+      // New ports and files must not stay open meanwhile.
+      prepared.parts.drop();
+      await handOverBeforeReload(this, core.region);
+      prepared = this.#prepare(next, started);
+    }
+    const { parts, options, tls, accountFiles } = prepared;
     parts.use();
     this.#loaded = next;
     this.#loadedAt = dateOf(this.#clock);
@@ -289,8 +298,8 @@ export class Appliance {
     this.#certificates.stop();
     this.#certificates = new CertificateWatch(tls.uses, this.#clock, this.log);
     this.#certificates.start();
-    started.core.reconfigure(options);
-    for (const key of started.core.operator?.restore(accountFiles) ?? []) {
+    core.reconfigure(options);
+    for (const key of core.operator?.restore(accountFiles) ?? []) {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
     this.#driver.turn();
@@ -302,6 +311,7 @@ export class Appliance {
     { configuration: next }: Loaded,
     { core, monitor }: StartedParts,
   ): { parts: Staged; options: CoreOptions; tls: TlsContexts; accountFiles: readonly AccountFile[] } {
+    if (this.#isLame || this.#stopped !== null) throw new Error("the server is shutting down");
     const { configuration: before } = this.#loaded;
     const stage = new Stage();
     try {

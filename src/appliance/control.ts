@@ -23,7 +23,7 @@ type ReloadResult =
 interface Controlled {
   readonly log: Log;
   /** Applies a configuration completely or not at all. Throws an Error with the reason. */
-  reload(next: Loaded): readonly Change[];
+  reload(next: Loaded): Promise<readonly Change[]>;
   planOf(next: Loaded): readonly Change[];
   lameDuck(): void;
   /** False if there is no log file. Throws the system's error. */
@@ -37,6 +37,9 @@ const RETRY_MILLIS: readonly Millis[] = [2_000, 10_000, 60_000, 600_000];
 export class Control {
   /** Whether the last reload failed, so that an older configuration is in use. */
   reloadFailed = false;
+  #lastReload: Promise<unknown> = Promise.resolve();
+  /** The reload that has not begun yet. */
+  #nextReload: Promise<ReloadResult> | null = null;
   readonly #secrets = new SecretWatch((files) => {
     this.server.log.info(`A file with a password or token has changed: ${files.join(", ")}`);
     void this.#useSecrets();
@@ -54,19 +57,26 @@ export class Control {
 
   /** Reloads, and again if that fails: a certificate and its key may be between two writes. */
   async #useSecrets(): Promise<void> {
-    this.reload();
+    await this.reload();
     for (const pause of RETRY_MILLIS) {
       if (this.reloadFailed) await Bun.sleep(pause);
       // Another reload may have succeeded meanwhile.
-      if (this.reloadFailed) this.reload();
+      if (this.reloadFailed) await this.reload();
     }
   }
 
-  /** Applies the current configuration file. */
-  reload(): ReloadResult {
+  /** Applies the current configuration file. Requests that arrive during a reload share the next one. */
+  reload(): Promise<ReloadResult> {
+    this.#nextReload ??= this.#lastReload.then(() => this.#reload());
+    this.#lastReload = this.#nextReload;
+    return this.#nextReload;
+  }
+
+  async #reload(): Promise<ReloadResult> {
+    this.#nextReload = null;
     const { log } = this.server;
     log.info("Reloading the configuration");
-    const result = attempt(() => {
+    const result = await attempt(() => {
       const next = this.load();
       this.watchSecrets(next);
       return this.server.reload(next);
@@ -83,12 +93,12 @@ export class Control {
   }
 
   /** The same for requests in the system account: returns the error, or null. */
-  reloadError(): string | null {
-    return errorLines(this.reload()).join("\n") || null;
+  async reloadError(): Promise<string | null> {
+    return errorLines(await this.reload()).join("\n") || null;
   }
 
   /** What a reload would change, with the current file or with this text instead. */
-  plan(text?: string): ReloadResult {
+  plan(text?: string): Promise<ReloadResult> {
     return attempt(() => this.server.planOf(this.load(text)));
   }
 
@@ -112,9 +122,9 @@ export class Control {
   }
 }
 
-function attempt(act: () => readonly Change[]): ReloadResult {
+async function attempt(act: () => readonly Change[] | Promise<readonly Change[]>): Promise<ReloadResult> {
   try {
-    return { changes: act() };
+    return { changes: await act() };
   } catch (error) {
     // Warnings are not the reason.
     if (error instanceof ConfigurationError)

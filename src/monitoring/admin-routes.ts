@@ -9,9 +9,9 @@ import type { Sliced } from "./slices.ts";
 
 /** The operations that the admin API can run on a server. */
 export interface AdminActions {
-  reload(): Outcome;
+  reload(): Promise<Outcome>;
   /** What a reload would change, with the current file or with this text instead. */
-  plan(text?: string): Outcome;
+  plan(text?: string): Promise<Outcome>;
   reopen(): { readonly reopened: boolean } | Failure;
   lameDuck(): void;
   stop(): void;
@@ -72,8 +72,8 @@ const refused = (status: number, error: string): AdminResponse => ({ status, doc
 
 /** By path, then by method. */
 export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> = {
-  "/-/reload": { POST: (acts) => outcome(acts.reload()) },
-  "/-/plan": { POST: (acts, _query, body) => planned(acts.plan(body === "" ? undefined : body)) },
+  "/-/reload": { POST: async (acts) => outcome(await acts.reload()) },
+  "/-/plan": { POST: async (acts, _query, body) => planned(await acts.plan(body === "" ? undefined : body)) },
   "/-/reopen": { POST: (acts) => reopened(acts.reopen()) },
   "/-/lame-duck": {
     POST: (acts) => {

@@ -100,9 +100,7 @@ export class Leafs implements LeafHost {
   reconfigure(options: LeafOptions, now: Millis): void {
     const listen = this.#listen;
     this.options = options;
-    const isSame = (one: LeafRemoteOptions, other: LeafRemoteOptions): boolean =>
-      isDeepStrictEqual({ ...one, index: 0 }, { ...other, index: 0 });
-    for (const { session, next } of this.remotes.reconfigure(options.remotes, isSame)) {
+    for (const { session, next } of this.remotes.reconfigure(options.remotes, isSameRemote)) {
       for (const each of [session, next]) each?.close("Configuration Changed");
     }
     const { pendingMax, pingMillis, pingMax, link } = options.limits;
@@ -272,4 +270,9 @@ export class Leafs implements LeafHost {
     this.core.ended("leafs", session, reason, now);
     this.core.cleanup.continueTurn();
   }
+}
+
+/** Whether a connection with one of these options can stay open with the other ones. */
+export function isSameRemote(one: LeafRemoteOptions, other: LeafRemoteOptions): boolean {
+  return isDeepStrictEqual({ ...one, index: 0 }, { ...other, index: 0 });
 }

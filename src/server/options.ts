@@ -44,7 +44,7 @@ interface WriteDeadline {
 /** Process control through messages in the system account. */
 export interface ServerCommands {
   /** Reads the configuration file again and applies all of it or nothing. Returns the error, or null. */
-  reload(): string | null;
+  reload(): Promise<string | null>;
   /** Begins lame duck mode. */
   lameDuck(): void;
 }

@@ -33,7 +33,7 @@ export function reviewGateways(
     else if (!(session instanceof GatewayOutbound)) continue;
     session.setLimits(after.pendingMax, after.pingMillis, after.pingMax, now);
     session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
-    if (isRemoved(before, after, session.gateway) || !hasSameRules(session, change))
+    if (isRemoved(before, after, session.gateway) || reconnects(session, change))
       session.close("Configuration Changed");
   }
   // Without a new login, the region would close the stream as soon as it drops our old password.
@@ -56,14 +56,19 @@ function reviewLogin(core: Core, session: GatewayInbound, before: GatewayOptions
   });
 }
 
-function hasSameRules(session: GatewayInbound | GatewayOutbound, { before, after }: OptionsChange): boolean {
+/** Whether the connection's region stays, with other rules for this direction. */
+export function reconnects(
+  session: GatewayInbound | GatewayOutbound,
+  { before, after }: OptionsChange,
+): boolean {
   const { gateway } = session;
+  if (isRemoved(before, after, gateway)) return false;
   // A connection that has not sent its name yet could belong to any region.
-  if (gateway === "") return isDeepStrictEqual(before.rules, after.rules);
+  if (gateway === "") return !isDeepStrictEqual(before.rules, after.rules);
   // No messages cross between the servers of one region.
-  if (isOwnRegion(after.identity.gateway, gateway)) return true;
+  if (isOwnRegion(after.identity.gateway, gateway)) return false;
   const way = session instanceof GatewayInbound ? "in" : "out";
-  return isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(after.rules, gateway, way));
+  return !isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(after.rules, gateway, way));
 }
 
 /** Only a stream can log in again without losing messages. */

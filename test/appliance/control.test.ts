@@ -23,7 +23,7 @@ test("a reload for a changed password is repeated until it succeeds", async () =
   let reloads = 0;
   const server = {
     log,
-    reload: () => {
+    reload: async () => {
       if (++reloads === 1) throw new Error("the private key does not match the certificate");
       return [];
     },

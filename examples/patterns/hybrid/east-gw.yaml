@@ -5,7 +5,7 @@ listen: 127.0.0.1:4314
 http: 127.0.0.1:8314
 
 gateway:
-  # Must differ from the name of the cluster.
+  # Must differ from the name of the cluster. With a standby, the two are named east/1 and east/2.
   name: east-gw
   listen: 127.0.0.1:7314
   authorization: { user: gateway, password: $GATEWAY_PASSWORD }

@@ -39,9 +39,11 @@ export class Commands {
     session.egress.text(clientInfoLine(core.clients.options(session.webSocket), session, { ldm: true }));
   }
 
-  reload(): void {
-    const why = this.#control().reload();
-    if (why !== null) throw new RequestError(500, why);
+  reload(): Promise<void> {
+    const reloaded = this.#control().reload();
+    return reloaded.then((why) => {
+      if (why !== null) throw new RequestError(500, why);
+    });
   }
 
   #control(): ServerCommands {

@@ -30,6 +30,9 @@ export interface SystemOptions {
   defer(work: () => Sliced<void>): boolean;
 }
 
+/** A reload returns a promise, because it may hand over first. */
+type RunCommand = (payload: Uint8Array) => void | Promise<void>;
+
 const INBOX_CHARACTERS = 22;
 
 /** Subscribes and publishes from its construction on. */
@@ -108,8 +111,8 @@ export class SystemService {
     const statsz: Handler = (message) => this.#answerStatsz(message);
     this.#subscribeServerRequest("STATSZ", statsz);
     system.subscribe("$SYS.REQ.SERVER.PING", statsz);
-    const command = (name: string, run: (payload: Uint8Array) => void): void =>
-      system.subscribe(`$SYS.REQ.SERVER.${id}.${name}`, (message) => this.#runCommand(message, run));
+    const command = (name: string, run: RunCommand): void =>
+      system.subscribe(`$SYS.REQ.SERVER.${id}.${name}`, (message) => void this.#runCommand(message, run));
     command("KICK", (payload) => this.#commands.kick(payload));
     command("LDM", (payload) => this.#commands.lameDuck(payload));
     command("RELOAD", () => this.#commands.reload());
@@ -164,17 +167,19 @@ export class SystemService {
     this.options.source.core.system.publish(message.reply, text);
   }
 
-  #runCommand(message: InternalMessage, run: (payload: Uint8Array) => void): void {
+  async #runCommand(message: InternalMessage, run: RunCommand): Promise<void> {
     try {
       const { payload, subject } = message;
       if (payload.length > 0 && !isSelected(readValues(payload, NO_OPTIONS), this.#server.self)) return;
       const what = `${subject.split(".").at(-1)} ${keptText(textOf(payload))}`.trimEnd();
       this.options.source.core.world.log.info(`System account request ${what} from ${senderOf(message)}`);
-      run(payload);
+      const running = run(payload);
+      if (running !== undefined) await running;
       if (message.reply.length > 0) this.#respond(message, {});
     } catch (error) {
       this.#failed(message, error);
     }
+    this.options.source.core.world.wakeIn?.(0);
   }
 
   #defer(message: InternalMessage, work: () => Sliced<void>): void {

@@ -1,0 +1,27 @@
+// The hand-over before a reload that would interrupt messages.
+
+import type { Millis } from "../lib/clock.ts";
+import type { Log } from "../lib/log.ts";
+import type { Region } from "../server/region.ts";
+
+/** A standby that was reloaded just before needs about a second until nats-servers have dialed it again. */
+const STANDBY_MILLIS: Millis = 3_000;
+const RETRY_MILLIS: Millis = 100;
+
+interface ReloadingServer {
+  readonly log: Log;
+  handOver(cause: "reload"): Promise<string | null>;
+}
+
+/** Resolves when the server carries no messages, or when no standby can take them. The reload goes on in
+ *  both cases: a new rule must not depend on a standby. */
+export async function handOverBeforeReload(server: ReloadingServer, region: Region): Promise<void> {
+  const until = performance.now() + STANDBY_MILLIS;
+  for (; ; await Bun.sleep(RETRY_MILLIS)) {
+    const refusal = await server.handOver("reload");
+    const { role, servers } = region.status;
+    if (refusal === null || role !== "active") return;
+    if (performance.now() >= until || !servers.some(({ link }) => link === "up"))
+      return server.log.warn(`The reload interrupts messages: ${refusal}`);
+  }
+}

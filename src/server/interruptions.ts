@@ -1,0 +1,28 @@
+// Whether a reload would interrupt messages that the new configuration still allows. A connection that it
+// removes or refuses does not count: a standby could only delay that.
+
+import type { Core } from "./core.ts";
+import { isSameRemote } from "./leafs.ts";
+import type { CoreOptions } from "./options.ts";
+import { reconnects } from "./review-gateways.ts";
+
+/** Whether these options would close a connection to a region or hub, and then open it again. */
+export function wouldInterrupt(core: Core, next: CoreOptions): boolean {
+  return reconnectsGateway(core, next) || reconnectsHub(core, next);
+}
+
+function reconnectsGateway({ gateways }: Core, { gateway: after }: CoreOptions): boolean {
+  if (gateways === null || after === null) return false;
+  const change = { before: gateways.options, after };
+  const sessions = [...gateways.outbounds, ...gateways.inbounds];
+  return sessions.some((session) => session.ready && reconnects(session, change));
+}
+
+function reconnectsHub({ leafs }: Core, { leaf }: CoreOptions): boolean {
+  const enabled = leaf?.remotes.filter(({ disabled }) => !disabled) ?? [];
+  const byAccount = Map.groupBy(enabled, ({ account }) => account);
+  return (leafs?.remotes.all ?? []).some(({ session, options }) => {
+    const wanted = byAccount.get(options.account);
+    return session !== null && wanted !== undefined && !wanted.some((each) => isSameRemote(each, options));
+  });
+}
