@@ -34,7 +34,8 @@ const entry = (name: string, ...servers: string[]) => ({
 const gatewayOf = (name: string, ...gateways: JsonObject[]) => ({
   gateway: { name, listen: ADDRESSES.get(name)!, reject_unknown: true, gateways },
 });
-const socketOf = (name: string): string => join(dir, `${name}.sock`);
+const pathOf = (name: string, ending: string): string => join(dir, name.replace("/", "-") + ending);
+const socketOf = (name: string): string => pathOf(name, ".sock");
 const stateOf = (name: string) => readState(new ServerClient({ admin: socketOf(name) }));
 const members = new Map<string, Member>();
 const clients: NatsConnection[] = [];
@@ -60,7 +61,7 @@ interface EastSettings {
 
 /** Changes the file of a server of east. */
 async function edit(name: string, change: (settings: EastSettings) => unknown): Promise<void> {
-  const file = join(dir, `${name}.yaml`);
+  const file = pathOf(name, ".yaml");
   const settings = (await Bun.file(file).json()) as EastSettings;
   change(settings);
   await Bun.write(file, JSON.stringify(settings));
@@ -160,8 +161,8 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
 
   test("does not hand over for a reload that fails", async () => {
     const { active } = await roles();
-    await edit(active, forWest({ deny: "d", tls: { ca_file: join(dir, "east/1.yaml") } }));
-    expect(await reload(active)).toBeGreaterThan(400);
+    await edit(active, forWest({ deny: "d", tls: { ca_file: pathOf(active, ".yaml") } }));
+    expect(await reload(active)).toBe(409);
     expect(await roles()).toMatchObject({ active });
     await edit(active, forWest({ tls: undefined }));
   });

@@ -1,7 +1,10 @@
 // One entry for all servers of a region: which URLs are dialed, under which names, and who may log in.
 
 import { describe, expect, test } from "bun:test";
+import { SystemClock } from "../../../src/lib/clock.ts";
+import { Driver } from "../../../src/net/driver.ts";
 import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
+import { ALL_CLEAR } from "../../net/fake-core.ts";
 import { infoOf, readable, SERVER_ID, TestServer, url } from "../../support/test-server.ts";
 
 const entry = (name: string, ...hosts: string[]) => ({ name, urls: hosts.map((host) => url(host)) });
@@ -170,4 +173,11 @@ test.each<[string, string, Partial<GatewayOptions>, string | null]>([
   peer.send(`CONNECT ${JSON.stringify({ gateway, user: proof, pass: "secret" })}`, infoOf(gateway));
   expect(peer.session.ready).toBe(refusal === null);
   if (refusal !== null) expect(server.logged(refusal)).toHaveLength(1);
+});
+
+test("the servers of a region are dialed with the tls block of its entry", () => {
+  const context = {} as NonNullable<typeof ALL_CLEAR.gateways>;
+  const driver = new Driver(new SystemClock(), { ...ALL_CLEAR, remotes: new Map([["west", context]]) });
+  expect(driver.gatewayTls("west/1").context).toBe(context);
+  expect(driver.gatewayTls("north/1").context).toBeNull();
 });
