@@ -60,6 +60,11 @@ export const REGION_LOST: Step = {
   act: (pair) => cut("sever", toWest(pair, pair.active), outage(pair)),
 };
 
+export const ACTIVES_APART: Step = {
+  name: "only the two active servers lose each other for 5 s",
+  act: (pair) => cut("sever", between(pair, pair.active, pair.facing!.active), Bun.sleep(LONG_OUTAGE_MILLIS)),
+};
+
 const OWN_LOGIN = { user: "own", password: "own-pass" };
 
 export const ACCOUNT_REFUSED: Step = {

@@ -2,15 +2,18 @@
 // what becomes of the messages as a Markdown table. Exits with 1 if a promise of the guide is broken.
 //   --failures       also cuts connections, and repeats some steps with a pair in the other region
 //   --accounts N     a cluster with so many accounts
+//   --subjects N     a cluster with so many subscriptions
 //   --watch MINUTES  does nothing to the servers: keep the machine busy, and see that the active one stays
 //   --only PATTERN   only the steps whose name matches
 
 import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
 import { whyMissing } from "../../test/support/nats-server.ts";
+import { connectRaw } from "../../test/support/raw-client.ts";
+import { loginOf } from "../../test/support/world.ts";
 import { green, red } from "../terminal.ts";
 import * as cuts from "./cuts.ts";
-import { CABLED, FACING, type Layout } from "./layout.ts";
+import { CABLED, FACING, type Layout, SMALLEST } from "./layout.ts";
 import { brokenPromises, type Outcome } from "./outcome.ts";
 import { Pair, type Step } from "./pair.ts";
 import * as steps from "./steps.ts";
@@ -59,13 +62,22 @@ const FAILURES: readonly Scene[] = [
   {
     layout: FACING,
     prefix: "two pairs: ",
-    steps: [steps.BOTH_YIELD, steps.UPGRADE, steps.FREEZE, cuts.NO_NETWORK, cuts.REGION_LOST, steps.KILL],
+    steps: [
+      steps.BOTH_YIELD,
+      steps.UPGRADE,
+      steps.FREEZE,
+      cuts.NO_NETWORK,
+      cuts.REGION_LOST,
+      cuts.ACTIVES_APART,
+      steps.KILL,
+    ],
   },
 ];
 
 const OPTIONS = {
   failures: { type: "boolean" },
   accounts: { type: "string" },
+  subjects: { type: "string" },
   watch: { type: "string" },
   only: { type: "string", default: "" },
 } as const;
@@ -76,7 +88,7 @@ async function main(): Promise<number> {
   const missing = whyMissing("2.15");
   if (missing !== undefined) throw new Error(missing);
   console.log("A cluster of nats-servers, two Isthmus servers beside it, and another region.");
-  console.log("A message every 5 ms in each direction, in two accounts:\n");
+  console.log("A message every 5 ms in each direction, in up to two accounts:\n");
   console.log("| | longest gap | sent | lost | doubled | overtaken | changes |");
   console.log("| --- | ---: | ---: | ---: | ---: | ---: | ---: |");
   const broken: string[] = [];
@@ -98,7 +110,12 @@ async function main(): Promise<number> {
   return broken.length === 0 ? 0 : 1;
 }
 
-function scenesOf(asked: { failures?: boolean; accounts?: string; watch?: string }): readonly Scene[] {
+function scenesOf(asked: {
+  failures?: boolean;
+  accounts?: string;
+  subjects?: string;
+  watch?: string;
+}): readonly Scene[] {
   if (asked.watch !== undefined) {
     const minutes = countOf("--watch", asked.watch);
     const act = () => Bun.sleep(minutes * 60_000);
@@ -109,11 +126,24 @@ function scenesOf(asked: { failures?: boolean; accounts?: string; watch?: string
     const chosen = [steps.YIELD, steps.KILL, steps.RETURN, steps.FREEZE];
     return [{ layout: { ...UNCABLED, accounts }, prefix: `${accounts.length} accounts: `, steps: chosen }];
   }
+  if (asked.subjects !== undefined) {
+    const count = countOf("--subjects", asked.subjects);
+    const first = { ...steps.YIELD, prepare: (pair: Pair) => subscribe(pair, count) };
+    return [{ layout: SMALLEST, prefix: `${count} subjects: `, steps: [first, steps.FREEZE, steps.KILL] }];
+  }
   return asked.failures ? FAILURES : [{ layout: UNCABLED, steps: BASICS }];
 }
 
+async function subscribe({ world }: Pair, count: number): Promise<void> {
+  const { link } = await connectRaw(world.member("EAST").ports.client, loginOf("APP"));
+  link.send(Array.from({ length: count }, (_, i) => `SUB device.${i} ${i}\r\n`).join(""));
+  link.send("PING\r\n");
+  await link.next("PONG", 60_000);
+}
+
 function countOf(option: string, text: string): number {
-  if (!/^[1-9]\d{0,3}$/.test(text)) throw new Error(`${option} takes a number from 1 to 9999, not "${text}"`);
+  if (!/^[1-9]\d{0,5}$/.test(text))
+    throw new Error(`${option} takes a number from 1 to 999999, not "${text}"`);
   return Number(text);
 }
 
