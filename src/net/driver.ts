@@ -49,7 +49,7 @@ export class Driver implements TurnHost {
   #webSocket: WebSocketListener | null = null;
   readonly #systemTls = new TlsContext(SYSTEM_TLS);
   readonly #deferred = new DeferredLinks(this);
-  readonly #inputBudget: InputBudget;
+  readonly inputBudget: InputBudget;
   readonly outputBudget: OutputBudget;
   /** Limits on connections per second, by listener. */
   readonly connectionRates = new ConnectionRates();
@@ -69,7 +69,7 @@ export class Driver implements TurnHost {
     private tls: TlsSettings,
     readonly sockets: Sockets = SYSTEM_SOCKETS,
   ) {
-    this.#inputBudget = new InputBudget(clock);
+    this.inputBudget = new InputBudget(clock);
     this.outputBudget = new OutputBudget(clock);
   }
 
@@ -262,10 +262,10 @@ export class Driver implements TurnHost {
     if (list.length === count) list.length = 0;
     else list.splice(0, count);
     this.outputBudget.turn();
-    this.#inputBudget.renew();
+    this.inputBudget.renew();
     // Runs after the flush, so that no message waits for it.
     if (begun !== null) this.#deferred.read(this.clock.now() - begun);
-    this.#inputBudget.renew();
+    this.inputBudget.renew();
     const isTidying = this.core.cleanup.step();
     const hasMore = isTidying || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
     if (hasMore) this.planTurn();
@@ -303,7 +303,7 @@ export class Driver implements TurnHost {
   }
 
   #stallSenderTo(receiver: Link): void {
-    const { reader } = this.#inputBudget;
+    const { reader } = this.inputBudget;
     const sender = reader === null ? undefined : this.#links.get(reader.egress);
     if (sender !== undefined) this.#deferred.stall(sender, receiver);
   }
@@ -324,9 +324,9 @@ export class Driver implements TurnHost {
   /** Connects a link with its session, whose output is flushed from now on. */
   bind(link: Link, session: Session): void {
     link.session = session;
-    link.inputBudget = this.#inputBudget;
+    link.inputBudget = this.inputBudget;
     link.outputBudget = this.outputBudget;
-    session.isOutOfTime = this.#inputBudget.isOver;
+    session.isOutOfTime = this.inputBudget.isOver;
     if (session.egress.lanes !== null) this.#limitUnsent(link);
     this.#links.set(session.egress, link);
     this.planTurn();

@@ -6,11 +6,15 @@ import { ptr } from "bun:ffi";
 import type { Arena } from "../../lib/arena.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
 import { FIRST_PIECE_BYTES, PIECE_BYTES } from "../deferred-input.ts";
+import { INPUT_MILLIS, type InputBudget } from "../input-budget.ts";
 import type { Link } from "../link.ts";
 import type { SocketPoll, Sockets } from "../sockets.ts";
 
 /** Maximum bytes in one read: the output they cause fits one output buffer block, and so one system call. */
 const READ_BYTES = 384 * 1024;
+/** After this time of a round, the remaining sockets get a short read. What the input time does not cover
+ *  then stays in the system's buffers, which costs less than deferring it. */
+const FULL_READS_MILLIS = INPUT_MILLIS - 2;
 /** If all sockets together had less than this, there is most likely no more, so the output is flushed at
  *  once. */
 const BUSY_BYTES = 16 * 1024;
@@ -30,6 +34,7 @@ const RETRY_MILLIS = 5_000;
 
 /** The parts of the driver that are called between reads. */
 export interface TurnHost {
+  readonly inputBudget: InputBudget;
   /** Runs late timers. */
   wake(): void;
   /** Flushes connections that have enough output for a full write. */
@@ -52,6 +57,8 @@ export class DirectSocketReader {
   #receivedAt: Millis = 0;
   /** Readable links with low priority: they are read when no other link has data. */
   readonly #lowPriority: Link[] = [];
+  /** Where among the ready sockets the short reads of the last round began. The next round begins there. */
+  #firstReady = 0;
   #pieceBytes = FIRST_PIECE_BYTES;
   /** When another link last had data. */
   #otherInputAt: Millis = 0;
@@ -102,12 +109,22 @@ export class DirectSocketReader {
       turns.wake();
       const before = kept;
       let isBunReady = false;
-      for (let i = 0; i < count; i++) {
-        const link = this.#links.get(epoll.ready(i));
+      // A round serves every ready socket, so its input has the time of a turn.
+      turns.inputBudget.renew();
+      const fullUntil = this.clock.now() + FULL_READS_MILLIS;
+      const first = this.#firstReady;
+      this.#firstReady = 0;
+      for (let i = 0, most = READ_BYTES; i < count; i++) {
+        const at = (first + i) % count;
+        const link = this.#links.get(epoll.ready(at));
+        if (i > 0 && most === READ_BYTES && this.clock.now() >= fullUntil) {
+          most = BUSY_BYTES;
+          this.#firstReady = at;
+        }
         if (link === undefined) isBunReady = true;
         else if (link.isLowPriority) this.#lowPriority.push(link);
         else {
-          kept += this.#readLink(link, epoll, READ_BYTES);
+          kept += this.#readLink(link, epoll, most);
           if (link.hasDeferredInput) turns.deferRead(link);
           turns.flushLarge();
         }
