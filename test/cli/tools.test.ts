@@ -108,10 +108,7 @@ describe("Isthmus", () => {
     await client.closed();
     expect(await run("reload")).toEqual([0, "nothing changed\n"]);
     await server.rewrite((settings) => ({ ...settings, max_payload: 2048 }));
-    expect(await run("reload")).toEqual([
-      0,
-      expect.stringMatching(/^changed limits and timeouts of clients \(.*\)\n$/),
-    ]);
+    expect(await run("reload")).toEqual([0, "changed max_payload: this applies at once\n"]);
     expect(await run("yield")).toEqual([1, "isthmus yield: there is no standby in any account\n"]);
     expect(await run("yield", "APP")).toEqual([
       1,
