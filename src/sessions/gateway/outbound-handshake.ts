@@ -57,8 +57,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     }
     if (info.gateway !== session.gateway) {
       const text =
-        `Connection from "${self}" rejected, wanted to connect to "${session.gateway}", ` +
-        `this is "${info.gateway}"`;
+        `Connection from "${self}" rejected, wanted to connect to ` +
+        `"${session.gateway}", this is "${info.gateway}"`;
       return session.close("Wrong Gateway", text);
     }
     if (info.command === 2 || info.command === 3)
