@@ -66,7 +66,8 @@ const EXCHANGES: Readonly<Record<Way["kind"], Pick<Call, "request" | "response">
 /** Answers PING, and starts TLS after INFO if that is needed. */
 function script(session: FakeSession, isOptional: boolean): void {
   session.says("INFO {}");
-  session.wantsTls = !isOptional && session.transport?.secure === false;
+  // A gateway's session begins after the TLS handshake, and does not learn of it.
+  session.wantsTls = !isOptional && session.of !== "gateway" && !session.transport.secure;
   session.onLine = (line) => line === "PING" && session.says("PONG");
 }
 
