@@ -5,6 +5,7 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { leafInterest } from "../support/leaf-frames.ts";
 import { LeafWorld } from "../support/leaf-world.ts";
+import { leafs } from "../support/leafz.ts";
 import { collect, publishNumbers, unique } from "../support/messages.ts";
 import { guardProcesses } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
@@ -41,6 +42,9 @@ for (const isSidecar of [false, true]) {
       const tap = world.tap(isSidecar ? "LEAF" : "ISTHMUS");
       const told = () => leafInterest(tap.frames(isSidecar ? "forth" : "back"), subject);
       await until("the leaf is told", () => told().length > 0);
+      await until("it has read that", async () =>
+        (await leafs(world.member("LEAF"), "?subs=1"))[0]?.subscriptions_list?.includes(subject),
+      );
       await publishNumbers(leaf, subject, COUNT);
       await got.has(COUNT);
       expect(got.texts).toEqual(NUMBERS);

@@ -24,6 +24,9 @@ import { freePort } from "../support/ports.ts";
 import { guardProcesses } from "../support/process.ts";
 import { until, within } from "../support/wait.ts";
 
+/** Time for an expected refusal: enough on a busy machine, and less than a login may take. */
+const REFUSAL_MILLIS = 1_500;
+
 setDefaultTimeout(60_000);
 guardProcesses();
 
@@ -174,7 +177,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
   }
 
   /** What a new connection gets: the name in the certificate, "clear", or the reason why it failed. */
-  function met(port: number, asked: JsonObject = peer, tls: object = {}): Promise<string> {
+  function met(port: number, asked: JsonObject = peer, tls: object = {}, waitMillis = 200): Promise<string> {
     const [cert, key, ca] = ["cert_file", "key_file", "ca_file"].map((which) =>
       asked[which] === undefined ? undefined : readFileSync(String(asked[which]), "utf8"),
     );
@@ -192,7 +195,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
         const name = String(socket.getPeerCertificate().subject.CN);
         // With TLS 1.3, a refusal arrives after the handshake, and perhaps behind an -ERR.
         socket.resume();
-        const timer = setTimeout(() => over(name), 200);
+        const timer = setTimeout(() => over(name), waitMillis);
         socket.on("close", () => {
           clearTimeout(timer);
           over("refused");
@@ -245,7 +248,10 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
     const known = await client(at.client, { tls: { ...files, ...shown } });
     for (const which of LISTENERS) {
       expect([which, await met(at[which])]).toEqual([which, "other"]);
-      expect([which, await met(at[which], {}, { rejectUnauthorized: false })]).toEqual([which, "refused"]);
+      expect([which, await met(at[which], {}, { rejectUnauthorized: false }, REFUSAL_MILLIS)]).toEqual([
+        which,
+        "refused",
+      ]);
       expect([which, await met(at[which], peer, { maxVersion: "TLSv1.2" })]).toEqual([which, "refused"]);
     }
     const off = await isthmus.reload(({ tls: _t, https: _h, ...config }) => {
@@ -256,7 +262,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
     });
     for (const key of ["tls", "gateway.tls", "leafnodes.tls"])
       expect(off).toContain(`removed ${key}: this applies at once`);
-    expect(await met(at.https)).toBe("refused");
+    expect(await met(at.https, peer, {}, REFUSAL_MILLIS)).toBe("refused");
     await client(at.client);
     await known.flush();
     await until("the links are up again", linked);

@@ -11,10 +11,10 @@ import { CACHED_HELM, findHelm, HELM_PACKAGE } from "./helm.ts";
 import { CACHED_NATS_CLI, findNatsCli, NATS_CLI_VERSION } from "./nats-cli.ts";
 import { CACHE_DIR, cachedNatsServer, findNatsServer, NATS_LINES, type NatsLine } from "./nats-server.ts";
 
-const STEP_MILLIS = 300_000;
+const STEP_MILLIS = 600_000;
 const WHEEL_VERSION = "2.15.1";
 
-/** No optimizer and no debug information: Go builds in about half the time. */
+/** No optimizer and no debug information: tests need neither, and the build is quicker. */
 const QUICK_BUILD = ["-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"];
 
 /** Undefined on success, else the reason of the failure. */
