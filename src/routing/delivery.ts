@@ -27,9 +27,6 @@ import type {
   TargetSet,
 } from "./targets.ts";
 
-/** The receivers on this side of the gateways. Of `imports`, only the members of queue groups are used. */
-export type LocalTargets = Pick<TargetSet, "plain" | "queues" | "leafs" | "routes" | "imports">;
-
 /** A sender on this side of the gateways. */
 export type LocalSender = ClientSession | LeafSession | RouteSession;
 
@@ -52,7 +49,7 @@ export class Delivery {
    *  gateway. With `listed`, only groups that the frame names get it. */
   fanOut(
     frame: Frame,
-    { plain, queues, leafs, routes, imports }: LocalTargets,
+    { plain, queues, leafs, routes, imports }: TargetSet,
     { forServers, forClients, wayBack }: MessageViews,
     from: LocalSender | null,
     listed: boolean,

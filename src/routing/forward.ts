@@ -66,7 +66,7 @@ export class Forwarder {
     );
     this.fastPath =
       fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
-    this.importRouter = new ImportRouter(host, this, host.interest);
+    this.importRouter = new ImportRouter(host, this, this.#resolver, host.interest);
     this.replyRouter = new ReplyRouter(host, cluster, serverId);
   }
 

@@ -30,6 +30,7 @@ import {
 } from "./targets.ts";
 
 const DOLLAR = 0x24;
+const IMPORTERS: Holders = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
 const NO_NAMES = new Uint8Array(0);
 
 /** The state while one subject is resolved. */
@@ -103,7 +104,25 @@ export class Resolver {
     return this.resolve(account, Source.Local, buf, subjectFrom, subjectTo, from).gateways;
   }
 
-  /** Builds the set from the matched interest. */
+  /** Narrows the subject's `set` for a request or response that a service import has brought into the
+   *  account. Stream imports do not forward these, so a queue group must not count on importers. */
+  withoutStreamImports(
+    set: TargetSet,
+    account: number,
+    buf: Uint8Array,
+    from: number,
+    to: number,
+  ): TargetSet {
+    const { imports } = set;
+    if (imports === null || imports.clients.length + imports.leafs.length + imports.groups.size === 0)
+      return set;
+    if (imports.withoutStreams !== null) return imports.withoutStreams;
+    this.host.store.match(account, buf, from, to, this.#matched);
+    imports.withoutStreams = this.#compile(account, Source.Local, buf, from, to, null, IMPORTERS);
+    return imports.withoutStreams;
+  }
+
+  /** Builds the set from the matched interest, without that of the `omitted` holders. */
   #compile(
     account: number,
     source: Source,
@@ -111,6 +130,7 @@ export class Resolver {
     from: number,
     to: number,
     except: Session | null,
+    omitted: Holders = 0,
   ): TargetSet {
     const set = new TargetSet();
     const work: Work = {
@@ -121,7 +141,7 @@ export class Resolver {
       routes: new Map(),
       plainRegions: new Set(),
       regionGroups: new Map(),
-      receivers: receiversOf(source, bridgingOf(this.host, account, buf, from, to)).messages,
+      receivers: receiversOf(source, bridgingOf(this.host, account, buf, from, to)).messages & ~omitted,
       buf,
       from,
       to,

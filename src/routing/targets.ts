@@ -134,6 +134,8 @@ export class ImportTargets {
   readonly handlers: Handler[] = [];
   /** True if the subject is a reply subject for imported requests. */
   answers = false;
+  /** Caches the result of Resolver.withoutStreamImports(). */
+  withoutStreams: TargetSet | null = null;
 }
 
 /** Valid until a generation changes. */

@@ -359,3 +359,22 @@ describe("over leaf nodes", () => {
     expect(client.received()).toEqual(["MSG inbox 1 3", "ans"]);
   });
 });
+
+describe("a queue group with members that only import the subject as a stream", () => {
+  const streams = [{ account: "ACC", subject: "svc.>", to: "copy.>" }];
+
+  test.each(["client", "leaf node"])("is served by a region, not by such a %s", (importer) => {
+    const server = new TestServer({ traffic: [{ ...SERVICES, streams }], leaf: {} });
+    const region = server.outbound("B", { gateway_iom: true });
+    region.send(start("B", "ACC"), complete("B", "ACC"), "RS+ ACC svc.x crew 1");
+    const member = importer === "client" ? server.client(B) : server.spoke("EDGE", B);
+    member.send(importer === "client" ? "SUB copy.x crew 1" : "LS+ copy.x crew 1");
+    for (const peer of [region, member]) peer.received();
+    server.client(B).send("PUB my.x 3", "req");
+    expect(region.receivedRaw()).toStartWith("HMSG ACC svc.x | crew ");
+    expect(member.received()).toEqual([]);
+    // The importer is still the nearest member for messages of the account itself.
+    server.client(A).send("PUB svc.x 3", "own");
+    expect([member.received().at(-1), region.received()]).toEqual(["own", []]);
+  });
+});

@@ -245,3 +245,13 @@ describe("after a reload", () => {
     expect(server.core.traffic.shadows.count).toBe(0);
   });
 });
+
+test("the server's own events reach the subscribers and groups of an importing account", () => {
+  const streams = [{ account: "$SYS", subject: "$SYS.ACCOUNT.ACC.>", to: "events.>" }];
+  const server = new TestServer({ traffic: [traffic("ACC", { streams })] });
+  const client = server.client({ user: "a", pass: "a" });
+  client.send("SUB events.> 1", "SUB events.> crew 2");
+  server.core.system.publish("$SYS.ACCOUNT.ACC.CONNECT", "{}");
+  server.settle();
+  expect(client.received()).toEqual(["MSG events.CONNECT 2 2", "{}", "MSG events.CONNECT 1 2", "{}"]);
+});

@@ -153,7 +153,7 @@ class Explainer {
       return { mapping: { by: textOf(mapping.source), to: mapped } };
     }
     const except = this.#exceptAt(depth);
-    const set = this.#resolver.resolve(
+    const all = this.#resolver.resolve(
       account,
       source,
       subject,
@@ -161,11 +161,13 @@ class Explainer {
       subject.length,
       depth === 0 ? except : null,
     );
+    const set =
+      depth === 0 ? all : this.#resolver.withoutStreamImports(all, account, subject, 0, subject.length);
     const patterns = yield* patternsOf(core, account, subject); // Reads them before it yields.
     const shown = textOf(subject);
     const queues: ExplainedQueue[] = [];
     for (const queue of set.queues) {
-      const imported = depth === 0 ? set.imports?.groups.get(queue) : undefined;
+      const imported = set.imports?.groups.get(queue);
       queues.push(...this.#queue(queue, imported ?? [], except, shown));
       yield;
     }
@@ -274,9 +276,7 @@ class Explainer {
 
   *#imports(imports: ImportTargets, depth: number): Sliced<ExplainedSubject> {
     const { core } = this;
-    const { services, answers } = imports;
-    // Stream imports do not forward the messages of a service import.
-    const { clients, leafs } = depth === 0 ? imports : { clients: [], leafs: [] };
+    const { services, answers, clients, leafs } = imports;
     const getsCopy = ({ target: { plain, session } }: ImportedLeaf): boolean =>
       plain && !(leadsToHub(session) && isOfOrigin(session, this.#exceptAt(depth + 1)));
     const asked: ServiceReceivers[] = [];

@@ -15,6 +15,7 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { Forwarder } from "../forward.ts";
 import type { RoutingHost } from "../host.ts";
 import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "../message-view.ts";
+import type { Resolver } from "../resolve.ts";
 import { rewrite } from "../rewrite.ts";
 import type { Handler } from "../system-subscriptions.ts";
 import type { ImportTargets, Sender, ServiceRoute } from "../targets.ts";
@@ -44,6 +45,7 @@ export class ImportRouter {
   constructor(
     private readonly host: RoutingHost,
     private readonly forwarder: Forwarder,
+    private readonly resolver: Resolver,
     interest: SharedInterest,
   ) {
     this.answers = new ServiceResponses(host.random, interest);
@@ -79,7 +81,7 @@ export class ImportRouter {
     const prefixBytes = routingPrefixBytes(frame.buf, frame.subjectFrom, frame.subjectTo);
     this.#pass(null, () => {
       if (prefixBytes > 0) this.forwarder.forwardResponse(frame, Source.Local, null, now);
-      else this.#publish(frame, null, null, false, now, false);
+      else this.#publish(frame, null, null, false, now, true);
     });
     if (frame.buf.length > KEPT_BYTES_MAX) frame.buf = NOTHING;
   }
@@ -205,41 +207,35 @@ export class ImportRouter {
   }
 
   /** Delivers a message like one published in its account: to all subscribers and to one member of each
-   *  group. Stream imports do not forward messages of a service import. */
+   *  group. Stream imports forward it only if it `isOwn`: from this server, not from a service import. */
   #publish(
     frame: Frame,
     except: LeafSession | null,
     from: Asker | null,
     maps: boolean,
     now: Millis,
-    handled = true,
+    isOwn = false,
   ): number {
     const view = viewOf(newView(), frame, frame.subjectFrom);
     const { subjectFrom, subjectTo, buf } = frame;
-    const set = this.forwarder.lookup(frame.account, Source.Local, frame.hash, buf, subjectFrom, subjectTo);
-    set.messages++;
+    const all = this.forwarder.lookup(frame.account, Source.Local, frame.hash, buf, subjectFrom, subjectTo);
+    all.messages++;
+    const set = isOwn
+      ? all
+      : this.resolver.withoutStreamImports(all, frame.account, buf, subjectFrom, subjectTo);
     const { delivery, replyRouter } = this.forwarder;
-    const { plain, queues, leafs, routes } = set;
-    const own = { plain, queues, leafs, routes, imports: null };
-    let reached = delivery.fanOut(
-      frame,
-      own,
-      { forServers: view, forClients: view, wayBack: null },
-      except,
-      false,
-      now,
-    );
+    const views = { forServers: view, forClients: view, wayBack: null };
+    let reached = delivery.fanOut(frame, set, views, except, false, now);
     const prefixes = maps ? replyRouter.prefixes : replyRouter.prefixesFor(frame, now);
     reached += delivery.toGateways(frame, view, set.gateways, prefixes, false);
     const { imports } = set;
     if (imports === null) return reached;
-    // A queue group may have marked a leaf node of another account, which does not get this message.
-    for (const { target } of imports.leafs) target.chosenBytes = 0;
+    reached += this.#toImporters(frame, view, view, imports, null, now);
     if (imports.answers && this.#answer(frame, view, now)) reached++;
     if (from !== null) {
       for (const route of imports.services) reached += this.#request(frame, view, route, from, now);
     }
-    return handled ? reached + toHandlers(frame, view, imports.handlers, from) : reached;
+    return isOwn ? reached : reached + toHandlers(frame, view, imports.handlers, from);
   }
 
   /** Writes the message into a frame of its own, with another account, subject and reply. */
