@@ -40,8 +40,9 @@ export class RegionUrls {
     this.add("region", texts);
   }
 
-  /** Forgets the URL if only gossip has named it. */
+  /** Forgets the URL if only gossip has named it. The last URL stays as long as the region is known. */
   forgetGossip(failed: GatewayUrl): void {
+    if (this.all.length === 1) return;
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) !== urlKey(failed));
   }
 

@@ -159,6 +159,12 @@ describe("implicit remotes", () => {
     expect(remoteB(server)).toBeUndefined();
   });
 
+  test("keep their last URL while they have an inbound connection, even if only gossip named it", () => {
+    const server = implicit(["b"]);
+    server.inbound("B", { gateway_urls: [] });
+    expect(refuseFor(server, 5_000).length).toBeGreaterThanOrEqual(5);
+  });
+
   test("are dialed again within 120 ms when a long-lived connection is lost", () => {
     const server = implicit(["b"]);
     const remote = server.outbound("B");
