@@ -108,13 +108,13 @@ export function routeInfo(fields: Fields): RouteInfo {
   };
 }
 
-/** Returns the server ids in an answer to `$SYS.REQ.SERVER.<id>.ROUTEZ`; null if it is no such answer. */
-export function listedRoutes(payload: Uint8Array): readonly string[] | null {
+/** Returns one field of each route in an answer to `$SYS.REQ.SERVER.<id>.ROUTEZ`; null if it is no such
+ *  answer. A route has no `remote_id` during its handshake, and an `account` only if it carries no other. */
+export function listedRoutes(payload: Uint8Array, field: "remote_id" | "account"): readonly string[] | null {
   const routes = membersOf(readObject(payload, 0, payload.length)?.get("data"))?.get("routes");
   if (!Array.isArray(routes)) return null;
-  const ids = routes.map((route) => membersOf(route)?.get("remote_id"));
-  // A connection has no id during its handshake.
-  return ids.filter((id): id is string => typeof id === "string" && id !== "");
+  const values = routes.map((route) => membersOf(route)?.get(field));
+  return values.filter((value): value is string => typeof value === "string" && value !== "");
 }
 
 /** Each entry is a server id, a space and a cluster name. */

@@ -48,7 +48,7 @@ export class Bridge {
     this.deadline = now;
     this.core.system.subscribe(`${this.#inbox}.*`, ({ subject, payload }) => {
       const id = subject.slice(this.#inbox.length + 1);
-      const routes = this.#hasRoute(id) ? listedRoutes(payload) : null;
+      const routes = this.#hasRoute(id) ? listedRoutes(payload, "remote_id") : null;
       if (routes !== null) this.#routesOf.set(id, routes);
     });
   }

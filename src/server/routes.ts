@@ -20,6 +20,7 @@ import { Bridge } from "./bridge.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
 import type { Core } from "./core.ts";
 import type { AskPassword } from "./password-checks.ts";
+import { PoolCheck } from "./pool-check.ts";
 
 export class Routes implements RouteHost, RouteTable {
   /** Until they have ended. */
@@ -31,6 +32,7 @@ export class Routes implements RouteHost, RouteTable {
   /** null: this server is not a bridge. */
   readonly bridge: Bridge | null;
   readonly gossip: ClusterGossip;
+  readonly #poolCheck: PoolCheck;
   /** Second connections to servers that have a route, while the other end decides which one stays. */
   readonly #waiting = new Set<RouteSession>();
   /** Owners of interest rows, until their last row is removed. */
@@ -43,6 +45,7 @@ export class Routes implements RouteHost, RouteTable {
   ) {
     this.remotes = new RouteRemotes(core.world, options);
     this.gossip = new ClusterGossip(core, this);
+    this.#poolCheck = new PoolCheck(core);
     this.bridge = options === null || options.bridge === null ? null : new Bridge(core);
   }
 
@@ -91,11 +94,12 @@ export class Routes implements RouteHost, RouteTable {
     for (const session of this.#waiting) {
       if (this.#inPlaceOf(session) === undefined) session.resume(now);
     }
+    this.#poolCheck.tick(now);
     this.bridge?.tick(now);
   }
 
   get deadline(): Millis {
-    return Math.min(this.remotes.deadline, this.bridge?.deadline ?? NEVER);
+    return Math.min(this.remotes.deadline, this.#poolCheck.deadline, this.bridge?.deadline ?? NEVER);
   }
 
   /** One connection to each other server, for what is not about an account. */
@@ -176,6 +180,7 @@ export class Routes implements RouteHost, RouteTable {
     const isFirst = !this.isConnected(serverId);
     this.ready = [...this.ready, session];
     this.remotes.ready(session, now);
+    this.#poolCheck.routeReady(session, now);
     const { slot } = session.share;
     const whose = typeof slot === "string" ? ` for account "${slot}"` : "";
     const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;

@@ -1,7 +1,7 @@
 // Members of a cluster in which nats-servers have several routes to each other server, which is their
 // default: a response of a region finds the server whose client asked, before interest in it is known.
 
-import { afterAll, beforeAll, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { LinkTap } from "../support/link-tap.ts";
 import type { JsonObject, Kind } from "../support/member.ts";
 import { allReach, collect } from "../support/messages.ts";
@@ -101,3 +101,28 @@ for (const kind of KINDS) {
     });
   });
 }
+
+describeWith("an account in cluster.accounts of only the server that is dialed", ["isthmus", "2.15"], () => {
+  test("is named in the log, whichever server that is", async () => {
+    const cluster = (name: string, kinds: readonly Kind[], having: readonly number[]) => ({
+      name,
+      kinds,
+      top: () => SYSTEM,
+      knows: (at: number) => (at === 0 ? [] : [0]),
+      cluster: (at: number) => (having.includes(at) ? { accounts: [DEDICATED] } : {}),
+    });
+    const world = await RouteWorld.start(
+      cluster("SAME", ["2.15", "isthmus"], [0, 1]),
+      cluster("OURS", ["isthmus", "2.15"], [0]),
+      cluster("THEIRS", ["2.15", "2.15", "isthmus"], [0, 1]),
+    );
+    try {
+      const lost = `Messages of account "${DEDICATED}" are lost`;
+      const members = [world.member("OURS", 0), world.member("THEIRS", 2)];
+      await until("both logs name it", () => members.every(({ log }) => log.includes(lost)), 15_000);
+      expect(world.member("SAME", 1).log).not.toContain("are lost");
+    } finally {
+      await world.close();
+    }
+  });
+});
