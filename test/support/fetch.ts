@@ -20,10 +20,10 @@ import {
   REPO_ROOT,
 } from "./nats-server.ts";
 
-const STEP_MILLIS = 300_000;
+const STEP_MILLIS = 600_000;
 const WHEEL_VERSION = "2.15.1";
 
-/** No optimizer and no debug information: Go builds in about half the time. */
+/** No optimizer and no debug information: tests need neither, and the build is quicker. */
 const QUICK_BUILD = ["-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"];
 
 /** Undefined on success, else the reason of the failure. */
