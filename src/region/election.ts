@@ -57,7 +57,7 @@ export class Election {
   /** Counts take-overs: a server that becomes active takes the highest term that it knows, plus one. */
   term = 0;
   readonly partners = new Map<string, Partner>();
-  /** The server that this one stands by for, or joins. */
+  /** For a standby or an heir: the last server that it knew as active. That one may have failed since. */
   leader: Partner | null = null;
   /** The server to which this one hands over. */
   heir: Partner | null = null;
@@ -159,10 +159,10 @@ export class Election {
   /** Each returns the cause if its event has happened, else null. */
   readonly #events: Record<RegionEvent, (seen: Situation) => ChangeCause | null> = {
     outranked: ({ now }) => (this.#isOutranked(now) ? "conflict" : null),
-    vacant: (seen) => (this.#isOurTurn(seen) ? this.#vacancy(seen) : null),
-    unsure: (seen) => this.#doubt(seen),
+    vacant: (seen) => (this.#isOurTurn(seen) ? this.#whyVacant(seen) : null),
+    unsure: (seen) => this.#whyUnsure(seen),
     yields: (seen) => this.#planned ?? (this.#hasLacked && this.#isOutdone(seen) ? "lacks" : null),
-    named: (seen) => this.#invitation(seen),
+    named: (seen) => this.#whyNamed(seen),
     left: ({ handOver }) => (handOver === "over" ? this.cause : null),
     stuck: ({ handOver, now }) =>
       handOver === "stuck" || (handOver === "running" && this.heir?.heard(now) === null) ? "silent" : null,
@@ -192,7 +192,8 @@ export class Election {
     const isAnswered = leader?.carries === true && now - leader.spokeAt < DOUBT_MILLIS;
     if (isAnswered || reach.accountsUp === 0) this.#unansweredQuestions = 0;
     this.#lackMillis = reach.accountsUp === 0 || this.#isOutdone(seen) ? this.#lackMillis + awake : 0;
-    this.#vacantMillis = carries(this.role) || this.#vacancy(seen) === null ? 0 : this.#vacantMillis + awake;
+    this.#vacantMillis =
+      carries(this.role) || this.#whyVacant(seen) === null ? 0 : this.#vacantMillis + awake;
     if (replaced?.carries === false && replaced.spokeAt > this.since + DOUBT_MILLIS) this.replaced = null;
   }
 
@@ -206,7 +207,7 @@ export class Election {
   }
 
   /** Returns why no other server is active; null if one is, or may be. */
-  #vacancy(seen: Situation): ChangeCause | null {
+  #whyVacant(seen: Situation): ChangeCause | null {
     const { now, reach, isMarkGone } = seen;
     const { leader } = this;
     const hasThirdClaim = this.#all.some((each) => each !== leader && each.claims(now));
@@ -217,7 +218,7 @@ export class Election {
     const resignation = leader.carries ? null : leader.heard(now);
     if (resignation !== null) {
       const { role, cause } = resignation;
-      // We may not have heard that third server yet.
+      // In a region of three, the leader may have left for the third server, whose beat we still miss.
       const followsThird = this.role === "joining" ? cause === "conflict" : role === "standby";
       if (followsThird) return hasAsked ? "silent" : null;
       const hasRestarted = cause === "start";
@@ -242,7 +243,7 @@ export class Election {
   }
 
   /** Returns the cause for which a partner may take over from this server now; null if none can. */
-  #doubt({ now, reach, isCarrying }: Situation): ChangeCause | null {
+  #whyUnsure({ now, reach, isCarrying }: Situation): ChangeCause | null {
     const isAlone = !this.hasCompany(Math.max(this.#carriedAt, this.since));
     if (isAlone) return null;
     // In both cases, what has waited in our sockets would arrive behind what the partner has carried.
@@ -265,7 +266,7 @@ export class Election {
   }
 
   /** Returns why the leader hands over to this server; null if it does not, or must wait for our logins. */
-  #invitation({ now, reach }: Situation): ChangeCause | null {
+  #whyNamed({ now, reach }: Situation): ChangeCause | null {
     const beat = this.leader?.heard(now) ?? null;
     if (beat?.role !== "leaving" || beat.heir !== this.name || beat.group === "") return null;
     const isReady = reach.accountsUp > 0 && (beat.cause === "stop" || compareReach(reach, beat) <= 0);

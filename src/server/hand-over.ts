@@ -40,19 +40,19 @@ type HandOverEvent = "known" | "stored" | "joined" | "alone";
 /** An empty cell waits. `#enter` has what each step does. */
 const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOverStep>>>> = {
   // The leaving server.
-  shares: { known: "clears", alone: "replaces" },
-  clears: { known: "opens", alone: "replaces" },
-  opens: { joined: "withdraws", alone: "replaces" },
-  withdraws: { known: "drains" },
-  drains: { known: "left" },
+  shares: { known: "clears", alone: "replaces" }, // its interest as that of the group too
+  clears: { known: "opens", alone: "replaces" }, // its normal interest from the cluster
+  opens: { joined: "withdraws", alone: "replaces" }, // the group to the heir
+  withdraws: { known: "drains" }, // all its interest
+  drains: { known: "left" }, // the messages that wait for regions
   left: {},
   // Its heir, which begins during `opens`.
-  learns: { stored: "joins", alone: "replaces" },
-  joins: { known: "waits", alone: "replaces" },
-  waits: { alone: "replaces" },
+  learns: { stored: "joins", alone: "replaces" }, // the cluster's interest
+  joins: { known: "waits", alone: "replaces" }, // the group
+  waits: { alone: "replaces" }, // until the other server has left
   // The one that carries in the end.
-  replaces: { known: "ends" },
-  ends: { known: "ended" },
+  replaces: { known: "ends" }, // the group's interest with normal interest
+  ends: { known: "ended" }, // the group
   ended: {},
 };
 
@@ -155,18 +155,17 @@ export class HandOver {
 
   /** Makes the change of interest with which the current step begins. */
   #enter(now: Millis): void {
-    const { id: group } = this.#shared;
     this.#enteredAt = this.#movedAt = now;
     this.#askedAt = this.#knownAt = NEVER;
     switch (this.step) {
       case "shares":
-        return this.#tellHubs(true, group);
+        return this.#tellHubs("both");
       case "clears":
         this.#shared.isExclusive = true;
         // Else the heir would take the regions' interest for the cluster's, and return it to them.
-        return this.#tellHubs(false, group);
+        return this.#tellHubs("group");
       case "withdraws":
-        this.#tellHubs(false, 0);
+        this.#tellHubs("none");
         return this.#tellRegions("withdraw");
       case "learns":
         // It draws no message yet: a job for a group that it has not stored would go to a region as well.
@@ -176,12 +175,12 @@ export class HandOver {
         }
         return;
       case "joins":
-        return this.#tellHubs(false, group);
+        return this.#tellHubs("group");
       case "replaces":
         this.#shared.isExclusive = false;
-        return this.#tellHubs(true, group);
+        return this.#tellHubs("both");
       case "ends":
-        this.#tellHubs(true, 0);
+        this.#tellHubs("normal");
         return this.#tellRegions("remove");
       case "ended":
         return this.end();
@@ -219,7 +218,10 @@ export class HandOver {
     return region.awaySince === NEVER && !this.#late.has(region);
   }
 
-  #tellHubs(isOwn: boolean, group: number): void {
+  /** Sets which lines the cluster has of our interest: the normal ones, those of the group, both or none. */
+  #tellHubs(lines: "normal" | "group" | "both" | "none"): void {
+    const isOwn = lines === "normal" || lines === "both";
+    const group = lines === "group" || lines === "both" ? this.#shared.id : 0;
     for (const hub of this.#hubs) if (hub.closing === null) hub.interestSender.tellAs(isOwn, group);
   }
 
