@@ -99,7 +99,7 @@ export class Forwarder {
     if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
-    if (prefixBytes > 0) return this.forwardResponse(frame, Source.Gateway, null, now);
+    if (prefixBytes > 0) return this.routeByPrefix(frame, Source.Gateway, null, now);
     if (!this.#isForPartner(frame)) this.#forward(from, Source.Gateway, frame, true, now);
   }
 
@@ -107,8 +107,8 @@ export class Forwarder {
   fromLeaf(from: LeafSession, now: Millis): void {
     const { frame } = this.host;
     if (!from.isHub && this.#isForPartner(frame)) return;
-    if (prefixBytesOf(frame) > 0) return this.forwardResponse(frame, Source.Local, from, now);
-    if (from.prefixed.count > 0 && this.#returnResponse(from, frame, now)) return;
+    if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
+    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     const mapped = this.#mapper.apply(frame);
     // The leaf node received interest in the mapping's source only: it cannot list the new subject's groups.
     const listed = mapped === frame || mapped.queuesTo > mapped.queuesFrom;
@@ -119,8 +119,8 @@ export class Forwarder {
   fromRoute(from: RouteSession, now: Millis): void {
     const { frame } = this.host;
     if (frame.account === 0 || !this.host.hasAccount(frame.account)) return;
-    if (prefixBytesOf(frame) > 0) return this.forwardResponse(frame, Source.Route, null, now);
-    if (from.prefixed.count > 0 && this.#returnResponse(from, frame, now)) return;
+    if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Route, null, now);
+    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     this.#forward(from, Source.Route, frame, true, now);
   }
 
@@ -130,7 +130,7 @@ export class Forwarder {
    *  are chosen first, because a delivery may end a subscription. Other accounts come last, because they
    *  may publish further messages. */
   #publish(from: ClientSession, frame: Frame, now: Millis): void {
-    if (from.prefixed.count > 0 && this.#returnResponse(from, frame, now)) return;
+    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
     const set = this.#targets(from, Source.Local, frame);
     set.messages++;
@@ -210,7 +210,7 @@ export class Forwarder {
 
   /** If the message answers a request that the sender got without its prefix, sends it back with the prefix,
    *  and nowhere else. Returns false if it does not, or if a rule forbids that: then it follows interest. */
-  #returnResponse(from: LocalSender, frame: Frame, now: Millis): boolean {
+  #restorePrefixAndSend(from: LocalSender, frame: Frame, now: Millis): boolean {
     const reply = from.prefixed.find(frame.hash, frame.buf, frame.subjectFrom, frame.subjectTo, now);
     if (reply === null) return false;
     const destination = this.replyRouter.toRequester(frame.account, reply);
@@ -218,7 +218,7 @@ export class Forwarder {
     const view = viewOf(this.#responseView, frame, 0);
     view.subjectBuf = reply.prefixed;
     view.subjectTo = reply.prefixed.length;
-    this.#sendResponse(frame, view, destination, null, now);
+    this.#sendTo(frame, view, destination, null, now);
     // A hub or route has delivered it in its own cluster already, and the region may send it back here.
     if (from.kind !== Kind.Client && reply.leaf === 0) {
       reply.echoesDue++;
@@ -228,12 +228,12 @@ export class Forwarder {
   }
 
   /** Forwards a response whose subject has a routing prefix. `from`: the leaf node that sent it, if any. */
-  forwardResponse(frame: Frame, source: Source, from: LeafSession | null, now: Millis): void {
+  routeByPrefix(frame: Frame, source: Source, from: LeafSession | null, now: Millis): void {
     const view = viewOf(this.#responseView, frame, frame.subjectFrom);
-    this.#sendResponse(frame, view, this.replyRouter.byPrefix(frame, source), from, now);
+    this.#sendTo(frame, view, this.replyRouter.byPrefix(frame, source), from, now);
   }
 
-  #sendResponse(
+  #sendTo(
     frame: Frame,
     view: MessageView,
     destination: ReplyDestination,
@@ -243,7 +243,7 @@ export class Forwarder {
     const { delivery, replyRouter } = this;
     switch (destination.to) {
       case "here":
-        this.#deliverResponse(frame, now);
+        this.#stripPrefixAndDeliver(frame, now);
         break;
       case "region":
         delivery.toGateways(frame, view, [destination.target], replyRouter.prefixesFor(frame, now), false);
@@ -270,7 +270,7 @@ export class Forwarder {
 
   /** Delivers a response without its prefix to all subscribers of the reply. That includes other regions,
    *  because the responder's region has sent it only here. Source: gateway.md §4.5. */
-  #deliverResponse(frame: Frame, now: Millis): void {
+  #stripPrefixAndDeliver(frame: Frame, now: Millis): void {
     const { buf, account, subjectTo } = frame;
     const start = frame.subjectFrom + prefixBytesOf(frame);
     const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);

@@ -80,7 +80,7 @@ export class ImportRouter {
     own.buf = NOTHING;
     const prefixBytes = routingPrefixBytes(frame.buf, frame.subjectFrom, frame.subjectTo);
     this.#pass(null, () => {
-      if (prefixBytes > 0) this.forwarder.forwardResponse(frame, Source.Local, null, now);
+      if (prefixBytes > 0) this.forwarder.routeByPrefix(frame, Source.Local, null, now);
       else this.#publish(frame, null, null, false, now, true);
     });
     if (frame.buf.length > KEPT_BYTES_MAX) frame.buf = NOTHING;
@@ -181,7 +181,7 @@ export class ImportRouter {
     const prefixBytes = routingPrefixBytes(sent.buf, sent.subjectFrom, sent.subjectTo);
     const reached = this.#pass(null, () => {
       if (prefixBytes === 0) return this.#publish(sent, null, null, false, now);
-      this.forwarder.forwardResponse(sent, Source.Local, null, now);
+      this.forwarder.routeByPrefix(sent, Source.Local, null, now);
       return 1;
     });
     const isOver = awaited.response === "single" || frame.size === 0 || reached === 0;

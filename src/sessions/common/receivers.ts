@@ -69,10 +69,10 @@ export function receiversOf(source: Source, bridging: Bridging): Receivers {
   return RECEIVERS.client;
 }
 
-/** Returns the holders whose interest a leaf node connection gets. `isHub`: this server is the hub, so the
- *  peer is a spoke. Hubs get each other's loop detection subjects, or they would miss a ring. */
-export function interestForLeaf(isHub: boolean, isIsolated: boolean, isLoopSubject: boolean): Holders {
-  if (isHub) return (isIsolated ? RECEIVERS.isolatedSpoke : RECEIVERS.spoke).interest;
+/** Returns the holders whose interest a leaf node connection gets.
+ *  Hubs get each other's loop detection subjects, or they would miss a ring. */
+export function interestForLeaf(isPeerSpoke: boolean, isIsolated: boolean, isLoopSubject: boolean): Holders {
+  if (isPeerSpoke) return (isIsolated ? RECEIVERS.isolatedSpoke : RECEIVERS.spoke).interest;
   if (isIsolated) return RECEIVERS.isolatedHub.interest;
   return RECEIVERS.hub.interest | (isLoopSubject ? COLUMNS.hub : 0);
 }
