@@ -217,9 +217,9 @@ gateway:
         #drop: oldest
     # Shares of accounts in a link that is full. An account without an entry has the weight 1. Example:
     #weights: {EU: 3}
-    # Compression between two instances of Isthmus. auto: if the round trip is above 5 ms, or the region has a price.
+    # Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.
     #compression: auto
-    # Between two instances of Isthmus, a new connection continues a broken one without loss.
+    # Between two Isthmus servers, a new connection continues a broken one without loss.
     #resume:
       # Time for which messages wait for the next connection (default: 30s).
       #max_time: 30s
@@ -462,9 +462,9 @@ gateway:
         #max_pending: 8MB
         # The messages that are dropped over max_pending: oldest or newest.
         #drop: oldest
-    # Compression between two instances of Isthmus. auto: if the round trip is above 5 ms, or the region has a price.
+    # Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.
     #compression: auto
-    # Between two instances of Isthmus, a new connection continues a broken one without loss.
+    # Between two Isthmus servers, a new connection continues a broken one without loss.
     #resume:
       # Time for which messages wait for the next connection (default: 30s).
       #max_time: 30s

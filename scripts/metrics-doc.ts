@@ -1,4 +1,4 @@
-// Generates docs/reference/metrics.md from the list of the appliance's own metrics. `bun run docs`
+// Generates docs/reference/metrics.md from the list of Isthmus's own metrics. `bun run docs`
 // writes it; a test checks that the file is up to date.
 
 import { writeFileSync } from "node:fs";

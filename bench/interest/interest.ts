@@ -1,4 +1,4 @@
-// Measures how fast the appliance and an unmodified nats-server receive and match the interest of remote
+// Measures how fast Isthmus and an unmodified nats-server receive and match the interest of remote
 // clusters. Also measures the memory, and whether clients notice.
 
 import { accountName } from "../lib/far-region.ts";
@@ -167,7 +167,7 @@ function ratiosOf({ spec, turns }: CaseResult): Ratio[] {
   ];
 }
 
-/** Limits for the appliance alone: the pauses that a client notices, and the memory. */
+/** Limits for Isthmus alone: the pauses that a client notices, and the memory. */
 function boundsOf({ spec, turns }: CaseResult): Bound[] {
   const [sample] = turns.isthmus;
   const pause = sample === undefined ? null : sample.during.max / 1e3;

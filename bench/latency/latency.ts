@@ -139,7 +139,7 @@ interface RowPlan {
   readonly candidates: readonly Candidate[];
 }
 
-/** The same rates for all, based on the slower system; the appliance also runs near its own capacity. */
+/** The same rates for all, based on the slower system; Isthmus also runs near its own capacity. */
 function plans(
   systems: Pair,
   capacity: { nats: number; isthmus: number },

@@ -1,4 +1,4 @@
-// Runs one load through the appliance and through nats-server; returns the figures of both and their ratio
+// Runs one load through Isthmus and through nats-server; returns the figures of both and their ratio
 // per round.
 
 import { type LoadSpec, peersOf } from "./frames.ts";
@@ -37,7 +37,7 @@ export interface CaseResult {
   readonly spec: LoadSpec;
   readonly nats: Figures | null;
   readonly isthmus: Figures | null;
-  /** CPU time of nats-server divided by that of the appliance, round by round: 3 means that the appliance
+  /** CPU time of nats-server divided by that of Isthmus, round by round: 3 means that Isthmus
    *  needs a third. */
   readonly ratio: Spread | null;
   /** The target of the ratio; null if there is none. */

@@ -5,7 +5,7 @@ import { table } from "./table.ts";
 /** One figure of both systems. */
 export interface Ratio {
   readonly name: string;
-  /** Above 1 the appliance is better, whatever the direction of `better`; null if a figure is missing. */
+  /** Above 1 Isthmus is better, whatever the direction of `better`; null if a figure is missing. */
   readonly ratio: number | null;
   readonly nats: number | null;
   readonly isthmus: number | null;
@@ -13,7 +13,7 @@ export interface Ratio {
   readonly better: "lower" | "higher";
   /** The minimum target; null for none. */
   readonly target: number | null;
-  /** The ratio if the appliance used as little as a minimal program for the same task. */
+  /** The ratio if Isthmus used as little as a minimal program for the same task. */
   readonly possible?: number;
   /** Minimum and maximum ratio of the rounds. */
   readonly range?: readonly [min: number, max: number];
@@ -21,7 +21,7 @@ export interface Ratio {
   readonly noisy?: true;
 }
 
-/** A limit for the appliance, independent of other systems. */
+/** A limit for Isthmus, independent of other systems. */
 export interface Bound {
   readonly name: string;
   readonly unit: string;

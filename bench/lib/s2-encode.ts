@@ -1,4 +1,4 @@
-// Compresses the messages of the load with the appliance's encoder, for both systems, in nats-server's
+// Compresses the messages of the load with Isthmus's encoder, for both systems, in nats-server's
 // format: a new stream for each flush. Source: leafnode.md §9.3.
 
 import { S2Kernel } from "../../src/protocol/s2/compiled/s2.ts";
@@ -7,7 +7,7 @@ import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
 import type { Encode } from "./batch.ts";
 
-/** The codec that the appliance uses. */
+/** The codec that Isthmus uses. */
 export const CODEC = S2Kernel.load() ?? new S2Fallback();
 
 export function encoderOf(level: S2Level): Encode {

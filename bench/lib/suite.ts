@@ -1,4 +1,4 @@
-// Runs a suite of cases with the appliance and an unmodified nats-server in turn, and creates its report.
+// Runs a suite of cases with Isthmus and an unmodified nats-server in turn, and creates its report.
 // Each suite defines its cases and tables.
 
 import { type Case, type CaseResult, compareSystems, type Figures, ratioOf } from "./comparison.ts";

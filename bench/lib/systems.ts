@@ -1,4 +1,4 @@
-// The compared systems: the appliance and an unmodified nats-server, started with the same configuration
+// The compared systems: Isthmus and an unmodified nats-server, started with the same configuration
 // file. It is JSON, which both can read, because JSON is YAML.
 
 import { existsSync, writeFileSync } from "node:fs";
@@ -44,7 +44,7 @@ export interface SystemConfig {
   /** Top-level keys that replace those made from the other fields. */
   readonly keys?: Readonly<Record<string, unknown>>;
   readonly ports: Ports;
-  /** Number of processes of the appliance; default 1. */
+  /** Number of processes of Isthmus; default 1. */
   readonly processes?: number;
 }
 
@@ -65,7 +65,7 @@ const ROOT = join(import.meta.dir, "../..");
 const READY_MILLIS = 60_000;
 const NATS_LINE = "2.15";
 
-/** The appliance, run from this source tree. */
+/** Isthmus, run from this source tree. */
 export function isthmus(): System {
   const main = join(ROOT, "src/main.ts");
   if (!existsSync(main)) throw new Error("src/main.ts is not there, so Isthmus cannot be started");
@@ -87,7 +87,7 @@ function natsServer(): System | undefined {
   return { name: "nats-server", version: found.version, command: [found.path, "-c"], env: {} };
 }
 
-/** The appliance and an unmodified nats-server, with one scheduler thread, which is its best setting on one
+/** Isthmus and an unmodified nats-server, with one scheduler thread, which is its best setting on one
  *  core. */
 export interface Pair {
   readonly nats: System;

@@ -1,4 +1,4 @@
-// Runs the appliance and an unmodified nats-server in turn (A B A B), for suites with their own load scripts.
+// Runs Isthmus and an unmodified nats-server in turn (A B A B), for suites with their own load scripts.
 // Each sample gets a new process. A minimal gateway can take part as the upper limit for any server.
 
 import { bareGateway, type SentInterest } from "./bare-gateway.ts";
@@ -20,7 +20,7 @@ export interface Turns<Sample> {
   readonly failures: Readonly<Record<SystemName, string | null>>;
 }
 
-/** nats-server with its best settings for one core, and the appliance; with `self`, nats-server twice. */
+/** nats-server with its best settings for one core, and Isthmus; with `self`, nats-server twice. */
 export function pair(self: boolean): Pair {
   return { systems: systemsOf(self), pinned: pinning() };
 }

@@ -11,7 +11,7 @@ export interface Entry {
   readonly name: string;
   /** CPU µs per message of its process. */
   readonly cpuMicros: Spread;
-  /** CPU time of the appliance and of nats-server divided by its own, in the same round. */
+  /** CPU time of Isthmus and of nats-server divided by its own, in the same round. */
   readonly isthmusOver: Spread;
   readonly natsOver: Spread;
   /** Only for paced loads. */
@@ -57,7 +57,7 @@ export function rowOf(name: string, candidates: readonly Candidate[], samples: r
   return { name, entries };
 }
 
-/** Each other candidate takes the place of nats-server: above 1 the appliance is better. */
+/** Each other candidate takes the place of nats-server: above 1 Isthmus is better. */
 export function ratiosOf({ name, entries }: Row): Ratio[] {
   const isthmus = entries.find((entry) => entry.name === ISTHMUS);
   if (isthmus === undefined) return [];

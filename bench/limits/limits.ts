@@ -1,4 +1,4 @@
-// Compares the appliance and nats-server with what is physically possible on this machine. Relays that don't
+// Compares Isthmus and nats-server with what is physically possible on this machine. Relays that don't
 // parse the bytes run in the same turns with the same generator and sink; no server could be faster.
 
 import type { LoadSpec } from "../lib/frames.ts";

@@ -1,11 +1,11 @@
-// A relay in Bun that doesn't parse the bytes. It copies them like the appliance: from the chunk to the
+// A relay in Bun that doesn't parse the bytes. It copies them like Isthmus: from the chunk to the
 // output buffer of the other side, with one write per event loop turn. Arguments: the port to listen on, and
 // the port to send to, both on the loopback interface.
 
 import type { Socket } from "bun";
 
 const STAGED_BYTES = 16 << 20;
-/** As in the appliance: more than this is flushed before the end of the turn. */
+/** As in Isthmus: more than this is flushed before the end of the turn. */
 const FLUSH_BYTES = 256 << 10;
 
 /** One direction: the data not yet written is staged[from, to). */

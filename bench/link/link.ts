@@ -1,5 +1,5 @@
 // What a slow, metered or interrupted link between two regions does to messages. Both ends run the same
-// program: two nats-servers, and beside them two appliances, each pair with a link of its own.
+// program: two nats-servers, and beside them two Isthmus servers, each pair with a link of its own.
 
 import { DELAY_MILLIS, NATS } from "../../test/support/link-world.ts";
 import { describeKind, type Kind } from "../../test/support/member.ts";

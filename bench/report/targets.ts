@@ -1,4 +1,4 @@
-// Targets and results of all suites: ratios with a target, and limits for the appliance.
+// Targets and results of all suites: ratios with a target, and limits for Isthmus.
 
 import { type Bound, figureText, possibleText, type Ratio } from "../lib/ratios.ts";
 import { reached, type WholeReport } from "../lib/report.ts";

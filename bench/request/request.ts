@@ -26,7 +26,7 @@ interface Figures {
 interface Row {
   readonly name: string;
   readonly figures: readonly Figures[];
-  /** CPU time of nats-server divided by that of the appliance, round by round. */
+  /** CPU time of nats-server divided by that of Isthmus, round by round. */
   readonly ratio: Spread;
 }
 

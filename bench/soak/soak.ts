@@ -16,7 +16,7 @@ import { growthOf, MEMORY_RULE } from "./memory.ts";
 interface Interval {
   /** Since the start. */
   readonly seconds: number;
-  /** Resident bytes of both appliances. */
+  /** Resident bytes of both servers. */
   readonly bytes: readonly number[];
   readonly latency: Latency;
   readonly arrived: Readonly<Record<Kind, number>>;

@@ -32,14 +32,14 @@ export interface ChurnSample {
 
 /** A subscription is removed after this many later ones. */
 const LIVES = 1_000;
-/** Long enough for the appliance's JIT compiler too. */
+/** Long enough for Isthmus's JIT compiler too. */
 const WARM_MILLIS = 800;
 /** Number of time spans with changes. */
 const INTERVALS = 8;
 /** Interval in which changes are sent together while CPU time is measured. */
 const STEP_NANOS = 1e6;
 const BURST = 20_000;
-/** Number of bursts until the appliance's JIT compiler has finished, which costs as much as the bursts
+/** Number of bursts until Isthmus's JIT compiler has finished, which costs as much as the bursts
  *  themselves. */
 const WARM_BURSTS = 8;
 const BURSTS = 11;

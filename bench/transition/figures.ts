@@ -111,7 +111,7 @@ const LIVE_P99_MICROS = 1_000;
 /** Maximum additional memory for sending interest to a remote, in MB. */
 const EXTRA_MB = 4;
 
-/** Limits for the appliance, independent of nats-server. */
+/** Limits for Isthmus, independent of nats-server. */
 export function boundsOf({ spec, turns }: CaseResult): Bound[] {
   if (spec.kind !== "receive" && spec.kind !== "send") return [];
   const { isthmus } = turns as Both<ReceivingSample | SendingSample>;
@@ -144,7 +144,7 @@ export function seriesOf({ spec, turns }: CaseResult): Series[] {
   });
 }
 
-/** Reasons to fail the run: a failed system, and each message that the appliance lost, duplicated or didn't
+/** Reasons to fail the run: a failed system, and each message that Isthmus lost, duplicated or didn't
  *  forward. */
 export function lossesOf(result: CaseResult): string[] {
   const { spec, turns } = result;

@@ -1,4 +1,4 @@
-// Measures the switch of accounts to interest-only mode, in the appliance and in an unmodified nats-server.
+// Measures the switch of accounts to interest-only mode, in Isthmus and in an unmodified nats-server.
 // The results are its duration, its CPU time and its effect on live messages, at both ends.
 
 import { accountName } from "../lib/far-region.ts";
@@ -38,7 +38,7 @@ export interface Report extends Heading {
   readonly series: readonly Series[];
   /** Messages that nats-server lost during the switch; reported, but not a failure. */
   readonly remarks: readonly string[];
-  /** Why the run doesn't count: a failed system, or a message that the appliance lost or duplicated. */
+  /** Why the run doesn't count: a failed system, or a message that Isthmus lost or duplicated. */
   readonly failures: readonly string[];
   readonly cases: readonly CaseResult[];
 }

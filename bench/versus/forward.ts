@@ -1,4 +1,4 @@
-// Measures the CPU time of forwarding a message in the appliance and in an unmodified nats-server. Both get
+// Measures the CPU time of forwarding a message in Isthmus and in an unmodified nats-server. Both get
 // the same load from the same generator in turn (A B A B), bound to the same core.
 
 import type { Direction } from "../lib/frames.ts";

@@ -1,4 +1,4 @@
-// Measures the CPU time per message on a leaf node connection, in the appliance and in an unmodified
+// Measures the CPU time per message on a leaf node connection, in Isthmus and in an unmodified
 // nats-server. Both are hub and gateway with the same configuration, with and without compression; the load
 // simulates spokes and a remote gateway.
 

@@ -1,4 +1,4 @@
-// The places where an operator looks for the reason of a failure: the appliance's log, JSON endpoints,
+// The places where an operator looks for the reason of a failure: Isthmus's log, JSON endpoints,
 // metrics, health and dashboard.
 
 import type { Browser, Page } from "playwright-core";
@@ -53,7 +53,7 @@ export async function openSurfaces(world: TourWorld): Promise<Surfaces> {
   return { all: own, without: "", close: () => browser.close() };
 }
 
-/** The name that the appliance uses: a region's name, or a hub's address. */
+/** The name that Isthmus uses: a region's name, or a hub's address. */
 function nameOf(world: TourWorld, subject: Subject): string {
   return subject.kind === "gateway"
     ? subject.name
@@ -62,7 +62,7 @@ function nameOf(world: TourWorld, subject: Subject): string {
       : "";
 }
 
-/** The appliance's name for the kind of connection. */
+/** Isthmus's name for the kind of connection. */
 function kindOf({ kind }: Subject): "gateway" | "leaf" | "client" {
   return kind === "spoke" ? "leaf" : kind;
 }

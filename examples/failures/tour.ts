@@ -1,5 +1,5 @@
 // The failure tour: causes failures between regions one after the other with real servers, and repairs them.
-// It checks that the appliance shows each one everywhere with the same reason code.
+// It checks that Isthmus shows each one everywhere with the same reason code.
 
 import { until } from "../../test/support/wait.ts";
 import { FAILURES, type Failure } from "./failures.ts";

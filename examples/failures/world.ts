@@ -1,4 +1,4 @@
-// The servers of the failure tour: an appliance between two regions, a hub and an edge server, all on the
+// The servers of the failure tour: a server between two regions, a hub and an edge server, all on the
 // loopback interface. Gateways and the hub have TLS and a password, so that both can fail.
 
 import { Authority } from "../../test/support/certificates.ts";
@@ -10,10 +10,10 @@ import { ServerWorld } from "../../test/support/world.ts";
 
 const LOGIN = { user: "tour", password: "tour" } as const;
 
-/** All servers except the appliance are nats-servers of this release line. */
+/** All servers except Isthmus are nats-servers of this release line. */
 export const PEERS = "2.15";
 
-/** Short times, to keep the tour short. The appliance's defaults are 2 minutes, 2 and 10 seconds. */
+/** Short times, to keep the tour short. Isthmus's defaults are 2 minutes, 2 and 10 seconds. */
 const HASTE: JsonObject = { ping_interval: "1s", ping_max: 5, write_deadline: "1s", max_pending: 1_048_576 };
 
 type Server = "east" | "west" | "north" | "hub" | "edge";
@@ -23,7 +23,7 @@ interface Place extends MemberPorts {
 }
 
 export class TourWorld extends ServerWorld {
-  /** Carries all connections between the appliance and west, in both dial directions. */
+  /** Carries all connections between Isthmus and west, in both dial directions. */
   readonly wire: LinkTap;
   readonly certificates: Authority;
   readonly #places: Readonly<Record<Server, Place>>;
@@ -72,12 +72,12 @@ export class TourWorld extends ServerWorld {
     return this.member("east");
   }
 
-  /** The appliance's name for a hub. */
+  /** Isthmus's name for a hub. */
   hubName(server: "hub" | "edge"): string {
     return `127.0.0.1:${this.#places[server].leaf}`;
   }
 
-  /** The leafnodes block of edge, with this password for the appliance. */
+  /** The leafnodes block of edge, with this password for Isthmus. */
   edgeLeafs(password: string): JsonObject {
     const url = `nats-leaf://${LOGIN.user}:${password}@127.0.0.1:${this.#places.east.leaf}`;
     return { listen: this.hubName("edge"), remotes: [{ url }] };
@@ -94,7 +94,7 @@ export class TourWorld extends ServerWorld {
     return this.spoil(server, () => this.#wells.get(server)!);
   }
 
-  /** Makes the appliance dial edge too, which has already dialed it. */
+  /** Makes Isthmus dial edge too, which has already dialed it. */
   async closeRing(): Promise<void> {
     const ring = { url: `nats-leaf://${this.hubName("edge")}` };
     await this.#remotes([this.#hubRemote(), ring]);
@@ -104,7 +104,7 @@ export class TourWorld extends ServerWorld {
     return this.#remotes([this.#hubRemote()]);
   }
 
-  /** Waits until all links of the appliance are up. */
+  /** Waits until all links of Isthmus are up. */
   async well(): Promise<void> {
     await until(
       "every link is up",

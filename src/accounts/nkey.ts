@@ -2,10 +2,10 @@
 // client-and-auth.md §3.
 
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
-import { ApplianceError } from "../lib/errors.ts";
+import { IsthmusError } from "../lib/errors.ts";
 
 /** Thrown for an invalid key; the message never contains the key. */
-export class NkeyError extends ApplianceError {
+export class NkeyError extends IsthmusError {
   readonly code = "nkey";
 }
 

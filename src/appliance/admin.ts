@@ -9,7 +9,7 @@ import { AdminServer, json } from "../monitoring/admin-server.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
 import { UnixPeers } from "../net/linux/unix-peers.ts";
 import { isListening } from "../net/unix-socket.ts";
-import type { Appliance } from "./appliance.ts";
+import type { IsthmusServer } from "./appliance.ts";
 import { askerOf } from "./asker.ts";
 import { stateOf } from "./state.ts";
 import { Taps } from "./tap-stream.ts";
@@ -23,7 +23,7 @@ const ANSWER_MILLIS = 20;
 /** Prefix of admin operations; other paths are monitoring endpoints. */
 const ADMIN_PREFIX = "/-/";
 
-export function adminServer(appliance: Appliance, monitor: MonitorServer): AdminServer {
+export function adminServer(appliance: IsthmusServer, monitor: MonitorServer): AdminServer {
   return new AdminServer(adminActions(appliance), (request, share) => {
     const { pathname } = requestUrl(request);
     if (pathname.startsWith(ADMIN_PREFIX)) return json(404, { error: `${pathname} not found` });
@@ -81,7 +81,7 @@ export async function removeStaleSocket(socket: string): Promise<void> {
   rmSync(socket, { force: true });
 }
 
-function adminActions(appliance: Appliance): AdminActions {
+function adminActions(appliance: IsthmusServer): AdminActions {
   const { log, control } = appliance;
   const taps = new Taps();
   return {

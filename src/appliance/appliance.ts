@@ -55,7 +55,7 @@ interface StartedParts {
 /** How often to look whether a hand-over has ended. Each of its steps has a time limit. */
 const YIELD_LOOK_MILLIS = 20;
 
-export class Appliance {
+export class IsthmusServer {
   readonly log: Log;
   readonly control: Control;
   readonly #clock = new SystemClock();

@@ -4,14 +4,14 @@ import { pick } from "../monitoring/pick.ts";
 import type { Sliced } from "../monitoring/slices.ts";
 import type { Core } from "../server/core.ts";
 import type { Session } from "../sessions/common/session.ts";
-import type { Appliance } from "./appliance.ts";
+import type { IsthmusServer } from "./appliance.ts";
 
 /** Maximum number of connections listed, those with the most pending bytes first. */
 const SESSIONS_MAX = 50;
 const ACCOUNTS_MAX = 100;
 
 /** Plain values, ready for JSON. Contains no secrets. */
-export function* stateOf(appliance: Appliance): Sliced<object> {
+export function* stateOf(appliance: IsthmusServer): Sliced<object> {
   const { core } = appliance;
   return {
     stack: new Error("where it is").stack

@@ -1,6 +1,6 @@
 // `isthmus` without a command: runs the server. Its flags are those of nats-server.
 
-import { Appliance } from "../appliance/appliance.ts";
+import { IsthmusServer } from "../appliance/appliance.ts";
 import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
 import { ownMember, reportToStarter } from "../appliance/processes/child.ts";
@@ -126,7 +126,7 @@ async function runServer(read: Load, exit: Invocation["exit"]): Promise<void> {
   };
   const loaded = load();
   if (member === null && loaded.configuration.processes > 1) return new Starter(loaded.configuration).run();
-  const server = new Appliance(loaded, load);
+  const server = new IsthmusServer(loaded, load);
   handleSignals(server, exit);
   handleUncaughtErrors(server, exit);
   warmUp();

@@ -1,6 +1,6 @@
 // Configuration findings: what is wrong, where, and what to write instead.
 
-import { ApplianceError } from "../lib/errors.ts";
+import { IsthmusError } from "../lib/errors.ts";
 
 export type Severity = "error" | "warning";
 
@@ -60,7 +60,7 @@ export function formatFinding(finding: Finding): string {
 }
 
 /** Thrown for an invalid configuration; carries all findings, including warnings. */
-export class ConfigurationError extends ApplianceError {
+export class ConfigurationError extends IsthmusError {
   override readonly name = "ConfigurationError";
   readonly code = "configuration";
 

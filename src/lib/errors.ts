@@ -1,6 +1,6 @@
 // Base class of errors shown to people. Each message says what is wrong, where, and what to do.
 
 /** Base class of all errors except failed assertions. `code` is stable, so that scripts can rely on it. */
-export abstract class ApplianceError extends Error {
+export abstract class IsthmusError extends Error {
   abstract readonly code: string;
 }

@@ -7,7 +7,7 @@
  */
 export const HASH_PRIME = 0x01000193;
 
-/** Returns the initial hash for subjects of an account. Each appliance draws `seed` once. */
+/** Returns the initial hash for subjects of an account. Each server draws `seed` once. */
 export function hashStart(seed: number, account: number): number {
   return Math.imul((account + 1) ^ seed, 0x9e3779b1) | 0;
 }

@@ -74,7 +74,7 @@ const BASE32 = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 const SERVER_ID_LENGTH = 56;
 
 /** Returns a server id in the format of nats-server, a public server nkey, but without a seed: "N" and 55
- *  random base32 characters. The id stays the same while the appliance runs. */
+ *  random base32 characters. The id stays the same while Isthmus runs. */
 export function makeServerId(random: Random): string {
   let out = "N";
   while (out.length < SERVER_ID_LENGTH) out += BASE32[random.uint32() & 31];

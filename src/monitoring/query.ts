@@ -1,9 +1,9 @@
 // Parser for query parameters, with nats-server's syntax and error texts. Source: monitoring.md.
 
-import { ApplianceError } from "../lib/errors.ts";
+import { IsthmusError } from "../lib/errors.ts";
 
 /** An invalid parameter; the answer is 400 with this text. */
-export class QueryError extends ApplianceError {
+export class QueryError extends IsthmusError {
   readonly code = "query";
 }
 

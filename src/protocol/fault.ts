@@ -1,6 +1,6 @@
 // Protocol errors of peers: the -ERR text and the close reason of each.
 
-import { ApplianceError } from "../lib/errors.ts";
+import { IsthmusError } from "../lib/errors.ts";
 
 interface Fault {
   readonly says: string;
@@ -67,7 +67,7 @@ export interface Where {
 }
 
 /** A protocol error with a message for people. */
-export class WireError extends ApplianceError {
+export class WireError extends IsthmusError {
   readonly code = "wire";
 
   constructor(

@@ -1,4 +1,4 @@
-// The current protocol frame, as offsets into the buffer that contains it. The whole appliance shares one
+// The current protocol frame, as offsets into the buffer that contains it. The whole server shares one
 // frame, because a frame is only used between two calls of next().
 
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";

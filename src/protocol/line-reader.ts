@@ -13,7 +13,7 @@ import type { Verb } from "./verbs.ts";
 
 const NO_NAME = new Uint8Array(0);
 
-/** What the readers of one appliance share. */
+/** What the readers of one server share. */
 interface ReaderHost {
   readonly frame: Frame;
   readonly arena: Arena;

@@ -1,4 +1,4 @@
-// The field of INFO and CONNECT by which two instances of Isthmus agree on a stream. nats-server ignores
+// The field of INFO and CONNECT by which two Isthmus servers agree on a stream. nats-server ignores
 // fields that it does not know. Specification: docs/develop/protocol/stream.md.
 
 const FIELD = "isthmus_stream";

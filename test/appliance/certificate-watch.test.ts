@@ -47,7 +47,7 @@ describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), (
     if (what !== "cert") copyFileSync(String(block["key_file"]), key());
   };
 
-  /** Starts an appliance whose clients and gateways use the same certificate files, with a hub that trusts
+  /** Starts a server whose clients and gateways use the same certificate files, with a hub that trusts
    *  them. */
   function begin(): void {
     const files = { cert_file: cert(), key_file: key(), ca_file: authority.certificate };

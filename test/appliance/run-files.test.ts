@@ -1,4 +1,4 @@
-// The files of a running appliance (such as the pid file) follow its configuration, and stay unchanged if a
+// The files of a running server (such as the pid file) follow its configuration, and stay unchanged if a
 // reload fails.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";

@@ -1,4 +1,4 @@
-// The admin socket of an appliance process: what it shows, what it does, and what it refuses.
+// The admin socket of a server process: what it shows, what it does, and what it refuses.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";

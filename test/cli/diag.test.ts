@@ -1,4 +1,4 @@
-// The archive for bug reports contains the state of an appliance, but no secrets of its configuration or of
+// The archive for bug reports contains the state of a server, but no secrets of its configuration or of
 // its clients.
 
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// The lifecycle of an appliance process: signals, pid and ports files, and its log file.
+// The lifecycle of a server process: signals, pid and ports files, and its log file.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
@@ -24,7 +24,7 @@ afterEach(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-/** Starts an appliance with these settings plus a client listener and monitoring, and returns its ports. */
+/** Starts a server with these settings plus a client listener and monitoring, and returns its ports. */
 async function start(settings: object = {}): Promise<{ isthmus: ServerProcess; ports: Ports }> {
   const file = join(dir, "isthmus.yaml");
   const common = { listen: "127.0.0.1:-1", http: "127.0.0.1:-1", ports_file_dir: dir };

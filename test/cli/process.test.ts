@@ -1,4 +1,4 @@
-// The output and the exit codes of an appliance process.
+// The output and the exit codes of a server process.
 
 import { describe, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

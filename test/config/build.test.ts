@@ -1,4 +1,4 @@
-// A configuration file becomes the Configuration of the appliance, with nats-server's defaults.
+// A configuration file becomes the Configuration of Isthmus, with nats-server's defaults.
 
 import { describe, expect, test } from "bun:test";
 import { linkOf } from "../../src/config/blocks/link.ts";

@@ -22,7 +22,7 @@ function lines(findings: readonly Finding[]): string[] {
   return findings.filter(isNoDanger).map(formatFinding);
 }
 
-/** The YAML, notes and findings as a person sees them, and the configuration that the appliance reads from
+/** The YAML, notes and findings as a person sees them, and the configuration that Isthmus reads from
  *  the YAML. */
 export function imported(text: string, world: World = {}) {
   const { yaml, notes, findings, isUsable } = importNatsConf(text, originOf(world));
@@ -31,12 +31,12 @@ export function imported(text: string, world: World = {}) {
     notes: lines(notes),
     findings: lines(findings),
     isUsable,
-    /** Parsed by the YAML parser, as the appliance does. */
+    /** Parsed by the YAML parser, as Isthmus does. */
     configuration: () => read(yaml, { environment: world.environment ?? {} }).configuration,
   };
 }
 
-/** The original parsed directly by the appliance; findings if it is refused. */
+/** The original parsed directly by Isthmus; findings if it is refused. */
 export function direct(text: string, world: World = {}): Loaded | string[] {
   try {
     return readNatsConf(text, originOf(world));

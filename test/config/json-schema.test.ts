@@ -1,4 +1,4 @@
-// The JSON Schema for editors is up to date, and accepts what the appliance accepts.
+// The JSON Schema for editors is up to date, and accepts what Isthmus accepts.
 
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";

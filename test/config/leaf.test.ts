@@ -1,4 +1,4 @@
-// Leaf node and WebSocket settings become the options of the appliance, with nats-server's defaults.
+// Leaf node and WebSocket settings become the options of Isthmus, with nats-server's defaults.
 
 import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";

@@ -17,7 +17,7 @@ export function table(danger: string, cases: readonly Case[]): void {
       const lines = of(danger, dangerous);
       expect(lines).toHaveLength(1);
       expect(lines[0]).toStartWith(`${danger} isthmus.yaml:${told}`);
-      // These are only warnings: the appliance can start with such a configuration.
+      // These are only warnings: Isthmus can start with such a configuration.
       expect(read(dangerous, { environment: { PASSWORD: "p" } }).configuration).toBeDefined();
       expect(of(danger, harmless)).toEqual([]);
     });

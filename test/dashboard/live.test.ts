@@ -1,4 +1,4 @@
-// The dashboard in a real browser, with an appliance between real regions: it shows the actual traffic.
+// The dashboard in a real browser, with a server between real regions: it shows the actual traffic.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";

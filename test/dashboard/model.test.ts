@@ -289,7 +289,7 @@ test("cards of the map do not overlap with up to five in a row; more are shown a
   const card = (kind: LinkSummary["kind"], i: number): Card =>
     ({ kind, key: `${kind}${i}`, links: [] }) as unknown as Card;
   const many = (kind: LinkSummary["kind"], length: number) => Array.from({ length }, (_, i) => card(kind, i));
-  // The size of a card and of the appliance in the middle: in percent of the smallest map's width, which is
+  // The size of a card and of Isthmus in the middle: in percent of the smallest map's width, which is
   // 930 pixels, and in pixels.
   const [width, height] = [20, 150];
   for (let above = 0; above <= 5; above++) {

@@ -1,4 +1,4 @@
-// The dashboard in a real browser, with an appliance without sockets: keyboard, width, colours, paths,
+// The dashboard in a real browser, with a server without sockets: keyboard, width, colours, paths,
 // hostile names, and very many accounts and leaf nodes.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
@@ -22,7 +22,7 @@ function serve(instance: MonitoredInstance, basePath = ""): string {
   return `http://127.0.0.1:${server.port}${basePath}/ui/`;
 }
 
-/** An appliance with some of everything. */
+/** A server with some of everything. */
 function peopled(): MonitoredInstance {
   const instance = new MonitoredInstance();
   instance.core.start(instance.now);

@@ -1,4 +1,4 @@
-// A running topology for the dashboard's tests and screenshots: an appliance, regions around it, edge servers
+// A running topology for the dashboard's tests and screenshots: a server, regions around it, edge servers
 // below it, and clients that exchange messages.
 
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -44,7 +44,7 @@ const LISTENERS: readonly (readonly [at: string, account: Account, subject: stri
   ["singapore", "SENSORS", "sensors.*.temperature"],
 ];
 
-/** What the appliance does when a region is slow, and what it costs to send to it. */
+/** What Isthmus does when a region is slow, and what it costs to send to it. */
 const LINK = {
   price_per_gb: 0.09,
   max_age: "5s",
@@ -77,7 +77,7 @@ export class Regions {
     return `${this.isthmus.monitorUrl}/ui/`;
   }
 
-  /** The regions beside the appliance, and its spokes; all connected. */
+  /** The regions beside Isthmus, and its spokes; all connected. */
   static async up(regions: readonly ClusterSpec[], spokes: readonly Spoke[] = []): Promise<Regions> {
     const leafPort = freePort();
     const leafnodes = { listen: `127.0.0.1:${leafPort}`, compression: "s2_fast" };

@@ -1,4 +1,4 @@
-// Limits of configured accounts, and permissions that change while a client is connected. The appliance must
+// Limits of configured accounts, and permissions that change while a client is connected. Isthmus must
 // do the same as a nats-server with the same configuration.
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
@@ -126,7 +126,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     ]);
     const [oldest, , , other] = links;
     await other!.barrier();
-    // nats-server closes connections in no defined order; the appliance keeps the oldest.
+    // nats-server closes connections in no defined order; Isthmus keeps the oldest.
     if (kind === "isthmus") await oldest!.barrier();
   });
 

@@ -72,7 +72,7 @@ describe.skipIf(why !== undefined)(`certificates that are renewed ${why ?? ""}`.
     });
   }
 
-  /** An appliance with every kind of connection that uses a certificate, a region, and a leaf node over
+  /** A server with every kind of connection that uses a certificate, a region, and a leaf node over
    *  WebSocket. */
   async function start() {
     const at = {

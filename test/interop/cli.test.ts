@@ -1,4 +1,4 @@
-// The nats command line tool over a plain client connection to the appliance, and across gateways.
+// The nats command line tool over a plain client connection to Isthmus, and across gateways.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { collect, reaches, unique } from "../support/messages.ts";

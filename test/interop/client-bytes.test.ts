@@ -1,4 +1,4 @@
-// The client protocol byte by byte. The appliance and a real server get the same script and must send the
+// The client protocol byte by byte. Isthmus and a real server get the same script and must send the
 // same responses.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// Clients with TLS: common client libraries and tools with the appliance and, to check the tests themselves,
+// Clients with TLS: common client libraries and tools with Isthmus and, to check the tests themselves,
 // with nats-server.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

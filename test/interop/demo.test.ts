@@ -1,4 +1,4 @@
-// The demo runs with two appliances and a nats-server, also over a slow link, and all its claims hold.
+// The demo runs with two servers and a nats-server, also over a slow link, and all its claims hold.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";

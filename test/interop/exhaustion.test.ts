@@ -1,4 +1,4 @@
-// Attacks on every limited resource of the appliance. Each test shows the limit that stops the attack, that
+// Attacks on every limited resource of Isthmus. Each test shows the limit that stops the attack, that
 // another client is not affected, and that everything is released afterwards.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
@@ -12,8 +12,8 @@ import { until } from "../support/wait.ts";
 setDefaultTimeout(60_000);
 guardProcesses();
 
-/** Maximum slowdown for other clients, as a factor and in milliseconds, compared with an appliance without
- *  attack. The attacking processes use CPU time of the same machine, which the appliance can't prevent. */
+/** Maximum slowdown for other clients, as a factor and in milliseconds, compared with a server without
+ *  attack. The attacking processes use CPU time of the same machine, which Isthmus can't prevent. */
 const SLOWER_MAX = 10;
 const SLOWER_MILLIS = 20;
 

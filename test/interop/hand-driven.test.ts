@@ -1,4 +1,4 @@
-// A gateway peer controlled by the test: the exact bytes that the appliance sends, and its reaction to bytes
+// A gateway peer controlled by the test: the exact bytes that Isthmus sends, and its reaction to bytes
 // that no server would send.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";

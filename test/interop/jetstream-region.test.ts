@@ -1,4 +1,4 @@
-// JetStream in a region of nats-servers, used without a domain by clients of an appliance, which has no
+// JetStream in a region of nats-servers, used without a domain by clients of a server, which has no
 // JetStream.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

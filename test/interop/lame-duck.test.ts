@@ -1,4 +1,4 @@
-// An appliance shuts down in lame duck mode under load, beside unmodified nats-servers. Its clients and leaf
+// A server shuts down in lame duck mode under load, beside unmodified nats-servers. Its clients and leaf
 // nodes move to another server, and no message that it had accepted is lost.
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
@@ -54,7 +54,7 @@ describe.skipIf(HAS_STAND_IN)("lame duck mode under load", () => {
     world = undefined;
   });
 
-  /** The appliance, a cluster for the clients that it disconnects, and one on the other side. */
+  /** Isthmus, a cluster for the clients that it disconnects, and one on the other side. */
   async function started(): Promise<SuperCluster> {
     world = await SuperCluster.start(
       { name: "ISTHMUS", kind: "isthmus", top: SOON },

@@ -1,5 +1,5 @@
 // A spoke controlled by the test with a real hub: which input is refused, with which error, and what the hub
-// must survive. An appliance and a nats-server must respond alike.
+// must survive. A server and a nats-server must respond alike.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { documentOf } from "../support/gateway-frames.ts";

@@ -1,5 +1,5 @@
 // Hubs controlled by the test with a real spoke. The spoke must disconnect from silent, faulty and hostile
-// hubs and dial them again with the delay for each case. An appliance and a nats-server must do the same. All
+// hubs and dial them again with the delay for each case. A server and a nats-server must do the same. All
 // hubs run at once, each as the remote of its own account, so that their delays don't add up.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// JetStream of a nats-server, used by clients behind an appliance: over a leaf node connection, and over two
+// JetStream of a nats-server, used by clients behind a server: over a leaf node connection, and over two
 // appliances and their gateways.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";

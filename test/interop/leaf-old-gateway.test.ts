@@ -1,4 +1,4 @@
-// Leaf nodes of an appliance whose other regions are nats-servers before 2.9. These send all messages of an
+// Leaf nodes of a server whose other regions are nats-servers before 2.9. These send all messages of an
 // account until they learn of a leaf node in it, and then send their interest, which can be forwarded to leaf
 // nodes.
 

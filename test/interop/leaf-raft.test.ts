@@ -1,4 +1,4 @@
-// Clusters with JetStream but without a domain whose system accounts are connected to that of an appliance.
+// Clusters with JetStream but without a domain whose system accounts are connected to that of a server.
 // The Raft groups of all clusters have the same names, so a single message that crosses would make two
 // clusters elect a common leader.
 

@@ -27,7 +27,7 @@ afterEach(async () => {
 
 acrossLeafs((pair) => {
   test("a dialing server with hub: true forwards messages between all its leaf nodes", async () => {
-    // Here the dialing server is the hub; it is the appliance if the pair says so.
+    // Here the dialing server is the hub; it is Isthmus if the pair says so.
     world = await LeafWorld.up({
       clusters: [
         { name: "EDGE", kind: pair.spoke },

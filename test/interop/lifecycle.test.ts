@@ -107,7 +107,7 @@ againstPeers(
       const load = new Load(publisher, subject);
       try {
         await kept.has(500);
-        // Killing the servers in turn interrupts the appliance's own connection once, whichever server it had
+        // Killing the servers in turn interrupts Isthmus's own connection once, whichever server it had
         // chosen.
         for (const index of [0, 2]) {
           await world.member("PEER", index).kill();

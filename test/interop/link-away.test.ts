@@ -1,4 +1,4 @@
-// The link between two instances breaks and comes back: clients notice only that messages come later.
+// The link between two servers breaks and comes back: clients notice only that messages come later.
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { randomUUID } from "node:crypto";

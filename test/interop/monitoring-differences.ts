@@ -1,9 +1,9 @@
-// Differences between the monitoring documents of the appliance and of nats-server: missing fields, other
+// Differences between the monitoring documents of Isthmus and of nats-server: missing fields, other
 // types, and additional fields. Allowed differences are listed with their reasons.
 
 type Allowed = readonly [path: RegExp, reason: string];
 
-/** Fields of nats-server that the appliance doesn't have, by endpoint and path; entries of lists, and of maps
+/** Fields of nats-server that Isthmus doesn't have, by endpoint and path; entries of lists, and of maps
  *  whose keys are names, are written as *. */
 const MISSING: readonly Allowed[] = [
   [/^\/varz\.feature_flags$/, "flags of JetStream"],
@@ -17,7 +17,7 @@ const MISSING: readonly Allowed[] = [
   [/^\/debug\/vars\.cmdline\[\]$/, "arguments may be secrets"],
 ];
 
-/** Fields of the appliance that nats-server doesn't have. */
+/** Fields of Isthmus that nats-server doesn't have. */
 const MORE: readonly Allowed[] = [
   [/^\/varz\.connect_urls$/, "what clients are told; without a cluster nats-server leaves it out here alone"],
   [/^\/varz\.(cluster|gateway|leaf)\.write_deadline$/, "what counts, also where it is that of clients"],

@@ -1,4 +1,4 @@
-// Attacks on the monitoring port of an appliance. Messages between two regions continue, none is lost or
+// Attacks on the monitoring port of a server. Messages between two regions continue, none is lost or
 // late, and the memory stays below a limit.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

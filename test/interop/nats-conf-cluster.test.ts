@@ -1,5 +1,5 @@
 // The configuration files of a cluster of three nats-servers with gateways, as their operator wrote them:
-// each starts an appliance instead, unchanged, and the cluster has the same region.
+// each starts a server instead, unchanged, and the cluster has the same region.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -111,7 +111,7 @@ describeWith("the files of three nats-servers", ["isthmus", "2.15"], () => {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  test("start three appliances, whose clients reach each other and the region", async () => {
+  test("start three servers, whose clients reach each other and the region", async () => {
     await allReach(...clients);
     const subject = unique("all");
     const heard = await Promise.all(clients.map((client) => collect(client, subject)));

@@ -1,4 +1,4 @@
-// Real clients with .creds files and an appliance in operator mode. The same tests run with a nats-server
+// Real clients with .creds files and a server in operator mode. The same tests run with a nats-server
 // first, so that the expectations are its behaviour.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// The pattern hybrid: a cluster without gateways, with an appliance beside it as its leaf node. The appliance
+// The pattern hybrid: a cluster without gateways, with a server beside it as its leaf node. Isthmus
 // has a region behind its gateway, and a fleet of edge servers at its leaf node listener.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// Servers with a smaller max_payload than the appliance. Messages that are too large for them are dropped and
+// Servers with a smaller max_payload than Isthmus. Messages that are too large for them are dropped and
 // counted, and the connection stays open.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// Permissions with queue groups. The appliance and a nats-server get the same users, and must send the same
+// Permissions with queue groups. Isthmus and a nats-server get the same users, and must send the same
 // responses and messages to their subscribers.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
@@ -58,7 +58,7 @@ const CASES: readonly Case[] = Array.from({ length: USERS }, (_, i) => ({
 }));
 
 /** nats-server treats an entry `a.*` as covering the pattern `a.>`, so that permission for one token includes
- *  all. The appliance doesn't. Such cases show nothing about queue groups and are left out. */
+ *  all. Isthmus doesn't. Such cases show nothing about queue groups and are left out. */
 const isWide = (of: string): boolean => of.split(" ")[0]!.split(".").includes(">");
 
 describeWith("Isthmus and nats-server 2.15, with the same permissions", ["isthmus", "2.15"], () => {

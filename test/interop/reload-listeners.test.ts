@@ -1,5 +1,5 @@
 // All listener settings change while a region, leaf nodes over TCP and WebSocket, and clients are connected
-// to the appliance. No connection is closed, no message is lost, and a change that can't be applied has no
+// to Isthmus. No connection is closed, no message is lost, and a change that can't be applied has no
 // effect at all.
 
 import {
@@ -36,7 +36,7 @@ if (why !== undefined) console.error(`SKIPPED listeners that change: ${why}`);
 /** Size of a message in bytes. */
 const BODY = new Uint8Array(2_000);
 
-// nats-server refuses most of these changes, so it can't run in place of the appliance.
+// nats-server refuses most of these changes, so it can't run in place of Isthmus.
 describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why ?? ""}`.trim(), () => {
   let dir: string;
   let one: JsonObject;
@@ -67,7 +67,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
     return made;
   }
 
-  /** An appliance without TLS, a region, a leaf node over TCP and one over WebSocket. */
+  /** A server without TLS, a region, a leaf node over TCP and one over WebSocket. */
   async function start(): Promise<void> {
     at = {
       ...{ client: freePort(), monitor: freePort(), gateway: freePort(), leaf: freePort() },
@@ -110,7 +110,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
     await Promise.all(members.map((member) => member.start()));
   }
 
-  /** Sends messages from a client of the appliance to clients everywhere. `end` checks that all have arrived
+  /** Sends messages from a client of Isthmus to clients everywhere. `end` checks that all have arrived
    *  and that no connection was replaced. */
   async function load(): Promise<{ end(): Promise<void> }> {
     const near = await client(at.client);
@@ -155,7 +155,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
     return (await fetch(`${isthmus.monitorUrl}${path}`)).json() as Promise<Record<string, JsonObject>>;
   }
 
-  /** The ids of the appliance's connections. */
+  /** The ids of Isthmus's connections. */
   async function connections(): Promise<unknown> {
     const [gatewayz, leafz] = await Promise.all([monitored("/gatewayz"), monitored("/leafz")]);
     const leafs = leafz["leafs"] as unknown as JsonObject[];
@@ -323,7 +323,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
     expect(readFileSync(logFile, "utf8")).toContain("Reloaded configuration: 1 change");
   });
 
-  /** The appliance reports the reload in the new log file. */
+  /** Isthmus reports the reload in the new log file. */
   async function reloadInto(logFile: string): Promise<void> {
     const file = join(dir, "ISTHMUS.yaml");
     const config = JSON.parse(readFileSync(file, "utf8")) as JsonObject;

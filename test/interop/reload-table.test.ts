@@ -1,5 +1,5 @@
 // Which changed keys a running nats-server reloads, as listed in docs/operate/reload.md beside the effects in
-// the appliance.
+// Isthmus.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// A running appliance reloads new regions, rules and users, beside unmodified nats-servers. Connections that
+// A running server reloads new regions, rules and users, beside unmodified nats-servers. Connections that
 // the change doesn't concern lose no message under load.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
@@ -35,7 +35,7 @@ interface Gatewayz {
 const gatewayz = async (member: Member): Promise<Gatewayz> =>
   (await fetch(`${member.monitorUrl}/gatewayz?accs=1`)).json() as Promise<Gatewayz>;
 
-// nats-server reloads no gateway settings, so it can't run in place of the appliance.
+// nats-server reloads no gateway settings, so it can't run in place of Isthmus.
 describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
   let world: SuperCluster;
   let isthmus: Member;

@@ -1,4 +1,4 @@
-// Full resolvers in two regions synchronize their accounts over the system account: an appliance and a
+// Full resolvers in two regions synchronize their accounts over the system account: a server and a
 // nats-server, in both roles.
 
 import { afterAll, afterEach, beforeAll, describe, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// A cluster whose appliance meets everybody that does not belong to its routes: servers of another cluster or
+// A cluster whose server meets everybody that does not belong to its routes: servers of another cluster or
 // with its own name, other ports, clients, itself, and a server that stops reading. The rest of the cluster
 // goes on.
 
@@ -22,7 +22,7 @@ const NAMESAKE = 3;
 const POOL = 4;
 
 describeWith(
-  "an appliance with three nats-servers in its list, one of which is right",
+  "a server with three nats-servers in its list, one of which is right",
   ["isthmus", "2.15"],
   () => {
     let world: RouteWorld;

@@ -28,7 +28,7 @@ for (const kind of KINDS) {
     let world: RouteWorld;
     let taps: LinkTap[];
     beforeAll(async () => {
-      // The first appliance dials the nats-server, which dials the second one.
+      // The first server dials the nats-server, which dials the second one.
       const routes = [freePort(), freePort(), freePort()];
       taps = routes.map((port) => new LinkTap(port, SLOW));
       const cluster = (at: number): JsonObject => ({

@@ -1,4 +1,4 @@
-// A cluster of two appliances and a nats-server, connected to a region of nats-servers: each message crosses
+// A cluster of two servers and a nats-server, connected to a region of nats-servers: each message crosses
 // once, whichever server carries it, and answers find the server that asked.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// Clusters of appliances with nats-servers of several releases, with and without pools.
+// Clusters of servers with nats-servers of several releases, with and without pools.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject, Kind } from "../support/member.ts";
@@ -57,7 +57,7 @@ for (const [what, kind, cluster, own = {}] of PEERS) {
       for (const client of all) expect((await client.request(`${subject}.ask`)).string()).toBe("yes");
       // Interest ends everywhere too.
       for (const { client } of heard) await client.drain();
-      await until("the appliance has no interest left", async () => {
+      await until("Isthmus has no interest left", async () => {
         const answer = await fetch(
           `${world.member("M", 1).monitorUrl}/explainz?acc=${ACCOUNT}&subject=${subject}`,
         );

@@ -1,4 +1,4 @@
-// Random configurations of users and accounts, in the appliance and in nats-server. Both must accept the same
+// Random configurations of users and accounts, in Isthmus and in nats-server. Both must accept the same
 // connections into the same accounts, and refuse the others with the same errors. LOGIN_SEEDS=500 tries more
 // configurations, LOGIN_SEED=17 only that one.
 
@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Appliance } from "../../src/appliance/appliance.ts";
+import { IsthmusServer } from "../../src/appliance/appliance.ts";
 import { ConfigurationError } from "../../src/config/finding.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
@@ -108,7 +108,7 @@ async function startIsthmus(text: string, dir: string): Promise<Server | null> {
   const load = () =>
     loadConfiguration(file, { environment: {}, overrides: { logFile: join(dir, "isthmus.log") } });
   try {
-    const appliance = new Appliance(load(), load);
+    const appliance = new IsthmusServer(load(), load);
     await appliance.start();
     return appliance;
   } catch (error) {

@@ -17,7 +17,7 @@ setDefaultTimeout(40_000);
 guardProcesses();
 
 const single = (peer: PeerSpec) => peer.servers === 1;
-// The refusal code is the same in each release line, so the newest, the oldest and the appliance are enough.
+// The refusal code is the same in each release line, so the newest, the oldest and Isthmus are enough.
 const thorough = (peer: PeerSpec) => peer.kind === "2.15" || peer.kind === "2.8" || peer.kind === "isthmus";
 const pair = (user: string, password: string): JsonObject => ({ authorization: { user, password } });
 

@@ -1,4 +1,4 @@
-// Default settings: the appliance and a nats-server get the same few keys and must show the same values in
+// Default settings: Isthmus and a nats-server get the same few keys and must show the same values in
 // /varz. Deliberate differences are listed with their reasons. same-logins.test.ts compares which connections
 // are accepted.
 

@@ -1,4 +1,4 @@
-// Events about connections in the system account. Those of the appliance have the same fields as those of a
+// Events about connections in the system account. Those of Isthmus have the same fields as those of a
 // nats-server 2.15 for the same actions, and both servers receive them.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// Requests in the system account. The appliance and a nats-server 2.15 send the same envelope, documents and
+// Requests in the system account. Isthmus and a nats-server 2.15 send the same envelope, documents and
 // errors, wherever the request comes from; and no account sees data of another.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
@@ -140,7 +140,7 @@ describeWith("requests in the system account of Isthmus and a nats-server 2.15",
     ])("%s to %s is rejected with the same error", async (body, what) => {
       const client = await operator(at);
       if (what === "KICK" && body.includes('"1"')) {
-        // nats-server doesn't respond here; the appliance returns an error.
+        // nats-server doesn't respond here; Isthmus returns an error.
         expect((await asked(client, of("ISTHMUS", what), body)).error!.code).toBe(400);
         return;
       }

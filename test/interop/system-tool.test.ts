@@ -1,4 +1,4 @@
-// The nats tool with the system account. Its output about the appliance and about nats-servers matches their
+// The nats tool with the system account. Its output about Isthmus and about nats-servers matches their
 // monitoring endpoints, whichever of them it is connected to.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

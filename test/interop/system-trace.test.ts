@@ -1,4 +1,4 @@
-// Message tracing. The appliance sends the same trace events as a nats-server 2.15 in its place, a trace-only
+// Message tracing. Isthmus sends the same trace events as a nats-server 2.15 in its place, a trace-only
 // message is not delivered, and the trace continues over gateways.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// The command line tools of an appliance beside unmodified nats-servers with real clients: their output is
+// The command line tools of a server beside unmodified nats-servers with real clients: their output is
 // correct.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

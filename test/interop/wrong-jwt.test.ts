@@ -1,4 +1,4 @@
-// Every kind of invalid JWT at each listener that accepts JWTs: the appliance responds like a nats-server,
+// Every kind of invalid JWT at each listener that accepts JWTs: Isthmus responds like a nats-server,
 // and no login succeeds.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// Every kind of TLS error at each listener of the appliance, and at each peer that it dials. No such
+// Every kind of TLS error at each listener of Isthmus, and at each peer that it dials. No such
 // connection is accepted, and correct ones still work.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
@@ -72,7 +72,7 @@ describe.skipIf(why !== undefined)(`wrong TLS ${why ?? ""}`.trim(), () => {
     world = undefined;
   });
 
-  /** An appliance with all listeners, with or without TLS; returns the port of each. */
+  /** A server with all listeners, with or without TLS; returns the port of each. */
   async function listeners(secure: boolean): Promise<(listener: Listener) => number> {
     const tls = { ...blocks.get("good"), timeout: 1 };
     const verified = { tls: { ...tls, verify: true } };

@@ -1,4 +1,4 @@
-// /leafz: the hubs that the appliance dials, and loops.
+// /leafz: the hubs that Isthmus dials, and loops.
 
 import { describe, expect, test } from "bun:test";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/documents/leafz.ts";

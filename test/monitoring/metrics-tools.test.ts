@@ -1,5 +1,5 @@
-// /metrics with other tools: Prometheus's own checker, and the exporter whose metric names the appliance
-// uses, run against the same appliance.
+// /metrics with other tools: Prometheus's own checker, and the exporter whose metric names Isthmus
+// uses, run against the same server.
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { MonitorServer } from "../../src/monitoring/server.ts";
@@ -25,7 +25,7 @@ afterEach(async () => {
   server = child = null;
 });
 
-/** Starts an appliance with some of everything; returns its monitoring URL. */
+/** Starts a server with some of everything; returns its monitoring URL. */
 function peopled(): string {
   const instance = new MonitoredInstance();
   instance.core.start(instance.now);
@@ -79,7 +79,7 @@ describe.skipIf(promtool === undefined)("promtool", () => {
 /** Values that differ between two requests, or belong to one page of a list. */
 const MOVING = /_(?:now|uptime\w*|mem|cpu|http_req_stats_\w+|limit|idle_seconds)$/;
 
-/** Go's zero time in seconds, which the exporter shows for a remote that is not connected; the appliance
+/** Go's zero time in seconds, which the exporter shows for a remote that is not connected; Isthmus
  *  shows 0. */
 const ZERO_TIME = -62_135_596_800;
 

@@ -1,4 +1,4 @@
-// Thousands of scrapes, clients that don't read and requests that never end. The appliance continues to
+// Thousands of scrapes, clients that don't read and requests that never end. Isthmus continues to
 // forward messages and to answer probes, and its memory for all of them is limited.
 
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";

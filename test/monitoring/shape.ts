@@ -228,10 +228,10 @@ export const VARZ_LEAF_REMOTES = [
   { local_account: "LOC", urls: ["127.0.0.1:29303"], deny: { exports: ["y"], imports: ["x.>"] } },
 ];
 
-/** Counters of nats-server's own subject index, which the appliance doesn't have: a zero would be
+/** Counters of nats-server's own subject index, which Isthmus doesn't have: a zero would be
  *  misleading. */
 
-/** Fields of nats-server that are absent in the appliance, each with its reason. */
+/** Fields of nats-server that are absent in Isthmus, each with its reason. */
 const ABSENT: Readonly<Record<string, string>> = {
   "cluster.addr": "there is no route listener",
   "cluster.cluster_port": "there is no route listener",

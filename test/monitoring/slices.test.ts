@@ -86,7 +86,7 @@ class Looks {
   }
 }
 
-/** An appliance with many connections and subjects of every kind. */
+/** A server with many connections and subjects of every kind. */
 class Crowd {
   readonly instance = new MonitoredInstance({
     ...OPTIONS,

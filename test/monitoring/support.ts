@@ -157,13 +157,13 @@ export const OPTIONS: CoreOptions = {
   arenaBytes: 8 * 1024 * 1024,
 };
 
-/** Options of an appliance that dials hubs, with the differences of each. */
+/** Options of a server that dials hubs, with the differences of each. */
 export function dialing(...remotes: readonly Partial<LeafRemoteOptions>[]): CoreOptions {
   const hubs = remotes.map((remote, index) => ({ ...HUB, index, ...remote }));
   return { ...OPTIONS, leaf: { ...LEAF, remotes: hubs } };
 }
 
-/** Options of an appliance that accepts leaf nodes, with the differences. */
+/** Options of a server that accepts leaf nodes, with the differences. */
 export function listening(listen: Partial<LeafListenOptions>): CoreOptions {
   return { ...OPTIONS, leaf: { ...LEAF, listen: { ...LISTEN, ...listen } } };
 }
@@ -182,7 +182,7 @@ export const RUNNING: Running = {
   notAfter: {},
 };
 
-/** An appliance whose transports are function calls and whose clock the test sets. */
+/** A server whose transports are function calls and whose clock the test sets. */
 export class MonitoredInstance {
   now = START;
   /** How far the wall clock is ahead of `now`, in milliseconds. */

@@ -1,4 +1,4 @@
-// Responses and events of the appliance in the system account, in virtual time. Nothing is created without
+// Responses and events of Isthmus in the system account, in virtual time. Nothing is created without
 // interest in it, every request ends in a response or none, and too many at once are refused.
 
 import { describe, expect, test } from "bun:test";
@@ -15,7 +15,7 @@ import { MonitoredInstance } from "./support.ts";
 
 const SYS = { user: "s", pass: "s" };
 
-/** An appliance connected to the system account; `works` counts how often its state was read. */
+/** A server connected to the system account; `works` counts how often its state was read. */
 class Speaking {
   readonly server = new TestServer();
   readonly client: Peer<ClientSession>;

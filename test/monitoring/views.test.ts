@@ -1,4 +1,4 @@
-// /varz, /subsz, /healthz, /accountz, and the endpoints for features that the appliance doesn't have.
+// /varz, /subsz, /healthz, /accountz, and the endpoints for features that Isthmus doesn't have.
 
 import { describe, expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";

@@ -1,4 +1,4 @@
-// The appliance reads sockets with much traffic directly, without Bun. No byte is lost, duplicated or moved,
+// Isthmus reads sockets with much traffic directly, without Bun. No byte is lost, duplicated or moved,
 // and all other connections get their turn. Uses a real core, real sockets and raw clients.
 
 import { afterAll, expect, test } from "bun:test";
@@ -13,7 +13,7 @@ import { ALL_CLEAR } from "./fake-core.ts";
 const drivers: Driver[] = [];
 afterAll(() => Promise.all(drivers.map((driver) => driver.stop(100))));
 
-/** An appliance that listens for clients. */
+/** A server that listens for clients. */
 function listening(express: boolean): { driver: Driver; port: number; server: TestServer } {
   const server = new TestServer({ fastPath: express });
   const { core } = server;

@@ -11,7 +11,7 @@ import { ALL_CLEAR } from "./fake-core.ts";
 const drivers: Driver[] = [];
 afterAll(() => Promise.all(drivers.map((driver) => driver.stop(100))));
 
-/** Two clients of an appliance whose log handles unexpected errors, as in production. */
+/** Two clients of a server whose log handles unexpected errors, as in production. */
 async function pair() {
   const server = new TestServer();
   Object.assign(server.core.world.log, { errors: new UnexpectedErrors() });

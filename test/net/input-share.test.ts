@@ -106,7 +106,7 @@ let isthmus: TestServer;
 let most = 0;
 const read = (): number => isthmus.core.totals().all[Count.InMessages]!;
 
-/** An appliance that counts what it reads between two calls of the driver. */
+/** A server that counts what it reads between two calls of the driver. */
 function start(tls: TlsSettings = ALL_CLEAR): void {
   const compression = { mode: "s2_fast", rttThresholdsMillis: [10, 50, 100] } as const;
   isthmus = new TestServer({ leaf: { listen: { compression }, remotes: [{}] } });

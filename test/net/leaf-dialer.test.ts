@@ -1,4 +1,4 @@
-// The appliance dials a nats-server as its hub: without TLS, with TLS after INFO and before it, and through
+// Isthmus dials a nats-server as its hub: without TLS, with TLS after INFO and before it, and through
 // proxies; and the error messages of failed dials.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// A nats-server as spoke of the appliance: TLS after INFO, before it, and either; and refused connections.
+// A nats-server as spoke of Isthmus: TLS after INFO, before it, and either; and refused connections.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// Properties of Bun's TLS on which the appliance depends and which Bun's types and documentation don't
+// Properties of Bun's TLS on which Isthmus depends and which Bun's types and documentation don't
 // guarantee. If a new version of Bun fails here, the code in src/net must change before that version can be
 // used.
 

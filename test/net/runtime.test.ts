@@ -1,4 +1,4 @@
-// Properties of Bun on which the appliance depends and which Bun's documentation doesn't guarantee. If a new
+// Properties of Bun on which Isthmus depends and which Bun's documentation doesn't guarantee. If a new
 // version of Bun fails here, the code in src/net must change before that version can be used.
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";

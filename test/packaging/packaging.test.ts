@@ -1,4 +1,4 @@
-// The packaging files match the appliance: ports, paths, probes, flags and configurations.
+// The packaging files match Isthmus: ports, paths, probes, flags and configurations.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";

@@ -11,7 +11,7 @@ import type { Peer } from "../support/peer.ts";
 import type { Protocol } from "../support/readings.ts";
 import { TestServer } from "../support/test-server.ts";
 
-/** An appliance with a client that gets all messages of the account of the lines. */
+/** A server with a client that gets all messages of the account of the lines. */
 class Scene {
   readonly #server: TestServer;
   readonly #subscriber: Peer<Session>;

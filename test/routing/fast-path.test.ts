@@ -21,7 +21,7 @@ const SUBJECTS = [
 const PARENTS = ["foo", "orders.eu", "_INBOX.x", "$SYS.y", "_R_", "foo.", "other"];
 const PATTERNS = [...SUBJECTS, "foo.*", "foo.>", "orders.>", "*", ">", "orders.*.1", "foo.7", "_INBOX.x.*"];
 
-/** An appliance and its peers. */
+/** A server and its peers. */
 function worldOf(express: boolean, options: TestServerOptions = {}) {
   const server = new TestServer({ ...options, fastPath: express, leaf: { remotes: [{}] }, route: {} });
   const clients = [
@@ -75,7 +75,7 @@ const ACCOUNTS: TestServerOptions = {
   },
 };
 
-/** Random choices, the same for both appliances. */
+/** Random choices, the same for both servers. */
 class Dice {
   readonly #random: SeededRandom;
   constructor(seed: number) {
@@ -132,7 +132,7 @@ function batch(dice: Dice, kind: "client" | "gateway" | "leaf" | "route"): strin
   return text;
 }
 
-/** One random step, as a function that can run on each appliance. */
+/** One random step, as a function that can run on each server. */
 function step(dice: Dice): (world: World) => void {
   const roll = dice.below(20);
   const which = dice.below(5);

@@ -10,7 +10,7 @@ const OWN = `${MAPPED}${hash6(SERVER_ID)}.`;
 const OF_B = `_GR_.${hash6("B")}.dddddd.`;
 const OF_NOBODY = "_GR_.cccccc.dddddd.";
 
-/** An appliance between a hub, a spoke and the cluster B with this interest. */
+/** A server between a hub, a spoke and the cluster B with this interest. */
 function world(rows: readonly string[] = [], remote: Partial<LeafRemoteOptions> = {}, second: object = {}) {
   const server = new TestServer({ leaf: { remotes: [remote, {}] } });
   const hub = server.hub("h1", {}, second);

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
-/** An appliance with the remotes B and C, with this interest in $G and a measured round-trip time; B is
+/** A server with the remotes B and C, with this interest in $G and a measured round-trip time; B is
  *  nearer. */
 function twoRemotes(ofB: string[], ofC: string[]) {
   const server = new TestServer();

@@ -17,7 +17,7 @@ test("the hashes match the specification", () => {
 });
 
 describe("an outgoing request", () => {
-  /** An appliance whose remote B has interest in svc. */
+  /** A server whose remote B has interest in svc. */
   function asking(info: object = {}) {
     const server = new TestServer();
     const remote = server.outbound("B", info);
@@ -106,7 +106,7 @@ describe("an outgoing request", () => {
 });
 
 describe("an incoming request", () => {
-  /** An appliance with inbound and outbound connections to B and C, and a service. */
+  /** A server with inbound and outbound connections to B and C, and a service. */
   function serving(sub = "SUB svc 1") {
     const server = new TestServer();
     const [toB, toC] = [server.outbound("B"), server.outbound("C")];

@@ -5,7 +5,7 @@ import { expect, test } from "bun:test";
 import type { LogFields } from "../../src/lib/log.ts";
 import { TestServer } from "../support/test-server.ts";
 
-/** An appliance whose log lines are kept with their fields. */
+/** A server whose log lines are kept with their fields. */
 function logged(): { server: TestServer; lines: { message: string; fields: LogFields | undefined }[] } {
   const server = new TestServer({ gateway: {} });
   const lines: { message: string; fields: LogFields | undefined }[] = [];

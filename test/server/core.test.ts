@@ -1,4 +1,4 @@
-// The appliance as a whole: start, shutdown, and cleanup.
+// Isthmus as a whole: start, shutdown, and cleanup.
 
 import { describe, expect, test } from "bun:test";
 import { NEVER } from "../../src/lib/clock.ts";

@@ -5,7 +5,7 @@ import { TestServer } from "../support/test-server.ts";
 
 const TIMES = { durationMillis: 120_000, gracePeriodMillis: 10_000 };
 
-/** An appliance in lame duck mode, and whether that has ended. */
+/** A server in lame duck mode, and whether that has ended. */
 function lame(server: TestServer, times = TIMES): { over: number } {
   const seen = { over: 0 };
   server.core.lameDuck(times, server.now, () => seen.over++);

@@ -1,4 +1,4 @@
-// All leaf node connections of an appliance: which one replaces another, and what remains after one closes.
+// All leaf node connections of a server: which one replaces another, and what remains after one closes.
 
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../src/sessions/common/counters.ts";

@@ -32,7 +32,7 @@ const SYSTEM = publicKey(createAccount());
 beforeAll(() => void setSystemTime(NOW * 1_000));
 afterAll(() => void setSystemTime());
 
-/** An appliance that trusts the operator and knows these accounts, with the current date. */
+/** A server that trusts the operator and knows these accounts, with the current date. */
 function serverOf(
   accounts: readonly { jwt: string }[],
   options: TestServerOptions & { pinned?: string[]; systemAccount?: string } = {},

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { Log, SILENT } from "../../src/lib/log.ts";
 import { PasswordChecks } from "../../src/server/password-checks.ts";
 
-/** An appliance with slow password checks, which finish when the test says so. */
+/** A server with slow password checks, which finish when the test says so. */
 function checking(passwordThreads = 1) {
   const begun: { given: string; finish(isRight: boolean): Promise<void> }[] = [];
   const told: string[] = [];

@@ -1,4 +1,4 @@
-// Accounts that are kept in a directory and synchronized with other resolvers: two appliances in virtual
+// Accounts that are kept in a directory and synchronized with other resolvers: two servers in virtual
 // time, with directories in memory.
 
 import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";

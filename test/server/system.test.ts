@@ -1,4 +1,4 @@
-// The appliance in the system account, in virtual time: its subscriptions, and the messages it sends and
+// Isthmus in the system account, in virtual time: its subscriptions, and the messages it sends and
 // receives. No other account sees any of them.
 
 import { describe, expect, test } from "bun:test";
@@ -20,7 +20,7 @@ function answering(server: TestServer, pattern: string, how: "subscribe" | "subs
   return asked;
 }
 
-/** Records the connection events that the appliance would publish. */
+/** Records the connection events that Isthmus would publish. */
 function speaking(server: TestServer): string[] {
   const told: string[] = [];
   server.core.system.events = {

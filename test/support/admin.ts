@@ -1,4 +1,4 @@
-// An appliance process with an admin socket, for tests of the admin API.
+// A server process with an admin socket, for tests of the admin API.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ export class IsthmusProcess {
     readonly socket: string,
   ) {}
 
-  /** Starts an appliance with these settings plus a client listener, monitoring and an admin socket; all
+  /** Starts a server with these settings plus a client listener, monitoring and an admin socket; all
    *  files are in `dir`. */
   static async start(dir: string, settings: object = {}): Promise<IsthmusProcess> {
     const file = join(dir, "isthmus.yaml");

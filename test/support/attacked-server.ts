@@ -1,4 +1,4 @@
-// An appliance process under attack, with a client that measures its response time. The tests run a second
+// A server process under attack, with a client that measures its response time. The tests run a second
 // one without attack beside it, so that the comparison doesn't depend on the load of the machine.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

@@ -75,7 +75,7 @@ const NO_SIDECAR =
   "a nats-server as spoke does not keep its hub told of the interest behind its gateways, Isthmus does";
 
 /** Runs `cases` with each of these paths. Paths with a sidecar are left out if a nats-server runs in place of
- *  the appliance. */
+ *  Isthmus. */
 export function alongPaths(paths: readonly Path[], cases: (path: Path) => void): void {
   for (const path of paths) {
     const needsIsthmus = path.left.sidecar === true || path.right.sidecar === true;

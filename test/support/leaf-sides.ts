@@ -1,5 +1,5 @@
-// The pairs of servers with which every leaf node test runs: the appliance as hub and as spoke of each peer,
-// and two appliances.
+// The pairs of servers with which every leaf node test runs: Isthmus as hub and as spoke of each peer,
+// and two servers.
 
 import { type LeafClusterSpec, type LeafLink, LeafWorld } from "./leaf-world.ts";
 import { describeKind, type Kind } from "./member.ts";
@@ -42,7 +42,7 @@ export function newest({ hub, spoke }: LeafPair): boolean {
   return [hub, spoke].every((kind) => kind === "isthmus" || kind === "2.15");
 }
 
-/** Selects the pairs with at least one nats-server, for tests in which two appliances would show nothing
+/** Selects the pairs with at least one nats-server, for tests in which two servers would show nothing
  *  more. */
 export function mixed({ hub, spoke }: LeafPair): boolean {
   return hub !== "isthmus" || spoke !== "isthmus";

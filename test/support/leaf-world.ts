@@ -1,5 +1,5 @@
 // Clusters connected by leaf nodes and gateways, started from one description. The same description runs with
-// nats-servers, with appliances, and with one in place of the other.
+// nats-servers, with servers, and with one in place of the other.
 
 import { join } from "node:path";
 import { regionOf } from "../../src/lib/region-name.ts";
@@ -13,13 +13,13 @@ import { accountsOf, ServerWorld } from "./world.ts";
 export interface LeafClusterSpec {
   readonly name: string;
   readonly kind: Kind;
-  /** Number of servers, connected by routes; an appliance is one server. A single server has the name of its
+  /** Number of servers, connected by routes; a server is one server. A single server has the name of its
    *  cluster. */
   readonly servers?: 1 | 2 | 3;
   /** Clusters that it has gateways to; these must list it too. None if absent. `east` stands for all
    *  `east/…` too. */
   readonly gateways?: readonly string[];
-  /** An appliance is a member of this cluster by routes, and connects it to its gateways. */
+  /** A server is a member of this cluster by routes, and connects it to its gateways. */
   readonly bridgeOf?: string;
   /** Names of its accounts. A client of account X logs in as "X-user". If absent, all clients are in $G. */
   readonly accounts?: readonly string[];
@@ -278,7 +278,7 @@ export class LeafWorld extends ServerWorld {
     const advertise = ports.dialPort === ports.leaf ? {} : { advertise: `127.0.0.1:${ports.dialPort}` };
     // A tap can't read compressed data. nats-servers before 2.10 don't know this key.
     const readable = spec.tapped === true && spec.kind !== "2.9" ? { compression: "off" } : {};
-    // Tests read lines on the way. A stream between two instances has frames.
+    // Tests read lines on the way. A stream between two servers has frames.
     const isPlain = spec.tapped === true && spec.kind === "isthmus";
     return {
       listen,

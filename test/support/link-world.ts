@@ -18,7 +18,7 @@ export class LinkWorld {
   private constructor(private readonly regions: SuperCluster) {}
 
   /** Starts both regions and waits until they are connected over a link of this rate in each direction.
-   *  `link` is the configuration of the link, which only appliances have. */
+   *  `link` is the configuration of the link, which only servers have. */
   static async start(kind: Kind, bytesPerSecond: number, link: JsonObject = {}): Promise<LinkWorld> {
     const specs = REGIONS.map((name) => ({
       name,

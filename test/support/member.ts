@@ -1,5 +1,5 @@
 // One server of a test topology: its configuration, its process, and ports that stay the same after a
-// restart. A nats-server and the appliance read the same document, because JSON is YAML and the appliance
+// restart. A nats-server and Isthmus read the same document, because JSON is YAML and Isthmus
 // uses nats-server's keys.
 
 import { existsSync } from "node:fs";
@@ -10,14 +10,14 @@ import { ServerProcess } from "./process.ts";
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json };
 export type JsonObject = { readonly [key: string]: Json };
 
-/** What runs: a nats-server of a release line, or the appliance. */
+/** What runs: a nats-server of a release line, or Isthmus. */
 export type Kind = NatsLine | "isthmus";
 
-/** A nats-server that runs in place of the appliance, to check the tests themselves; undefined runs the
+/** A nats-server that runs in place of Isthmus, to check the tests themselves; undefined runs the
  *  appliance. */
 const STAND_IN: string | undefined = process.env["ISTHMUS_STAND_IN"] || undefined;
 
-/** True if a nats-server runs in place of the appliance; it lacks the appliance's additional features. */
+/** True if a nats-server runs in place of Isthmus; it lacks Isthmus's additional features. */
 export const HAS_STAND_IN = STAND_IN !== undefined;
 
 const EXECUTABLE = process.env["ISTHMUS_TEST_EXECUTABLE"];

@@ -5,7 +5,7 @@ import { NEVER } from "../../src/lib/clock.ts";
 import type { CloseReason } from "../../src/sessions/common/close.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 
-/** What a peer needs from the appliance that it is connected to. */
+/** What a peer needs from Isthmus that it is connected to. */
 interface World {
   readonly now: number;
   settle(): void;

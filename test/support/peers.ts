@@ -1,5 +1,5 @@
 // A super-cluster started from one description: the clusters, their kinds, their number of servers and their
-// remotes. The same description runs with nats-servers, with appliances, and with one in place of the other.
+// remotes. The same description runs with nats-servers, with servers, and with one in place of the other.
 
 import { gatewaysLinked } from "./gatewayz.ts";
 import type { Shape } from "./link-direction.ts";
@@ -144,7 +144,7 @@ function configOf(
       listen: `127.0.0.1:${ports.gateway}`,
       ...(advertised === undefined ? {} : { advertise: `127.0.0.1:${advertised}` }),
       gateways: remotes,
-      // Tests read lines on the way. A stream between two instances has frames.
+      // Tests read lines on the way. A stream between two servers has frames.
       ...(advertised !== undefined && kindsOf(spec)[index] === "isthmus" ? PLAIN : {}),
       ...spec.gateway,
     },

@@ -15,7 +15,7 @@ export function findTool(name: string): string | undefined {
 export const PROMTOOL = findTool("promtool");
 export const NO_PROMTOOL = "there is no promtool; install Prometheus, or set PROMTOOL";
 
-/** The text of /metrics by instance; "" if the instance does not answer. */
+/** The text of /metrics by server; "" if the server does not answer. */
 export type Scrapes = Readonly<Record<string, string>>;
 
 const PHASE_MINUTES = 10;

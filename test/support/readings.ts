@@ -19,7 +19,7 @@ const POOL_BYTES = 1024 * 1024;
 /** Shared by all tests of a file: a parser must work whatever the arena contains. */
 const arena = new Arena(POOL_BYTES);
 
-/** The state that all parsers of one appliance share. */
+/** The state that all parsers of one server share. */
 export class Desk {
   readonly frame = new Frame();
   readonly accounts = new NameTable(SEED, 1_000);

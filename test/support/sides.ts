@@ -21,7 +21,7 @@ export const PEERS: readonly PeerSpec[] = [
   peer("isthmus", 1),
 ];
 
-/** The two directions in which a test runs: ISTHMUS is the cluster of the appliance, PEER the cluster of the
+/** The two directions in which a test runs: ISTHMUS is the cluster of Isthmus, PEER the cluster of the
  *  peer. */
 export const DIRECTIONS = [
   ["ISTHMUS", "PEER"],

@@ -1,4 +1,4 @@
-// An appliance without sockets, driven by text in virtual time, for the session tests.
+// A server without sockets, driven by text in virtual time, for the session tests.
 
 import type { Millis } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
@@ -53,7 +53,7 @@ export interface TestServerOptions {
   readonly gatewayWriteDeadlineMillis?: Millis;
 }
 
-/** The server id whose hash is part of the routed replies of this appliance. */
+/** The server id whose hash is part of the routed replies of this server. */
 export const SERVER_ID = "NISTHMUSISTHMUSISTHMUSISTHMUSISTHMUSISTHMUSISTHMUSISTHMA";
 export const SERVER_NAME = "isthmus-1";
 /** hash6("A") and hash6(SERVER_ID), then hash4("A"). Source: gateway.md §4.2, §4.6. */
@@ -370,7 +370,7 @@ export class TestServer {
     return peer;
   }
 
-  /** A hub that the appliance has dialed, by default with its first dial; it has sent nothing. */
+  /** A hub that Isthmus has dialed, by default with its first dial; it has sent nothing. */
   rawHub(dialed?: LeafDialRequest): Peer<LeafSession> {
     if (dialed === undefined && this.leafDials.length === 0) this.core.start(this.now);
     const request = dialed ?? this.leafDials.shift();
@@ -389,7 +389,7 @@ export class TestServer {
     return peer;
   }
 
-  /** Another server of the cluster that has connected and sent nothing; with `remote`, one that the appliance
+  /** Another server of the cluster that has connected and sent nothing; with `remote`, one that Isthmus
    *  has dialed. */
   rawRoute(remote: RouteRemote | null = null): Peer<RouteSession> {
     return this.#join(this.core.routes.opened(remote, this.#address(), this.now));

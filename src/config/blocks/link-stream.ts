@@ -1,4 +1,4 @@
-// The keys of a `link` block that have an effect between two instances of Isthmus only:
+// The keys of a `link` block that have an effect between two Isthmus servers only:
 // compression, and what happens when a connection breaks.
 
 import type { StreamCompression, StreamOptions } from "../../sessions/common/stream.ts";
@@ -38,11 +38,11 @@ const RESUME = block({
 export const STREAM_KEYS = {
   compression: key(
     compression(),
-    "Compression between two instances of Isthmus. auto: if the round trip is above 5 ms, or the region has a price.",
+    "Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.",
   ),
   resume: key(
     choice([flag(), RESUME], { wants: "false, or max_time and max_bytes", example: "false" }),
-    "Between two instances of Isthmus, a new connection continues a broken one without loss.",
+    "Between two Isthmus servers, a new connection continues a broken one without loss.",
   ),
 };
 

@@ -1,4 +1,4 @@
-// Interest of the whole appliance: the patterns of all accounts and the rows of their owners. Compiled by
+// Interest of the whole server: the patterns of all accounts and the rows of their owners. Compiled by
 // `bun run compile`. src/interest/store.ts describes each function and writes subjects to TEXT.
 
 import { closeCursor, findAccount, openCursor } from "./interest-accounts";

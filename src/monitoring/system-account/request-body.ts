@@ -2,10 +2,10 @@
 // servers, and documents of other servers. Input is untrusted; errors have the texts of Go's JSON decoder,
 // because tools show them. Source: nats-server 2.15, events.go, monitor.go.
 
-import { ApplianceError } from "../../lib/errors.ts";
+import { IsthmusError } from "../../lib/errors.ts";
 
 /** The request cannot be answered; status and text become part of the answer. */
-export class RequestError extends ApplianceError {
+export class RequestError extends IsthmusError {
   readonly code = "request";
 
   constructor(

@@ -1,10 +1,10 @@
-// What forwarding and the gateways know of a hand-over between two appliances beside one cluster. It is
+// What forwarding and the gateways know of a hand-over between two servers beside one cluster. It is
 // described in src/server/hand-over.ts.
 
-/** Which messages between regions and a cluster this appliance carries while another one takes over from it,
+/** Which messages between regions and a cluster this server carries while another one takes over from it,
  *  or it from the other one. */
 export interface HandOverGroup {
-  /** The name of a queue group, and its id. A message that names it was given to this appliance. */
+  /** The name of a queue group, and its id. A message that names it was given to this server. */
   readonly group: Uint8Array;
   readonly id: number;
   /** Messages of regions that do not name it were given to the other one. */

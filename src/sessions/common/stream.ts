@@ -1,5 +1,5 @@
 // What a session asks of its transport when the rest of its connection is a stream: one that compresses, and
-// that goes on over the next connection when this one breaks. Only between two appliances.
+// that goes on over the next connection when this one breaks. Only between two Isthmus servers.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Session } from "./session.ts";

@@ -52,7 +52,7 @@ export interface GatewayOptions {
   /** Maximum pending bytes for one remote; further messages are dropped and counted. */
   readonly pendingMax: number;
   readonly links: ByRemote<LinkOptions>;
-  /** The streams that carry links to other instances of Isthmus. */
+  /** The streams that carry links to other Isthmus servers. */
   readonly streams: ByRemote<StreamOptions>;
 }
 

@@ -128,7 +128,7 @@ export interface LeafRemoteOptions {
 export interface LeafOptions {
   readonly identity: LeafIdentity;
   readonly limits: LeafLimits;
-  /** The streams that carry connections with other instances of Isthmus. */
+  /** The streams that carry connections with other Isthmus servers. */
   readonly stream: StreamOptions;
   /** null: leaf nodes are not accepted. */
   readonly listen: LeafListenOptions | null;

@@ -32,7 +32,7 @@ export interface RouteHost {
   /** Whether another server may connect with these credentials. After "waits", `from` is resumed when the
    *  result is known. */
   admits(login: RouteLogin, from: RouteSession): boolean | "waits";
-  /** Whether there is a route to this appliance that both ends use. */
+  /** Whether there is a route to this server that both ends use. */
   hasRoute(serverId: string): boolean;
   /** The other server has identified itself. There is one route to each: returns "duplicate" if the server
    *  has another one, and "waits" if the other end decides which of them stays. Then the session is resumed

@@ -10,7 +10,7 @@ import { infoOf, readable, TestServer } from "../../support/test-server.ts";
 
 const SUBJECTS = 50_000;
 
-/** An appliance whose only client has subscribed to s.0, s.1, … with sid 0, 1, … */
+/** A server whose only client has subscribed to s.0, s.1, … with sid 0, 1, … */
 function crowded(count: number) {
   const server = new TestServer();
   const client = server.client();

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { readable, TestServer, type TestServerOptions } from "../../support/test-server.ts";
 
-/** An appliance with an inbound connection of 2.8 that has read the handshake. */
+/** A server with an inbound connection of 2.8 that has read the handshake. */
 function link(options: TestServerOptions = {}) {
   const server = new TestServer(options);
   const client = server.client();

@@ -33,7 +33,7 @@ const speech = fc
   })
   .map((parts) => parts.flat());
 
-/** What an appliance knows about the remote after these lines. */
+/** What a server knows about the remote after these lines. */
 function knownOf(said: readonly string[], interestOnly: boolean, isTraced: boolean): unknown {
   const server = new TestServer();
   const remote = server.outbound("B", { gateway_iom: interestOnly });

@@ -6,7 +6,7 @@ import type { GatewayOutbound } from "../../../src/sessions/gateway/outbound.ts"
 import type { Peer } from "../../support/peer.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
-/** An appliance with one remote and one client of account ACC. */
+/** A server with one remote and one client of account ACC. */
 function link(info: object) {
   const server = new TestServer();
   const remote = server.outbound("B", info);

@@ -5,7 +5,7 @@ import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
 import { parseGatewayUrl, urlKey } from "../../../src/sessions/gateway/options.ts";
 import { infoOf, readable, TestServer, url } from "../../support/test-server.ts";
 
-/** An appliance with one configured remote with these hosts, which it has started to dial. */
+/** A server with one configured remote with these hosts, which it has started to dial. */
 function explicit(hosts: string[], more: Partial<GatewayOptions> = {}): TestServer {
   const server = new TestServer({
     gateway: { remotes: [{ name: "B", urls: hosts.map((host) => url(host)) }], ...more },
@@ -14,7 +14,7 @@ function explicit(hosts: string[], more: Partial<GatewayOptions> = {}): TestServ
   return server;
 }
 
-/** An appliance that has learned of one remote by gossip and has started to dial it. */
+/** A server that has learned of one remote by gossip and has started to dial it. */
 function implicit(hosts: string[], more: Partial<GatewayOptions> = {}): TestServer {
   const server = new TestServer({ gateway: more });
   server.core.start(server.now);

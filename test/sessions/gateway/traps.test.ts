@@ -18,7 +18,7 @@ const verbs = (lines: readonly string[]): string[] => lines.map((line) => line.s
 const TO_ACCEPTOR = new Set(["CONNECT", "INFO", "RMSG", "HMSG", "PING", "PONG", "-ERR"]);
 const TO_DIALER = new Set(["INFO", "RS+", "RS-", "A-", "PING", "PONG", "+OK", "-ERR"]);
 
-/** Runs many different events on an appliance with one connection in each direction. */
+/** Runs many different events on a server with one connection in each direction. */
 function busyLink(iom: boolean) {
   const server = new TestServer();
   const dialer = server.rawInbound();

@@ -14,7 +14,7 @@ import {
 const CONNECT = connectOf("one");
 const isNoise = (line: string): boolean => line.startsWith("INFO ") || line.startsWith("LS+ ");
 
-/** The fields of every INFO of the appliance. */
+/** The fields of every INFO of Isthmus. */
 const LASTING = {
   server_id: SERVER_ID,
   server_name: SERVER_NAME,

@@ -26,7 +26,7 @@ function serverOf(remote: Partial<LeafRemoteOptions> = {}, more: TestServerOptio
   return new TestServer({ ...more, leaf: { ...more.leaf, remotes: [remote] } });
 }
 
-/** The CONNECT that an appliance with such a remote sends to the hub. */
+/** The CONNECT that a server with such a remote sends to the hub. */
 function connectTo(remote: Partial<LeafRemoteOptions>, info: object = {}): Record<string, unknown> {
   const hub = serverOf(remote).rawHub();
   hub.send(leafInfoOf("east", info));

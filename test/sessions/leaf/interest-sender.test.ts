@@ -15,7 +15,7 @@ const SUBJECTS = 50_000;
 /** Space for the lines besides the list. */
 const SLACK_BYTES = 16 * 1024;
 
-/** An appliance whose only client has subscribed to s.0, s.1, … with sid 0, 1, … */
+/** A server whose only client has subscribed to s.0, s.1, … with sid 0, 1, … */
 function crowded(count: number, queue = "") {
   const server = new TestServer();
   const client = server.client();

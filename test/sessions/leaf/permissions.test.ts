@@ -19,7 +19,7 @@ import {
 
 const EVERYTHING: Permission = { allow: null, deny: [] };
 
-/** An appliance whose user p has these publish and subscribe permissions. */
+/** A server whose user p has these publish and subscribe permissions. */
 function restricted(publish: Permission, subscribe: Permission): TestServer {
   const users = [
     { user: "g", password: "g", account: "$G" },

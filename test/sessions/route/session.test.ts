@@ -396,7 +396,7 @@ describe("a pool", () => {
     ]);
   });
 
-  test("two appliances need one connection", () => {
+  test("two servers need one connection", () => {
     const server = new TestServer({ route });
     const peer = from(server, { route_pool_size: undefined, isthmus: true });
     server.client({ user: "b", pass: "b" }).send("SUB s 1");
@@ -427,14 +427,14 @@ describe("two connections to one server", () => {
     return { server, ours, theirs };
   };
 
-  test("between appliances, the one stays that the lesser id opened", () => {
+  test("between servers, the one stays that the lesser id opened", () => {
     const first = two("NA", true);
     expect([first.ours.ended, first.theirs.ended]).toEqual(["Duplicate Route", null]);
     const last = two("NZ", true);
     expect([last.ours.ended, last.theirs.ended]).toEqual([null, "Duplicate Route"]);
   });
 
-  test("between appliances, a route that both use is not replaced, whichever id is less", () => {
+  test("between servers, a route that both use is not replaced, whichever id is less", () => {
     for (const id of ["NA", "NZ"]) {
       const server = new TestServer({
         route: { urls: [{ host: "b", port: 6222, user: null, password: null }] },

@@ -31,7 +31,7 @@ interface Step {
   readonly subject: string;
   readonly payload: string;
   readonly replies: string[];
-  /** How the appliance is deliberately stricter. */
+  /** How Isthmus is deliberately stricter. */
   readonly stricter?: string;
 }
 
