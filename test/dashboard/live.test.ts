@@ -141,7 +141,9 @@ describeInBrowser("the dashboard", () => {
       await card("virginia").getByText("Dial Failed").waitFor();
       const { outbound_gateways } = await gatewayz(regions.isthmus);
       expect(outbound_gateways!["virginia"]).toMatchObject({ reason: "Dial Failed" });
-      expect(await page.getByRole("status").first().textContent()).toContain("not connected");
+      expect(await page.getByRole("status").first().textContent()).toContain(
+        "Region virginia cannot be reached",
+      );
       await open("Timeline");
       await page.locator(".event-failed").filter({ hasText: "virginia" }).first().waitFor();
       await virginia.start();

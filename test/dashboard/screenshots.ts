@@ -32,8 +32,8 @@ interface Shot {
 }
 
 const SHOTS: readonly Shot[] = [
-  { name: "map-light", hash: "#/map", height: 900 },
-  { name: "map-dark", hash: "#/map", scheme: "dark", height: 900 },
+  { name: "map-light", hash: "#/map", height: 916 },
+  { name: "map-dark", hash: "#/map", scheme: "dark", height: 916 },
   { name: "link-dark", hash: "#/links/gateway%3Avirginia", scheme: "dark", height: 1_000 },
   { name: "slow-link-light", hash: "#/links/gateway%3Asingapore", height: 860 },
   { name: "timeline-light", hash: "#/timeline", height: 430 },

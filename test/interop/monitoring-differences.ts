@@ -24,6 +24,7 @@ const MORE: readonly Allowed[] = [
   [/^\/varz\.websocket\.(handshake_timeout|auth_timeout)$/, "what counts, also where it is not written"],
   [/^\/varz\.metadata$/, "the product beside the version of nats-server that it speaks for"],
   [/^\/routez\.remotes$/, "servers that are down have no route to be shown by"],
+  [/^\/gatewayz\.regions$/, "the gateways, grouped by region"],
   [/^\/leafz\.remotes$/, "hubs that are down have no link to be shown by"],
   [
     /\.(urls|history|state|down_since|reconnects|last_error|last_close|next_attempt)$/,

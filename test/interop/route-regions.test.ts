@@ -3,6 +3,8 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
+import type { Gatewayz } from "../../src/documents/shapes/gatewayz.ts";
+import { monitor } from "../support/gatewayz.ts";
 import { allReach, collect, publishNumbers, unique } from "../support/messages.ts";
 import { SuperCluster } from "../support/peers.ts";
 import { guardProcesses } from "../support/process.ts";
@@ -69,6 +71,13 @@ describeWith("a cluster of three servers beside a region", ["isthmus", "2.15"], 
       const wanted = fresh.flatMap(() => responders.map((_, i) => `by ${i}`));
       expect(await Promise.all(answers)).toEqual(wanted);
       for (const client of fresh) await client.close();
+    }
+  });
+
+  test("the region is up for each server, also for one to which it has no connection", async () => {
+    for (const index of [0, 2]) {
+      const { regions } = await monitor<Gatewayz>(world.member("M", index), "/gatewayz");
+      expect(regions).toEqual({ R: { state: "up", configured: false, gateways: ["R"] } });
     }
   });
 

@@ -44,7 +44,11 @@ describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
     const pages = await Promise.all(
       running.map(async (one) => (await fetch(`${one.monitorUrl}/metrics`)).text()),
     );
-    return running.filter((_, i) => /^isthmus_bridge_active\S* 1$/m.test(pages[i]!));
+    const active = running.filter((_, i) => /^isthmus_bridge_active\S* 1$/m.test(pages[i]!));
+    // Alerts ignore a waiting bridge by this metric.
+    const carrying = running.filter((_, i) => /^isthmus_region_active\S* 1$/m.test(pages[i]!));
+    expect(carrying.map(({ name }) => name)).toEqual(active.map(({ name }) => name));
+    return active;
   }
 
   /** Runs `act` while messages flow, checks what must always hold, and returns how many the bridges lost. */

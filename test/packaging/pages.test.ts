@@ -93,7 +93,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
       await stage.follow(block("sh run", `nats -s nats-1.east.example.com:4222 stream get ${stream} 2`));
     const regions = readPage("docs/operate/regions.md");
     await stage.follow(regions.replace("```yaml part", "$& into=appliance.yaml at=gw-1.east,gw-2.east"));
-    await stage.follow(block("sh run", `${ask} check.west ''`));
+    await stage.follow(told);
   });
 
   test("troubleshooting, and the commands for a running server", async () => {

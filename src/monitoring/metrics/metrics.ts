@@ -43,8 +43,8 @@ export function* metrics(
   if (only === "" || only === "isthmus") {
     const own = new OwnMetricsWriter(text);
     scrapeProcess(own, source, listener, removedRemotes);
-    scrapeRegions(own, core);
     yield;
+    scrapeRegions(own, core);
     yield* scrapeAccounts(own, core, removedRemotes, yield* scrapeGateways(own, core, removedRemotes));
     yield* scrapeLeafs(own, core, removedRemotes);
     scrapeRoutes(own, core, removedRemotes);
