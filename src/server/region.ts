@@ -128,6 +128,8 @@ export class Region {
   /** Messages that still wait for a region would arrive behind those of the next server, so they are dropped
    *  and counted. Some may wait in the kernel, where only a reset reaches them. */
   #standDown(isOrderly: boolean): void {
+    // A server that is about to stop would break its new connections off in their handshake.
+    if (this.election.cause === "stop") this.core.leafs?.remotes.stop();
     this.hubs.standDown(!isOrderly);
     for (const session of [...this.core.outbounds]) {
       if (!session.isPartner && !(isOrderly && this.#handOver!.hasDrained(session))) drop(session);

@@ -93,6 +93,13 @@ test("a response that comes back to the old server after the hand-over still rea
   expect([scene.role, scene.hub.received()]).toEqual(["standby", ["LMSG _INBOX.1 1", "!"]]);
 });
 
+test("a server that hands over in order to stop does not dial the cluster again", () => {
+  const scene = Scene.active();
+  scene.region.yield("stop", scene.server.now);
+  scene.pass(500).says = { role: "joining", term: 1, joined: true };
+  expect([scene.pass(500).role, scene.logins()]).toEqual(["standby", []]);
+});
+
 test("a server says why it cannot yield", () => {
   const scenes = [Scene.standby(), new Scene().pass(1_200), new Scene().meet({ reaches: [], lacks: ["B"] })];
   expect(scenes.map(({ region, server }) => region.yield("yield", server.now))).toEqual([
