@@ -94,13 +94,19 @@ describe("a standby", () => {
     expect([scene.pass(400).role, scene.pass(800).role]).toEqual(["standby", "active"]);
   });
 
-  test("rule 11: tells regions of loop subjects and other domains a second after it took over", () => {
-    const scene = Scene.standby([markOf(), "$LDS.a", "$LDS.b", "$JS.west.API.INFO", "$JS.east.API.INFO"]);
+  test("rule 11: tells regions of other domains a second after it took over, and never of loop subjects", () => {
+    const scene = Scene.standby([
+      markOf(),
+      "$LDS.a",
+      "$JS.edge.API.INFO",
+      "$JS.west.API.INFO",
+      "$JS.east.API.INFO",
+    ]);
     scene.forget().hub.send(`LS- ${markOf()}`);
     scene.link!.disconnect();
     expect(scene.pass(900).fromRegion.received()).toEqual(["RS+ $G here", "RS+ $G $JS.east.API.INFO"]);
-    scene.hub.send("LS- $LDS.b", "LS- $JS.west.API.INFO");
-    expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G $LDS.a"]);
+    scene.hub.send("LS- $JS.west.API.INFO");
+    expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G $JS.edge.API.INFO"]);
   });
 
   test("keeps the permissions of its login when the hub announces URLs", () => {
