@@ -15,6 +15,7 @@ import type { Situation } from "../region/election.ts";
 import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
 import type { GroupChange, HandOverGroup } from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
+import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
 
@@ -110,6 +111,7 @@ export class HandOver {
       this.#movedAt = Math.min(now, this.#enteredAt + LISTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isListed)) this.#on("stored", now);
+    if (heir?.role === "joining") this.#dropCutRegions(now);
     if (heir?.joined === true) this.#on("joined", now);
   }
 
@@ -212,6 +214,17 @@ export class HandOver {
     for (const peer of [...hubs, ...regions]) peer.sync();
     this.#askedAt = now;
     return false;
+  }
+
+  /** What waits on a cut link would arrive behind the heir's messages if the link came back. A link that is
+   *  only slow stays. */
+  #dropCutRegions(now: Millis): void {
+    const links = [...this.core.inbounds, ...this.core.outbounds];
+    const isCut = (link: Session): boolean =>
+      now - link.awaySince >= UNREACHABLE_MILLIS ||
+      (this.#late.has(link) && now - link.lastActivity >= PATIENCE_MILLIS);
+    const cut = new Set(links.filter(isCut).map(({ gateway }) => gateway));
+    for (const link of links) if (cut.has(link.gateway)) link.close("Standby", null, true);
   }
 
   #waitsFor(region: Session): boolean {
