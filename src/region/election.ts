@@ -46,6 +46,8 @@ export interface Situation {
   readonly handOver: "running" | "withdrawing" | "over" | "stuck";
   /** Whether the cluster has removed all marks of this server. */
   isMarkGone(name: string): boolean;
+  /** Whether it has a proved one. */
+  hasMark(name: string): boolean;
 }
 
 export class Election {
@@ -96,7 +98,8 @@ export class Election {
     this.#signAt = now;
     const isHeard = this.partners.get(gateway)?.heard(now) != null;
     // Rule 8: a mark without a proof can only keep a server waiting that has no better source.
-    const isGuessing = this.role === "listening" || (this.role === "standby" && !this.leader?.isProved);
+    const knowsActive = this.leader?.isProved === true && this.leader.heard(now)?.role !== "standby";
+    const isGuessing = this.role === "listening" || (this.role === "standby" && !knowsActive);
     if (!isProved && (isHeard || !isGuessing)) return;
     if (mark.term !== null) this.#partner(gateway).onAnswer(sign);
     else if (!isHeard && gateway < this.name) this.#precededAt = now;
@@ -208,13 +211,16 @@ export class Election {
 
   /** Returns why no other server is active; null if one is, or may be. */
   #whyVacant(seen: Situation): ChangeCause | null {
-    const { now, reach, isMarkGone } = seen;
+    const { now, reach, isMarkGone, hasMark } = seen;
     const { leader } = this;
     const hasThirdClaim = this.#all.some((each) => each !== leader && each.claims(now));
     if (reach.accountsUp === 0 || hasThirdClaim) return null;
     // Rule 5.
     const hasAsked = this.#unansweredQuestions >= QUESTIONS;
     if (leader === null) return hasAsked || this.#hearsAllPartners(seen) ? this.cause : null;
+    // A third server may have taken over unheard. Its mark can be a copy, so it has to answer.
+    const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
+    if (!hasAsked && unheard.some(({ name }) => hasMark(name))) return null;
     const resignation = leader.carries ? null : leader.heard(now);
     if (resignation !== null) {
       const { role, cause } = resignation;

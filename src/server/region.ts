@@ -175,6 +175,7 @@ export class Region {
       partnerCount: others.reduce((sum, count) => sum + count, 0),
       isCarrying: this.hubs.answering.some(({ ready }) => ready),
       handOver: this.#handOver?.progress(now) ?? "running",
+      hasMark: (gateway) => this.hubs.shows(gateway),
       isMarkGone: (gateway) => this.hubs.isMarkGone(gateway),
     };
   }

@@ -37,14 +37,15 @@ export function violationsOf(trial: Trial, outcome: TrialOutcome): string[] {
 }
 
 function allowanceOf({ faults, periodMillis }: Trial, { hasShared }: TrialOutcome) {
+  const has = (...names: RegionFaultName[]): boolean => faults.some(({ name }) => names.includes(name));
+  const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
   // Each part of the cluster may get its own copy, and the routes deliver all that they hold when they heal.
-  const cuts = faults.filter(({ name }) => name === "routes cut" || name === "sites cut");
-  const heldMillis = cuts.reduce((sum, { millis }) => sum + millis + SHARED_DELAY_MILLIS, 0);
-  return {
-    // One message can fall into the moment in which two active servers find each other.
-    twiceMillis: heldMillis + periodMillis,
-    lateMillis: heldMillis + (hasShared ? SHARED_DELAY_MILLIS : 0),
-  };
+  if (has("routes cut", "sites cut")) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
+  // One message can fall into the moment in which two active servers find each other.
+  const twiceMillis = periodMillis;
+  // A frozen process cannot take back what its system sends when a cut heals.
+  if (has("freeze") && has("region cut", "no network")) return { twiceMillis, lateMillis: wholeMillis };
+  return { twiceMillis, lateMillis: hasShared ? SHARED_DELAY_MILLIS : 0 };
 }
 
 export function describeTrial({ seed, layout, faults }: Trial): string {
