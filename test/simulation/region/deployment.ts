@@ -26,8 +26,9 @@ export class RegionDeployment extends Deployment {
   changes = 0;
   /** Changes away from a server that no fault had touched. */
   falseChanges = 0;
-  /** A hand-over has let two servers carry at once. */
+  /** A hand-over or a race has let two servers carry at once. */
   hasShared = false;
+  #changedAt: Millis = 0;
   readonly #roles = new Map<DeployedServer, RegionRole>();
   readonly #harmedUntil = new Map<DeployedServer, Millis>();
 
@@ -48,6 +49,7 @@ export class RegionDeployment extends Deployment {
     super.start();
     this.settle();
     this.changes = this.falseChanges = 0;
+    this.hasShared = false;
     this.probes.worst.gapMillis = 0;
   }
 
@@ -106,8 +108,13 @@ export class RegionDeployment extends Deployment {
     );
     if (active === undefined || active === this.active) return;
     this.changes++;
+    // Two standbys that pause in turn can both fill one vacancy.
+    const { isBusy, east } = this.layout;
+    const isRace = isBusy && east > 2 && this.clock.now() - this.#changedAt <= PAUSE_MILLIS_MAX;
+    this.hasShared ||= isRace;
+    this.#changedAt = this.clock.now();
     // The end of a conflict is no new mistake.
-    if (active === server && this.clock.now() > (this.#harmedUntil.get(this.active) ?? 0)) {
+    if (active === server && !isRace && this.clock.now() > (this.#harmedUntil.get(this.active) ?? 0)) {
       this.falseChanges++;
       this.trace.add(`false change from ${this.active.host}`);
     }
