@@ -10,6 +10,7 @@ import type { MarkSign } from "../region/hub-marks.ts";
 import { RegionRecord } from "../region/record.ts";
 import { carries, type RegionEvent } from "../region/roles.ts";
 import type { PlannedCause, RegionRole, RegionStatus } from "../region/status.ts";
+import { DOUBT_MILLIS } from "../region/times.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
@@ -42,6 +43,7 @@ export class Region {
   /** The current hand-over, or the last one. */
   #handOver: HandOver | null = null;
   #wakesAt: Millis = NEVER;
+  #stoodDownAt: Millis = NEVER;
 
   constructor(
     private readonly core: Core,
@@ -119,10 +121,20 @@ export class Region {
     if (role === "active") this.#handOver?.carryAlone(now);
     if (carries(before) && !carries(role)) this.#standDown(event === "left");
     if (role === "standby" || role === "leaving") this.#closeOwnPeers();
-    // What a region has kept for us is older than what it has sent to another server meanwhile.
-    if (carries(before) !== carries(role))
-      for (const session of this.core.inbounds) if (session.awaySince !== NEVER) drop(session);
+    if (carries(before) !== carries(role)) this.#dropStaleInbounds(now);
     this.stepSoon();
+  }
+
+  /** What a region has kept for us is older than what it has sent to another server meanwhile. It keeps
+   *  messages for a stream that is away, and on a cut link, where it never read that we stood down. */
+  #dropStaleInbounds(now: Millis): void {
+    const isBack = carries(this.election.role);
+    const isAnswerDue = isBack && now - this.#stoodDownAt >= DOUBT_MILLIS;
+    if (!isBack) this.#stoodDownAt = now;
+    for (const session of [...this.core.inbounds]) {
+      if (session.awaySince !== NEVER || (isAnswerDue && !session.isSynced)) drop(session);
+      else if (!isBack && session.ready && !this.core.sidecar.isPartner(session.gateway)) session.sync();
+    }
   }
 
   /** Messages that still wait for a region would arrive behind those of the next server, so they are dropped
