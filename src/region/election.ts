@@ -46,7 +46,7 @@ export interface Situation {
   readonly handOver: "running" | "withdrawing" | "over" | "stuck";
   /** Whether the cluster has removed all marks of this server. */
   isMarkGone(name: string): boolean;
-  /** Whether it has a proved one. */
+  /** Whether it has one, proved or not: the key changes with a restart. */
   hasMark(name: string): boolean;
 }
 
@@ -218,7 +218,7 @@ export class Election {
     // Rule 5.
     const hasAsked = this.#unansweredQuestions >= QUESTIONS;
     if (leader === null) return hasAsked || this.#hearsAllPartners(seen) ? this.cause : null;
-    // A third server may have taken over unheard. Its mark can be a copy, so it has to answer.
+    // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
     const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
     if (!hasAsked && unheard.some(({ name }) => hasMark(name))) return null;
     const resignation = leader.carries ? null : leader.heard(now);

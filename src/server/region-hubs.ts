@@ -67,6 +67,11 @@ export class RegionHubs {
     return this.#all.some(({ marks }) => marks.shows(gateway));
   }
 
+  /** Unlike shows(), it also counts marks without a proof. */
+  hasMark(gateway: string): boolean {
+    return this.#all.some(({ marks }) => marks.claims.some((claim) => claim.gateway === gateway));
+  }
+
   /** A new connection that has no mark proves nothing: a hub may not list marks. */
   isMarkGone(gateway: string): boolean {
     return !this.shows(gateway) && this.#all.some(({ marks }) => marks.removed.has(gateway));

@@ -187,7 +187,7 @@ export class Region {
       partnerCount: others.reduce((sum, count) => sum + count, 0),
       isCarrying: this.hubs.answering.some(({ ready }) => ready),
       handOver: this.#handOver?.progress(now) ?? "running",
-      hasMark: (gateway) => this.hubs.shows(gateway),
+      hasMark: (gateway) => this.hubs.hasMark(gateway),
       isMarkGone: (gateway) => this.hubs.isMarkGone(gateway),
     };
   }
