@@ -1,6 +1,6 @@
 // Samples of a server's statistics for `isthmus top`, and the rates between two of them.
 
-import { duration, millisOf } from "../documents/format.ts";
+import { duration, many, millisOf } from "../documents/format.ts";
 import { LINK_STATES, type LinkSummary, linksOf } from "../documents/links.ts";
 import { byRegion, type RegionLink } from "../documents/regions.ts";
 import type { Accstatz, Client, Connz } from "../documents/shapes/clients.ts";
@@ -131,7 +131,7 @@ function accountLines(
     name: acc,
     kind: "account",
     state: "",
-    mode: `${conns} clients, ${leafnodes} leaf nodes`,
+    mode: `${many(conns, "client")}, ${many(leafnodes, "leaf node")}`,
     inMsgs: received.msgs,
     inBytes: received.bytes,
     outMsgs: sent.msgs,

@@ -527,6 +527,6 @@ test("request_isolation gives a warning to any server with gateways", () => {
 test("gateway.pair is refused with what to do instead", () => {
   expect(findings("gateway: {name: a, host: localhost, pair: east}")).toEqual([
     "isthmus.yaml:1:37 gateway.pair: no longer supported: accounts spread over a pair; remove this key, " +
-      "the servers beside a cluster find each other without it",
+      "and rename the servers as in docs/guide/high-availability.md#from-03",
   ]);
 });

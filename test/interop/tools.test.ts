@@ -124,7 +124,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
       expect(code).toBe(0);
       expect(out).toMatch(/^isthmus \d+\.\d+\.\d+ +ISTHMUS1 +up /);
       expect(out).toMatch(/^EAST +gateway +connected +.*Interest-Only .*\d/m);
-      expect(out).toMatch(/^EU +\d+ clients, 0 leaf nodes/m);
+      expect(out).toMatch(/^EU +\d+ clients?, 0 leaf nodes/m);
       const picture = JSON.parse((await isthmus("top", "--once", "--json", "--url", url)).out);
       const link = picture.links.find(({ name }: { name: string }) => name === "EAST");
       expect(link.rate.outMsgs).toBeGreaterThan(500);

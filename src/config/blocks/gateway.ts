@@ -101,7 +101,7 @@ export const GATEWAY = block(
     write_timeout: SLOW_WRITES,
     pair: {
       what: "accounts spread over a pair",
-      advice: "remove this key, the servers beside a cluster find each other without it",
+      advice: "remove this key, and rename the servers as in docs/guide/high-availability.md#from-03",
       isRemoved: true,
     },
   },

@@ -73,7 +73,10 @@ function loginRefusal(
   const hosts = (knownHosts && configuredFor(knownHosts, asked.gateway)) ?? [];
   const named = certificate?.hosts ?? [];
   if (knownHosts !== null && !named.some((name) => hosts.some((host) => covers(name, host)))) {
-    const fault = `its certificate is for ${listed(named)}, but its URLs in gateways have ${listed(hosts)}`;
+    const fault =
+      hosts.length === 0
+        ? "gateway.gateways has no URL for it"
+        : `its certificate is for ${listed(named)}, but its URLs in gateways have ${listed(hosts)}`;
     return denied(`${fault} (verify_cert_and_check_known_urls)`);
   }
   const { user, password } = configuredFor(logins, asked.gateway) ?? options;

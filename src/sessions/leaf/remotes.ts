@@ -120,7 +120,8 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
     remote.history.pushOver({ at: now, what: "standby", why });
     const { name: peer, options } = remote;
     const fields = { kind: "leaf", peer, account: options.account, reason: remote.reason } as const;
-    this.log.info(`Leafnode remote "${peer}" is a standby${why === "" ? "" : `: ${why}`}`, fields);
+    const text = `Connected to hub "${peer}" as a standby for account "${options.account}"`;
+    this.log.info(why === "" ? text : `${text}: ${why}`, fields);
   }
 
   /** Makes the cluster close the connection of another server, in the account of the remote. */
