@@ -76,7 +76,7 @@ describeInBrowser("the page", () => {
     await page.keyboard.press("Enter");
     expect(await page.evaluate("document.activeElement.id")).toBe("content");
     await page.keyboard.press("Tab");
-    expect(await focused(page)).toContain("Gateway");
+    expect(await focused(page)).toContain("Region");
     await page.keyboard.press("Enter");
     await page.locator(".link-head").getByText("EAST").waitFor();
     await page.getByRole("tab", { name: "Links" }).focus();
