@@ -109,7 +109,10 @@ describe("Isthmus", () => {
     expect(await run("reload")).toEqual([0, "nothing changed\n"]);
     await server.rewrite((settings) => ({ ...settings, max_payload: 2048 }));
     expect(await run("reload")).toEqual([0, "changed max_payload: this applies at once\n"]);
-    expect(await run("yield")).toEqual([1, "isthmus yield: there is no standby in any account\n"]);
+    expect(await run("yield")).toEqual([
+      1,
+      'isthmus yield: there is no standby: gateway.name does not have the form "region/server"\n',
+    ]);
     expect(await run("yield", "APP")).toEqual([
       1,
       'isthmus yield: unexpected argument "APP"; a server yields all accounts together; write isthmus yield\n',
