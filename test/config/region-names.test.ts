@@ -11,6 +11,10 @@ const read = (text: string) => readConfiguration(text, { file: "f", environment:
 test.each([
   ["gateway: {name: east/1}", "gateway.name: a name with a slash needs leafnodes.remotes"],
   ["gateway: {name: east/1}\ncluster: {port: 6222}", "gateway.name: a name with a slash cannot be combined"],
+  [
+    "gateway: {name: east/1}\nleafnodes: {remotes: [{url: nats://a}, {url: nats://b, hub: true}]}",
+    "gateway.name: a name with a slash cannot be combined with hub: true",
+  ],
   ...["east/", "/1", "east/1/2", "eu.east/1"].map((name) => [
     `gateway: {name: ${name}}${BESIDE}`,
     "gateway.name: expected region/server",

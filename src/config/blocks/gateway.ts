@@ -138,6 +138,11 @@ function checkServerName({ cluster, leafnodes }: Settings, { name }: GatewaySett
   else if (cluster !== undefined) refuse(`a name with a slash cannot be combined with cluster: ${shared}`);
   else if ((leafnodes?.remotes ?? []).length === 0)
     refuse(`a name with a slash needs leafnodes.remotes. Without them, use cluster: ${shared}`);
+  else if (leafnodes?.remotes?.some(({ hub, disabled }) => hub && !disabled))
+    refuse(
+      "a name with a slash cannot be combined with hub: true in leafnodes.remotes, because a standby would " +
+        "carry there too; remove hub, or let that server connect to this one",
+    );
 }
 
 function checkAuthorization(gateway: GatewaySettings, places: Places): void {
