@@ -98,6 +98,9 @@ export class HubMarks {
   add(subject: string, now: Millis): MarkSign | null {
     const mark = readMark(subject);
     if (mark === null || mark.cluster === this.seat.cluster) return null;
+    // A hub can have any number of servers that share no region. Their answers would displace each other's
+    // claims, and each would cause the next question.
+    if (!mark.regions.some((region) => this.regions.includes(region))) return null;
     const gateway = gatewayOf(mark.cluster);
     const sign = { gateway, mark, isProved: this.#proves(gateway, subject), at: now };
     if (mark.term === null) {

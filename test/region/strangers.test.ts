@@ -58,6 +58,15 @@ test("a server that starts waits for version 0.3, and a copy of its mark does no
   expect(new Scene("shop", [OLD_MARK.replace("ISTHMUS.", "ISTHMUS.x")]).hub.session.ready).toBeTrue();
 });
 
+test("servers that share no region neither ask nor answer each other, however many they are", () => {
+  const { hub } = new Scene("shop").forget();
+  for (let i = 0; i < 40; i++) {
+    const other = { cluster: `shop-${i}(y)`, regions: [`region${i}`] };
+    hub.send(`LS+ ${markOf({ ...other, term: null })}`, `LS+ ${markOf(other)}`);
+  }
+  expect(hub.received()).toHaveLength(0);
+});
+
 test("a mark keeps any name, and its proof covers all of it", () => {
   for (const name of ["", "-", "a.b *>%2e", "Zürich"])
     expect(readMark(markOf({ name }))).toEqual({ ...MARK, name });
