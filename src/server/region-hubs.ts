@@ -182,7 +182,11 @@ export class RegionHubs {
     const goesFirst = ({ hasAnswered, isProved, gateway }: Claim): boolean =>
       hasAnswered && !isProved && this.election.name < gateway;
     const isDue = now - hub.rivalSince >= DOUBT_MILLIS || rivals.some(goesFirst);
-    if (isDue && this.sidecar.mayFenceAgain(hub.session, now)) this.#fence(hub, rivals, rivals, now);
+    if (!isDue || !this.sidecar.mayFenceAgain(hub.session, now)) return;
+    // Clients can invent marks without end, so the author of a mark without a proof must answer first.
+    const credible = rivals.filter(isCredible);
+    if (credible.length > 0) this.#fence(hub, credible, credible, now);
+    else if (now - hub.marks.askedAt >= DOUBT_MILLIS) hub.marks.ask(now);
   }
 
   #fence({ session }: WatchedHub, rivals: readonly Claim[], targets: readonly FenceTarget[], now: Millis) {

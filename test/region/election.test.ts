@@ -204,6 +204,13 @@ describe("the active server", () => {
     expect([...scene.server.core.sidecar.sessions][0]!.marks!.claims).toHaveLength(32);
   });
 
+  test("does not log in with the names in marks that never answer", () => {
+    const scene = Scene.active();
+    for (let i = 0; i < 20; i++) scene.hub.send(`LS+ ${markOf({ cluster: `A/x${i}(y)` }, "guess")}`);
+    expect(scene.pass(3_000).logins()).toEqual([]);
+    expect(scene.forget().pass(3_000).hub.received().length).toBeLessThanOrEqual(6);
+  });
+
   test("rule 9: stays if only its standby has configured a region or an account", () => {
     const scene = Scene.active();
     scene.says = { reaches: ["B", "C"], accountsUp: 2 };
