@@ -19,6 +19,8 @@ export interface Claim {
   /** Two for a moment, while an answer replaces the mark. */
   readonly subjects: Set<string>;
   hasAnswered: boolean;
+  /** Number of our questions since its last answer. */
+  unanswered: number;
   isProved: boolean;
   /** Another fence would not help: if the mark stays, a client of the cluster holds it. */
   isFenced: boolean;
@@ -87,6 +89,7 @@ export class HubMarks {
   ask(now: Millis): void {
     const nonce = base62(this.context.random, NONCE_CHARACTERS);
     this.askedAt = now;
+    for (const claim of this.#claims.values()) claim.unanswered++;
     this.#questions.set(nonce, now);
     if (this.#questions.size > OPEN_QUESTIONS) this.#questions.delete(this.#questions.keys().next().value!);
     const subject = this.#subject(null, nonce, "");
@@ -119,6 +122,7 @@ export class HubMarks {
     claim.isProved ||= sign.isProved;
     if (at === undefined) return null;
     claim.hasAnswered = true;
+    claim.unanswered = 0;
     claim.isFenced = false;
     return { ...sign, at };
   }
@@ -151,7 +155,15 @@ export class HubMarks {
       this.#claims.delete(idOf((claims.find((claim) => !isCredible(claim)) ?? claims[0]!).mark));
     }
     const subjects = new Set<string>();
-    const claim = { gateway, mark, subjects, hasAnswered: false, isProved: false, isFenced: false };
+    const claim = {
+      gateway,
+      mark,
+      subjects,
+      hasAnswered: false,
+      unanswered: 0,
+      isProved: false,
+      isFenced: false,
+    };
     this.#claims.set(idOf(mark), claim);
     return claim;
   }

@@ -2,7 +2,7 @@
 // region with it, but is not its partner. That is a mistake in the names, or version 0.3 during an upgrade.
 //
 // Strangers have no key of each other, so a mark counts only if it answers a question, which clients of the
-// cluster do not see. A new connection waits while such a mark is there. Of two that carry, one fences the
+// cluster do not see. A new connection waits while its author answers. Of two that carry, one fences the
 // other, whose next connection then waits.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -10,7 +10,7 @@ import { MARKS_MAX } from "../lib/limits.ts";
 import { namesServer, regionOf } from "../lib/region-name.ts";
 import type { Claim } from "../region/hub-marks.ts";
 import { authorOfOldMark } from "../region/old-mark.ts";
-import { BEAT_MILLIS, DOUBT_MILLIS } from "../region/times.ts";
+import { BEAT_MILLIS, DOUBT_MILLIS, PATIENCE_MILLIS } from "../region/times.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
 import type { Sidecar } from "./sidecar.ts";
@@ -96,7 +96,9 @@ export class Strangers {
   #wait(session: HubSession, waiting: Waiting, now: Millis): void {
     const claims = this.#claimsAt(session);
     const [old] = waiting.oldMarks.values();
-    const stranger = old ?? claims.find(({ hasAnswered }) => hasAnswered)?.gateway;
+    const rival = claims.find(isRival);
+    if (rival !== undefined) this.#watch(session, rival, now);
+    const stranger = old ?? rival?.gateway;
     if (stranger !== undefined) {
       if (stranger !== waiting.stranger) this.#report(session, waiting, stranger, now);
       waiting.strangerAt = now;
@@ -112,9 +114,18 @@ export class Strangers {
     this.sidecar.cleared(session, now);
   }
 
+  /** A mark stays when its author freezes, or when a client has copied it. So the author must go on
+   *  answering. */
+  #watch(session: HubSession, rival: Claim, now: Millis): void {
+    if (now - session.marks!.askedAt < DOUBT_MILLIS) return;
+    const isSilent = rival.unanswered * DOUBT_MILLIS >= PATIENCE_MILLIS;
+    if (isSilent && this.sidecar.mayFenceAgain(session, now)) this.sidecar.fence(session, [rival], now);
+    session.marks!.ask(now);
+  }
+
   /** The server with the smaller name fences first, so that they do not both reconnect. */
   #contest(session: HubSession, now: Millis): void {
-    const rival = this.#claimsAt(session).find(({ hasAnswered, isFenced }) => hasAnswered && !isFenced);
+    const rival = this.#claimsAt(session).find(isRival);
     if (rival === undefined) return void this.#contested.delete(session);
     const since = this.#contested.get(session) ?? now;
     this.#contested.set(session, since);
@@ -155,6 +166,10 @@ export class Strangers {
   get #name(): string {
     return this.core.options.gateway!.identity.gateway;
   }
+}
+
+function isRival({ hasAnswered, isFenced }: Claim): boolean {
+  return hasAnswered && !isFenced;
 }
 
 /** Guesses the region in a name like `east/1`, `east-1` or `east-gw-1`. */

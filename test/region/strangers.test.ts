@@ -67,6 +67,17 @@ test("servers that share no region neither ask nor answer each other, however ma
   expect(hub.received()).toHaveLength(0);
 });
 
+test("a stranger that stops answering is fenced, and its mark does not count after that", () => {
+  const cluster = "shop(y)";
+  const scene = new Scene("shop", [markOf({ cluster })]);
+  scene.answers = (answers) => markOf({ cluster, answers });
+  scene.pass(1_500).server.now += 10_000;
+  expect(scene.pass(5_000).logins()).toEqual([]);
+  scene.answers = null;
+  expect([scene.pass(4_000).hub.session.ready, scene.logins()]).toEqual([false, [`two ${cluster}`]]);
+  expect([scene.pass(600).hub.session.ready, scene.pass(3_000).logins()]).toEqual([true, []]);
+});
+
 test("a mark keeps any name, and its proof covers all of it", () => {
   for (const name of ["", "-", "a.b *>%2e", "Zürich"])
     expect(readMark(markOf({ name }))).toEqual({ ...MARK, name });
