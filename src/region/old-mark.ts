@@ -8,15 +8,23 @@ export const OLD_MARK_PREFIX = "$LDS.ISTHMUS.";
 /** Tokens behind the prefix in the mark of an active server. Pulses and standbys have one more. */
 const TOKENS = 8;
 
-/** Returns the gateway name of the active server that made the mark; null for any other subject. `secret`:
- *  the seed, password or token of our login at the hub, with which 0.3 proved marks. Without one, any
- *  client can make them. */
-export function authorOfOldMark(subject: string, secret: string | null): string | null {
+/** An active server of 0.3 shows one for each server of the regions that it reaches. */
+export interface OldMark {
+  /** The gateway name of its author. */
+  readonly gateway: string;
+  isFor(serverId: string): boolean;
+}
+
+/** Returns null if the subject is not the mark of an active server. `secret`: the seed, password or token of
+ *  our login at the hub, with which 0.3 proved marks. Without one, any client can make them. */
+export function readOldMark(subject: string, secret: string | null): OldMark | null {
   const tokens = subject.slice(OLD_MARK_PREFIX.length).split(".");
   if (tokens.length !== TOKENS) return null;
   const [server = "", proof, ...rest] = tokens;
   const said = rest.map((token) => Buffer.from(token, "base64url").toString());
-  if (secret !== null && proof !== digest(digest("isthmus mark", secret), server, ...said, "")) return null;
+  const key = secret === null ? null : digest("isthmus mark", secret);
+  if (key !== null && proof !== digest(key, server, ...said, "")) return null;
   const [_name, _hub, cluster = ""] = said;
-  return /^\P{C}+$/u.test(cluster) ? gatewayOf(cluster) : null;
+  const isFor = (id: string): boolean => server === (key === null ? digest(id) : digest(key, id));
+  return /^\P{C}+$/u.test(cluster) ? { gateway: gatewayOf(cluster), isFor } : null;
 }

@@ -7,9 +7,9 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { MARKS_MAX } from "../lib/limits.ts";
-import { namesServer, regionOf } from "../lib/region-name.ts";
+import { isOwnRegion, namesServer, regionOf } from "../lib/region-name.ts";
 import type { Claim } from "../region/hub-marks.ts";
-import { authorOfOldMark } from "../region/old-mark.ts";
+import { type OldMark, readOldMark } from "../region/old-mark.ts";
 import { BEAT_MILLIS, DOUBT_MILLIS, PATIENCE_MILLIS } from "../region/times.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
@@ -25,8 +25,8 @@ const REVIEW_MILLIS: Millis = 50;
 
 /** A new connection, until it is cleared. */
 interface Waiting {
-  /** Gateway names by the subjects of marks of version 0.3. */
-  readonly oldMarks: Map<string, string>;
+  /** Marks of version 0.3, by subject. */
+  readonly oldMarks: Map<string, OldMark>;
   /** The stranger's gateway name, and when it was last there; "" before there is one. */
   stranger: string;
   strangerAt: Millis;
@@ -72,8 +72,8 @@ export class Strangers {
     if (!isThere) return void oldMarks.delete(subject);
     const { options, url } = session;
     const secret = options.credentials?.seed ?? options.nkeySeed ?? url.password ?? url.user;
-    const author = authorOfOldMark(subject, secret);
-    if (author !== null && oldMarks.size < MARKS_MAX) oldMarks.set(subject, author);
+    const mark = readOldMark(subject, secret);
+    if (mark !== null && oldMarks.size < MARKS_MAX) oldMarks.set(subject, mark);
   }
 
   get deadline(): Millis {
@@ -95,7 +95,7 @@ export class Strangers {
 
   #wait(session: HubSession, waiting: Waiting, now: Millis): void {
     const claims = this.#claimsAt(session);
-    const [old] = waiting.oldMarks.values();
+    const old = this.#oldStranger([...waiting.oldMarks.values()]);
     const rival = claims.find(isRival);
     if (rival !== undefined) this.#watch(session, rival, now);
     const stranger = old ?? rival?.gateway;
@@ -112,6 +112,19 @@ export class Strangers {
     this.#waiting.delete(session);
     this.#upgraded.add(session.account);
     this.sidecar.cleared(session, now);
+  }
+
+  /** Returns the name of a server of 0.3 that may share a region with this one. Its marks name servers by id,
+   *  so all of them count until we are connected to each gateway of the other regions. */
+  #oldStranger(marks: readonly OldMark[]): string | undefined {
+    if (marks.length === 0) return undefined;
+    const { remotes, outbounds } = this.core.gateways!;
+    const others = [...remotes.all.values()].filter(({ name }) => !isOwnRegion(this.#name, name));
+    const knowsAll = others.length > 0 && others.every(({ session }) => session?.ready === true);
+    if (!knowsAll || marks.length >= MARKS_MAX) return marks[0]!.gateway;
+    const isRelated = ({ gateway, isFor }: OldMark): boolean =>
+      gateway === this.#name || outbounds.some((each) => each.gateway === gateway || isFor(each.serverId));
+    return marks.find(isRelated)?.gateway;
   }
 
   /** A mark stays when its author freezes, or when a client has copied it. So the author must go on
@@ -141,7 +154,7 @@ export class Strangers {
 
   #report(session: HubSession, waiting: Waiting, stranger: string, now: Millis): void {
     const own = this.#name;
-    const isOld = waiting.oldMarks.size > 0;
+    const isOld = waiting.oldMarks.values().some(({ gateway }) => gateway === stranger);
     const who = stranger === own ? `Another server named "${own}"` : `"${stranger}"`;
     const fact = `${who}${isOld ? " of version 0.3" : ""} carries the messages of this cluster`;
     // The servers of a cluster share their name, and reach the hub through the one that carries.

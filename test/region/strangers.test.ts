@@ -4,9 +4,11 @@ import { expect, test } from "bun:test";
 import { isProved, readMark } from "../../src/region/mark.ts";
 import { MARK, markOf, Scene } from "./scene.ts";
 
-/** Written by version 0.3, with the password of the scene. */
+/** Written by version 0.3, with the password of the scene, for the servers of the regions B and C. */
 const OLD_MARK =
   "$LDS.ISTHMUS.rVLVSs5ZUYlpCuyEvpQrSjGjaBtKpjcOW1VL0XKB040.JXVTk-kuVmfBwRCzTNjxEOch9Kck8cvrgQB-S5g58zY.Z3ctMQ.TmVhc3Q.Z3ctMQ.-.-.-";
+const OLD_MARK_OF_C =
+  "$LDS.ISTHMUS.Vk5x-yvEmILntu-9ThLhGy7SdzUxdba4mxXJw4utvVc.AcHLYfUsXUvfqGsobEtmExwsfkDXfITvCf2lbIJ-Pws.Z3ctMQ.TmVhc3Q.Z3ctMQ.-.-.-";
 
 test.each([
   ["east-gw-2", "east-gw-1", "east"],
@@ -76,6 +78,16 @@ test("a stranger that stops answering is fenced, and its mark does not count aft
   scene.answers = null;
   expect([scene.pass(4_000).hub.session.ready, scene.logins()]).toEqual([false, [`two ${cluster}`]]);
   expect([scene.pass(600).hub.session.ready, scene.pass(3_000).logins()]).toEqual([true, []]);
+});
+
+test("a server waits for version 0.3 only until it knows that they share no region", () => {
+  const [related, unrelated] = [new Scene("shop", [OLD_MARK]), new Scene("shop", [OLD_MARK_OF_C])];
+  for (const scene of [related, unrelated]) {
+    expect(scene.pass(1_000).hub.session.ready).toBeFalse();
+    scene.server.outbound("A/2");
+    scene.pass(1_000);
+  }
+  expect([related.hub.session.ready, unrelated.hub.session.ready]).toEqual([false, true]);
 });
 
 test("a mark keeps any name, and its proof covers all of it", () => {
