@@ -76,6 +76,8 @@ export class Election {
   #precededAt = LONG_AGO;
   /** The last step at which this server carried. */
   #carriedAt = LONG_AGO;
+  /** Beats arrive from as many partners as the configuration lists. */
+  #isComplete = false;
   #planned: PlannedCause | null = null;
 
   /** `name`: the gateway name of this server. */
@@ -96,7 +98,7 @@ export class Election {
   onSign(sign: MarkSign, now: Millis): void {
     const { gateway, mark, isProved } = sign;
     this.#signAt = now;
-    const isHeard = this.partners.get(gateway)?.heard(now) != null;
+    const isHeard = this.#isComplete || this.partners.get(gateway)?.heard(now) != null;
     // Rule 8: a mark without a proof can only keep a server waiting that has no better source.
     const knowsActive = this.leader?.isProved === true && this.leader.heard(now)?.role !== "standby";
     const isGuessing = this.role === "listening" || (this.role === "standby" && !knowsActive);
@@ -189,6 +191,8 @@ export class Election {
   #observe(seen: Situation): void {
     const { now, reach } = seen;
     const awake = this.awakeMillis(now);
+    const heard = this.#all.filter((each) => each.heard(now) !== null);
+    this.#isComplete = seen.partnerCount > 0 && heard.length >= seen.partnerCount;
     if (this.role === "standby") this.leader = this.#claimant(now) ?? this.leader;
     const { leader, replaced } = this;
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.spokeAt ?? LONG_AGO));

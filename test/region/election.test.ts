@@ -25,6 +25,12 @@ describe("a server that starts", () => {
     expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["listening", "active"]);
   });
 
+  test("stops waiting for an invented server when it hears all configured ones", () => {
+    const scene = new Scene();
+    scene.answers = (answers) => markOf({ cluster: "A/9(y)", answers }, "guess");
+    expect([scene.pass(400).role, scene.meet({}).pass(3_000).role]).toEqual(["standby", "active"]);
+  });
+
   test("stands by for a server that it finds only at the cluster, and warns", () => {
     const scene = new Scene();
     scene.answers = (answers) => markOf({ answers });
