@@ -34,7 +34,11 @@ export const OTHER_KEYS: UnsupportedKeys = {
   max_closed_clients: ignored("/connz keeps a fixed number of closed connections"),
   disable_sublist_cache: CACHE,
   no_sublist_cache: CACHE,
-  no_fast_producer_stall: ignored("a slow subscriber never stalls a publisher", true),
+  no_fast_producer_stall: ignored(
+    "a publisher never waits for a subscriber to read, only for Isthmus " +
+      "to compress or write its messages, up to 40 ms after each read",
+    true,
+  ),
   prof_port: PROFILER,
   prof_block_rate: PROFILER,
   ocsp_cache: ignored("Isthmus does not use OCSP", false),
