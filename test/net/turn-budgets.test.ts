@@ -3,12 +3,13 @@
 
 import { expect, spyOn, test } from "bun:test";
 import { constants, inflateRawSync } from "node:zlib";
+import { DirectSocketReader } from "../../src/net/linux/direct-socket-reader.ts";
 import { acknowledgeFrame, Frame } from "../../src/net/stream/frame.ts";
 import { AcceptedWebSocket } from "../../src/net/websocket/transport.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
-import { connectOf } from "../support/test-server.ts";
-import { DrivenServer, type MemorySocket } from "./driven-server.ts";
+import { complete, connectOf, start } from "../support/test-server.ts";
+import { DrivenServer, MemorySocket } from "./driven-server.ts";
 
 const PAYLOAD = "0123456789".repeat(100_000);
 const PUBLISH = `PUB big ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`;
@@ -193,4 +194,42 @@ test.each(["", "workers "])("no fast path is prepared for too many subscriptions
   using prefixes = spyOn(Buffer, "concat");
   publisher.send("PUB a 0\r\n\r\n".repeat(10));
   expect(prefixes.mock.calls.length).toBeLessThan(10);
+});
+
+test("the interest of a gateway shares the input time of a turn, also where it is read in batches", () => {
+  const hub = new SlowServer();
+  const region = hub.server.outbound("B");
+  region.send(start("B", "ACC"), "RS+ ACC first", complete("B", "ACC"));
+  const socket = new MemorySocket(hub.driver, region.session);
+  // Each further start walks through the subjects of the account.
+  const { store } = hub.server.core;
+  const cursor = store.cursor.bind(store);
+  const walks = spyOn(store, "cursor").mockImplementation((account) => {
+    hub.server.now++;
+    return cursor(account);
+  });
+  const lines = `${start("B", "ACC")}\r\nRS+ ACC a\r\n`.repeat(40);
+  expect(hub.longestTurn(() => socket.send(lines, "PING\r\n"))).toBe(10);
+  expect([walks.mock.calls.length, socket.take()]).toEqual([40, "PONG\r\n"]);
+});
+
+test("a gateway that is read directly gets later turns for the rest of its lines", () => {
+  const hub = new SlowServer();
+  const socket = hub.slowLines(new MemorySocket(hub.driver, hub.server.outbound("B").session));
+  const { arena } = hub.server.core;
+  const reads = [`${"RS+ ACC a q 1\r\n".repeat(30)}PING\r\n`];
+  const reader = new DirectSocketReader(arena, hub.driver.clock, () => ({
+    add: () => true,
+    remove() {},
+    close() {},
+    wait: () => reads.length,
+    ready: () => socket.link.fd,
+    read: () => Buffer.from(reads.pop()!).copy(arena.bytes),
+  }));
+  hub.driver.directReader = reader;
+  socket.link.fd = 3;
+  reader.add(socket.link);
+  reader.read(hub.driver);
+  hub.settle();
+  expect(socket.take()).toBe("PONG\r\n");
 });

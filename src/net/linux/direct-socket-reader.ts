@@ -124,8 +124,7 @@ export class DirectSocketReader {
         if (link === undefined) isBunReady = true;
         else if (link.isLowPriority) this.#lowPriority.push(link);
         else {
-          kept += this.#readLink(link, epoll, most);
-          if (link.hasDeferredInput) turns.deferRead(link);
+          kept += this.#readLink(link, turns, most);
           turns.flushLarge();
         }
       }
@@ -134,7 +133,7 @@ export class DirectSocketReader {
         const isFlood = kept - before >= BUSY_BYTES;
         // Flush first, so that no message waits for low-priority input.
         if (kept > 0) hasMore = turns.turn();
-        kept = this.#readLowPriority(epoll, isFlood);
+        kept = this.#readLowPriority(turns, isFlood);
       }
       this.#receivedAt = this.clock.now();
       const isOver = isBunReady || this.#receivedAt > until;
@@ -166,25 +165,26 @@ export class DirectSocketReader {
 
   /** Reads a piece of each low-priority link. While other links send now and then, the piece is small,
    *  because their next message waits for it. Under constant load that delay does not matter. */
-  #readLowPriority(epoll: SocketPoll, isFlood: boolean): number {
+  #readLowPriority(turns: TurnHost, isFlood: boolean): number {
     const isTalk = !isFlood && this.clock.now() - this.#otherInputAt < CONVERSATION_MILLIS;
     this.#pieceBytes = isTalk ? FIRST_PIECE_BYTES : Math.min(this.#pieceBytes * 2, PIECE_BYTES);
     let bytes = 0;
-    for (const link of this.#lowPriority) bytes += this.#readLink(link, epoll, this.#pieceBytes);
+    for (const link of this.#lowPriority) bytes += this.#readLink(link, turns, this.#pieceBytes);
     this.#lowPriority.length = 0;
     return bytes;
   }
 
-  #readLink(link: Link, epoll: SocketPoll, most: number): number {
+  #readLink(link: Link, turns: TurnHost, most: number): number {
     const at = link.room;
     const wanted = Math.min(most, this.arena.inputBytes - at);
-    const count = at < 0 ? 0 : epoll.read(link.fd, this.#base + at, wanted);
+    const count = at < 0 ? 0 : this.#epoll!.read(link.fd, this.#base + at, wanted);
     if (count > 0) {
       this.bytes += count;
       link.arrived(count);
     }
     // Bun detects and reports the end of a stream and errors, and it reads TLS.
     if (count <= 0 || link.room < 0) this.remove(link);
+    if (link.hasDeferredInput) turns.deferRead(link);
     return Math.max(0, count);
   }
 

@@ -59,7 +59,7 @@ export abstract class ProtocolSession extends Session {
   protected readLines(now: Millis): void {
     const { reader } = this;
     this.#tryFastPath(now);
-    while (this.#readsNext()) {
+    while (this.readsNext()) {
       const op = reader.next();
       if (op === Op.Starved) return this.enforcePendingMax();
       if (this.isTraced) this.trace(op, this.core.frame);
@@ -68,8 +68,13 @@ export abstract class ProtocolSession extends Session {
         this.onMessage(now);
         this.#tryFastPath(now);
       }
-      if (this.linesLeft !== Infinity && this.isOutOfTime()) this.linesLeft = 0;
+      this.stopIfOutOfTime();
     }
+  }
+
+  /** Call it after each line. */
+  protected stopIfOutOfTime(): void {
+    if (this.linesLeft !== Infinity && this.isOutOfTime()) this.linesLeft = 0;
   }
 
   /** @hot Tries to forward the next messages by the fast path. */
@@ -83,7 +88,7 @@ export abstract class ProtocolSession extends Session {
 
   /** Reports whether the next line is read now. If there were enough, puts the rest of the input in `unread`.
    *  What came in clear must be read before TLS starts. */
-  #readsNext(): boolean {
+  protected readsNext(): boolean {
     if (!this.reads) return false;
     if (this.linesLeft-- > 0 || this.wantsTls) return true;
     const left = this.reader.take();

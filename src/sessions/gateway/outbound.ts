@@ -115,7 +115,7 @@ export class GatewayOutbound extends ProtocolSession {
 
   /** Its own loop, because compiled code reads as much interest as it can before each line. */
   protected override readLines(now: Millis): void {
-    while (this.reads) {
+    while (this.readsNext()) {
       if (this.confirmed && !this.isTraced) {
         this.#interest.readBatch(this.reader, now);
         if (this.closing !== null) break;
@@ -126,6 +126,7 @@ export class GatewayOutbound extends ProtocolSession {
       if (!this.confirmed && op !== Op.Err) this.#handshake.on("Answered", now);
       if ((op === Op.Subscribe || op === Op.Unsubscribe) && this.ready) this.#line(op === Op.Subscribe);
       else this.onLine(op, now);
+      this.stopIfOutOfTime();
     }
     this.#logSwitches(now);
     if (this.closing === null) this.enforcePendingMax();

@@ -70,6 +70,9 @@ export class RemoteInterest {
         if (command === 1) state = this.#select(account);
         else state = command === 2 ? this.#begin(account, now) : this.command(account, command, now);
         if (this.session.closing !== null) return;
+        // A repeated start walks through all subjects of the account.
+        if (command === 2 && state !== null && this.session.isOutOfTime())
+          return reader.passed(reader.from + batchReader.consumed);
       }
       reader.passed(reader.from + batchReader.consumed);
     } while (batchReader.consumed > 0 && reader.near > 0);
