@@ -61,3 +61,9 @@ export function copyBytes(
   }
   return at + length;
 }
+
+/** Frees the whole buffer behind `bytes` now; every view of it becomes empty. Left to the garbage collector,
+ *  the dead buffers of a backlog take twice as much memory as the live ones. */
+export function freeBytes(bytes: Uint8Array): void {
+  (bytes.buffer as ArrayBuffer).transfer(0);
+}

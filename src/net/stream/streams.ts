@@ -19,8 +19,8 @@ type Dialing = Extract<StreamRequest, { side: "dialer" }>;
  *  of a region. */
 const AWAY_COUNT_MAX = 1_000;
 /** Maximum bytes that they hold together. The largest does not count, so that a single one can use all that
- *  the configuration allows it. */
-const AWAY_BYTES_MAX = 256 * 1024 * 1024;
+ *  the configuration allows it. Checked at each tick. */
+const AWAY_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Maximum number of streams of leaf nodes. A hub stops offering them at half as many, but any number of
  *  connections may have the offer by then. A refused leaf node dials again and gets a plain connection. */

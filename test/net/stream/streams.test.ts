@@ -1,7 +1,8 @@
 // What all streams of a server may take together.
 
 import { heapStats } from "bun:jsc";
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import * as bytes from "../../../src/lib/bytes.ts";
 import { Frame } from "../../../src/net/stream/frame.ts";
 import { Count } from "../../../src/sessions/common/counters.ts";
 import type { StreamCompression } from "../../../src/sessions/common/stream.ts";
@@ -47,11 +48,11 @@ test("leaf nodes that all got the offer before one logged in begin no more than 
   expect(again.take()).toMatch(/^INFO (?!.*isthmus_stream)/);
 });
 
-test("streams that are away hold 256 MiB beside the largest, and the login with most bytes loses its own", () => {
+test("streams that are away hold 128 MiB beside the largest, and the login with most bytes loses its own", () => {
   const hub = hubWith("off");
   const otherLogin = { user: "a", pass: "a" };
   const other = hub.stream("LS+ big\r\n", otherLogin);
-  const many = Array.from({ length: 30 }, () => hub.stream("LS+ big\r\n"));
+  const many = Array.from({ length: 17 }, () => hub.stream("LS+ big\r\n"));
   for (const leaf of [other, ...many]) leaf.cut();
   const message = `PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`;
   hub.client(message.repeat(11), otherLogin);
@@ -76,4 +77,14 @@ test("a stream that is given up releases its messages, although cached receivers
   hub.driver.streams.tick(hub.server.now + 30_000);
   expect(before - heldBytes()).toBeGreaterThan(35_000_000);
   expect(leafs.every(({ session }) => session.ended)).toBe(true);
+});
+
+test("the copies of waiting messages are freed without a garbage collection", () => {
+  const hub = hubWith("off");
+  hub.stream("LS+ big\r\n").cut();
+  hub.client(`PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(3));
+  using copy = spyOn(bytes, "copyBytes");
+  hub.driver.streams.tick(hub.server.now + 30_000);
+  const large = copy.mock.calls.filter(([, from, to]) => to - from > 1_000_000);
+  expect(large.flatMap(([source, , , target]) => [source.length, target.length])).toEqual([0, 0, 0, 0, 0, 0]);
 });

@@ -312,6 +312,7 @@ export class LaneQueue {
         const loss = this.losses.of(options.name, sender.account, "closed");
         this.losses.add(loss, messages.count, messages.bytes);
         this.counters[Count.Dropped]! += messages.count;
+        messages.dropAll();
       }
     }
     // Cached receivers may refer to the session for long, so nothing here may refer to the messages.

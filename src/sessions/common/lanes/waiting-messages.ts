@@ -1,6 +1,6 @@
 // Messages that wait for a slow link, oldest first, each with its size and the time since when it waits.
 
-import { copyBytes } from "../../../lib/bytes.ts";
+import { copyBytes, freeBytes } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { grown } from "../../../lib/grown.ts";
 
@@ -77,7 +77,7 @@ export class WaitingMessages {
     const buffer = this.#buffers[0]!;
     buffer.from += size;
     this.#removed(size);
-    if (buffer.from === buffer.to) this.#buffers.shift();
+    if (buffer.from === buffer.to) freeBytes(this.#buffers.shift()!.buf);
   }
 
   dropNewest(): void {
@@ -85,7 +85,12 @@ export class WaitingMessages {
     const buffer = this.#buffers.at(-1)!;
     buffer.to -= size;
     this.#removed(size);
-    if (buffer.from === buffer.to) this.#buffers.pop();
+    if (buffer.from === buffer.to) freeBytes(this.#buffers.pop()!.buf);
+  }
+
+  dropAll(): void {
+    for (const { buf } of this.#buffers.splice(0)) freeBytes(buf);
+    this.count = this.bytes = 0;
   }
 
   #removed(size: number): void {
