@@ -12,9 +12,10 @@ import { isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
 import { freePorts, isthmus, type Running, type System, startSystem } from "../lib/systems.ts";
 import { grouped, table } from "../lib/table.ts";
 import { Worker } from "../lib/worker.ts";
+import type { PeerWork, ServerSetup } from "./loads.ts";
 import { LOGIN, Peers } from "./peer.ts";
 import type { Watch } from "./watcher.ts";
-import { type PeerWork, type ServerSetup, WORK } from "./work.ts";
+import { WORK } from "./work.ts";
 
 /** Goal for the longest wait of another client, beside that at the idle server. */
 const WAIT_MILLIS_MAX = 50;
@@ -55,7 +56,11 @@ class WatchedServer {
     const accountOf = ({ user, pass }: typeof LOGIN) => ({ users: [{ user, password: pass }] });
     const keys = {
       gateway: undefined,
-      accounts: { LOAD: accountOf(LOGIN), OTHER: accountOf(WATCHER) },
+      accounts: {
+        LOAD: { ...accountOf(LOGIN), ...setup.loadAccount },
+        OTHER: accountOf(WATCHER),
+        ...setup.accounts,
+      },
       leafnodes: { listen: `127.0.0.1:${ports.leaf}`, ...setup.leafnodes },
       websocket: { listen: `127.0.0.1:${ports.webSocket}`, no_tls: true, compression: true },
       ...setup.keys,
@@ -152,6 +157,9 @@ export function text({ machine, results, failures = [] }: PeersReport): string {
     "method   a new server for each row. µs each: processor time of all its threads, the compiler's too.",
     "         wait: the slowest PONG for a client of another account. idle: the same at an idle server,",
     "         at the same time. MiB: growth of the memory at its peak",
+    'limit    The row "one message of 1 MB goes to 100 clients" cannot keep the target of 50 ms.',
+    "         The server copies a message to all its receivers in one step, because the next line may change",
+    "         them. The wait grows with size times receivers; max_payload and max_subscriptions limit it.",
     "",
     table(head, rows, ["left", "left", "right", "right", "right", "right", "right"]),
     ...failures.map((failure) => `FAILED ${failure}`),

@@ -1,7 +1,6 @@
 // The list of what a peer can make the message thread do: by a connection, a login, interest or a message.
 // A new kind of work gets a row here.
 
-import { randomBytes } from "node:crypto";
 import { parseCredentials } from "../../src/accounts/credentials.ts";
 import { signNonce } from "../../src/accounts/nkey.ts";
 import { Predictors } from "../../src/net/stream/compiled/predictor.ts";
@@ -9,80 +8,23 @@ import { acknowledgeFrame, Frame } from "../../src/net/stream/frame.ts";
 import { Operator } from "../../test/support/operator.ts";
 import { scratchDir, until } from "../lib/process.ts";
 import { benchTls } from "../lib/tls.ts";
-import { connectLine, LOGIN, loggedIn, type Peer, type Peers, pieceFrame } from "./peer.ts";
-
-/** What differs from the usual server. */
-export interface ServerSetup {
-  /** Top-level keys of the configuration, and keys of its `leafnodes` block. */
-  readonly keys?: Record<string, unknown>;
-  readonly leafnodes?: object;
-  /** CONNECT fields of the client that watches. */
-  readonly watcher?: object;
-}
-
-export interface PeerWork {
-  readonly name: string;
-  /** How many of which unit the load asks for. The cost is given for one. */
-  readonly amount: readonly [count: number, unit: string];
-  /** What keeps this work from holding up others. */
-  readonly bound: string;
-  /** Goal for the time until all of it is done. */
-  readonly secondsMax?: number;
-  /** Starts the server and prepares the load. Returns the part that is measured. */
-  prepare(start: (setup?: ServerSetup) => Promise<Peers>, count: number): Promise<() => Promise<unknown>>;
-}
-
-const MB = 1_000_000;
-const INPUT = "input time of a turn";
-const OUTPUT = "output time of a turn";
-
-const times = <T>(count: number, make: (i: number) => Promise<T>): Promise<T[]> =>
-  Promise.all(Array.from({ length: count }, (_, i) => make(i)));
-const linesOf = (count: number, line: (i: number) => string): string =>
-  Array.from({ length: count }, (_, i) => `${line(i)}\r\n`).join("");
-const subscriptions = (count: number): string => linesOf(count, (i) => `SUB s.${Bun.hash(`${i}`)} ${i}`);
-/** Hexadecimal digits shrink to a half at best, and compressing them is slow. */
-const megabyte = (): string => `PUB big ${MB}\r\n${randomBytes(MB / 2).toHex()}`;
-
-/** Opens connections a hundred at a time, which no queue of the system drops. */
-async function many(count: number, open: () => Promise<Peer>): Promise<Peer[]> {
-  const peers: Peer[] = [];
-  while (peers.length < count) peers.push(...(await times(Math.min(100, count - peers.length), open)));
-  return peers;
-}
-
-/** Returns a load in which each of the peers sends the same lines at once. */
-function burst(peers: readonly Peer[], lines: string): () => Promise<unknown> {
-  const encoded = peers[0]!.encode(Buffer.from(lines));
-  return () => Promise.all(peers.map((peer) => peer.sync(encoded)));
-}
-
-/** A client publishes megabytes to receivers that `open` connects. */
-function megabytesTo(
-  receivers: number,
-  open: (peers: Peers) => Promise<Peer>,
-  setup?: ServerSetup,
-): PeerWork["prepare"] {
-  return async (start, count) => {
-    const peers = await start(setup);
-    const all = await many(receivers, () => open(peers));
-    const publish = burst([await peers.client()], linesOf(count / receivers, megabyte));
-    return () => Promise.all([publish(), ...all.map((peer) => peer.receives((count / receivers / 2) * MB))]);
-  };
-}
-
-/** Connections that `open` connects send these lines at once. */
-function burstOf(
-  senders: number,
-  open: (peers: Peers) => Promise<Peer>,
-  lines: (each: number) => string,
-  setup?: ServerSetup,
-): PeerWork["prepare"] {
-  return async (start, count) => {
-    const peers = await start(setup);
-    return burst(await many(senders, () => open(peers)), lines(count / senders));
-  };
-}
+import { ACCOUNT_WORK } from "./account-work.ts";
+import {
+  burst,
+  burstOf,
+  INPUT,
+  linesOf,
+  MB,
+  many,
+  megabytesTo,
+  OUTPUT,
+  type PeerWork,
+  type ServerSetup,
+  subscriptions,
+  times,
+} from "./loads.ts";
+import { connectLine, LOGIN, loggedIn, pieceFrame } from "./peer.ts";
+import { SERVER_WORK } from "./server-work.ts";
 
 /** Logins do not time out while the load is prepared. */
 const PATIENT = { authorization: { timeout: 20 } };
@@ -338,7 +280,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "messages wait for 30 leaf nodes that are away",
     amount: [600, "100 kB"],
-    bound: "256 MiB for all, beside the largest",
+    bound: "128 MiB for all, beside the largest",
     async prepare(start, count) {
       const peers = await start();
       await many(30, () => peers.stream("LS+ big\r\n"));
@@ -357,4 +299,6 @@ export const WORK: readonly PeerWork[] = [
       return () => times(count, async () => (await fetch(url)).bytes());
     },
   },
+  ...SERVER_WORK,
+  ...ACCOUNT_WORK,
 ];
