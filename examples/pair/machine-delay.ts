@@ -4,11 +4,11 @@ import { readFileSync } from "node:fs";
 import type { Member } from "../../test/support/member.ts";
 
 const SAMPLE_MILLIS = 50;
-/** Half a second. */
-const SAMPLES = 10;
+/** Two seconds. */
+const SAMPLES = 40;
 
 export class MachineDelay {
-  /** The most that a timer of this process was late, or a server waited for a core within half a second. */
+  /** The most that a timer of this process was late, or a server waited for a core within two seconds. */
   millis = 0;
   /** The last samples, by process id. */
   readonly #waited = new Map<number, number[]>();

@@ -19,6 +19,8 @@ export interface Promises {
   readonly isLossless?: boolean;
   /** Two servers may carry until they notice each other. */
   readonly mayDouble?: boolean;
+  /** So many messages may be overtaken by any time. */
+  readonly lateCountMax?: number;
   /** Absent if the number depends on chance. */
   readonly changes?: number;
 }
@@ -42,7 +44,7 @@ export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
   const broken = [...loops];
   if (promised.isLossless && lost > 0) broken.push(`${lost} of ${sent} messages were lost`);
   if (!promised.mayDouble && doubled > 0) broken.push(`${doubled} of ${sent} messages arrived twice`);
-  if (overtakenByMillis >= OVERTAKEN_MILLIS_MAX + machineMillis)
+  if (overtaken > (promised.lateCountMax ?? 0) && overtakenByMillis >= OVERTAKEN_MILLIS_MAX + machineMillis)
     broken.push(`${overtaken} of ${sent} messages were overtaken, by up to ${overtakenByMillis} ms`);
   if (changes !== (promised.changes ?? changes))
     broken.push(`a server became active ${changes} times, not ${promised.changes}`);

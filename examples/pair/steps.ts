@@ -73,6 +73,8 @@ export const KILL_WITH_COPIED_MARKS: Step = {
 
 export const FREEZE: Step = {
   name: "the active server freezes for 3 s",
+  // A process that froze in a flush completes it. Over a thousand messages wait for it in its sockets.
+  lateCountMax: 20,
   changes: 1,
   act: (pair) => frozen(pair.active, outage(pair)),
 };

@@ -224,8 +224,8 @@ export class Driver implements TurnHost {
     this.core.tick(this.#tickedAt);
   }
 
-  /** Call it before bytes are read. If the process was stopped, another server may have taken over from this
-   *  one, which must notice that before it uses what has waited in its sockets. */
+  /** Call it before bytes are read or flushed. If the process was stopped, another server may have taken over
+   *  from this one, which must notice that before it passes on what has waited. */
   wake(): void {
     if (this.clock.now() - this.#tickedAt > LATE_MILLIS) this.#tick();
   }
@@ -318,6 +318,7 @@ export class Driver implements TurnHost {
 
   readonly #plannedTurn = (): void => {
     this.#turnPlanned = false;
+    this.wake();
     if (!this.directReader.isActive) return void this.turn();
     if (this.directReader.read(this)) this.planTurn();
   };

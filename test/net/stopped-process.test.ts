@@ -1,0 +1,33 @@
+// A process that was stopped checks its deadlines first: another server may have taken over from it.
+
+import { expect, test } from "bun:test";
+import { Driver } from "../../src/net/driver.ts";
+import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
+import { MemorySocket } from "./driven-server.ts";
+import { ALL_CLEAR, FakeCore } from "./fake-core.ts";
+
+test.each([
+  [10, "old\r\n"],
+  [3_000, ""],
+])("stopped for %d ms between a read and its flush, it sends %j", (millis, sent) => {
+  let now = 0;
+  const planned: (() => void)[] = [];
+  const sockets = { ...SYSTEM_SOCKETS, afterReads: (act: () => void) => void planned.push(act) };
+  const timers: (() => void)[] = [];
+  const after = (_: number, act: () => void) => {
+    timers.push(act);
+    return () => {};
+  };
+  const driver = new Driver({ now: () => now, after }, ALL_CLEAR, sockets);
+  const core = new FakeCore();
+  driver.core = core;
+  driver.start();
+  timers.pop()!();
+  const session = core.acceptGateway({ ip: "10.0.0.1", port: 1 });
+  const socket = new MemorySocket(driver, session);
+  core.tick = () => session.close("Standby", null, true);
+  session.says("old");
+  now += millis;
+  planned.pop()!();
+  expect(socket.take()).toBe(sent);
+});
