@@ -95,6 +95,9 @@ export class Strangers {
 
   #wait(session: HubSession, waiting: Waiting, now: Millis): void {
     const claims = this.#claimsAt(session);
+    // An active partner has waited for version 0.3 already, so a client holds these marks.
+    const leader = this.core.region?.election.leader;
+    if (leader?.heard(now)?.role === "active" && session.marks!.shows(leader.name)) waiting.oldMarks.clear();
     const old = this.#oldStranger([...waiting.oldMarks.values()]);
     const rival = claims.find(isRival);
     if (rival !== undefined) this.#watch(session, rival, now);

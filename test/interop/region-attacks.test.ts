@@ -2,6 +2,7 @@
 // role, and keep no server from taking over.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import type { Subscription } from "@nats-io/transport-node";
 import { direct } from "../../examples/pair/cuts.ts";
 import { withUsers } from "../../examples/pair/layout.ts";
 import type { Pair } from "../../examples/pair/pair.ts";
@@ -105,6 +106,7 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
 
 describeWith("a pair that logs in to its cluster without a password", ["2.15"], () => {
   const pair = usePair({ accounts: [] });
+  let oldMark: Subscription;
 
   test("keeps its roles when a client copies a mark and removes it while the direct link works", async () => {
     const client = await pair().world.client("EAST");
@@ -130,8 +132,8 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
       async act() {
         for (const mark of [...ghosts, ...real])
           client.subscribe(markSubject({ ...mark, term: 1_000, nonce: "a" }, ""));
-        client.subscribe(
-          OLD_MARK_PREFIX + Array(8).fill(Buffer.from("ghost").toString("base64url")).join("."),
+        oldMark = client.subscribe(
+          OLD_MARK_PREFIX + Array(8).fill(Buffer.from("WEST").toString("base64url")).join("."),
         );
         await Bun.sleep(PATIENCE_MILLIS);
       },
@@ -141,8 +143,16 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
   // The invented marks stay.
   testSteps(pair, [YIELD, KILL_WITH_COPIED_MARKS, STOP]);
 
-  test("a server that starts alone among invented marks becomes active", async () => {
-    await expectKept(pair(), { changes: 1, act: ({ active }) => active.restart() });
+  test("a server that starts alone waits only for an invented mark of version 0.3", async () => {
+    await expectKept(pair(), {
+      changes: 1,
+      async act({ active }) {
+        await active.restart();
+        // Without a password and without a partner, nothing tells this mark from a real one.
+        await active.process.logged(/"WEST" of version 0.3 carries/);
+        oldMark.unsubscribe();
+      },
+    });
   });
 });
 
