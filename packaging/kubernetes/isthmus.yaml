@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: isthmus
 spec:
   ingress:
@@ -32,7 +32,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: isthmus
 spec:
   maxUnavailable: 1
@@ -49,7 +49,7 @@ metadata:
   labels:
     app.kubernetes.io/name: isthmus
     app.kubernetes.io/instance: isthmus
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 # A file for each pod.
 data:
@@ -139,7 +139,7 @@ metadata:
   labels:
     app.kubernetes.io/name: isthmus
     app.kubernetes.io/instance: isthmus
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -161,7 +161,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: isthmus-0
 spec:
   externalTrafficPolicy: Local
@@ -184,7 +184,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: isthmus-1
 spec:
   externalTrafficPolicy: Local
@@ -204,7 +204,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: isthmus
 spec:
   minReadySeconds: 10
@@ -218,7 +218,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: a48bf09a4fbc852bed9d98f9de0fabce4db19fbf9ef5814d2244f6ee1a73839a
+        checksum/config: 18afaafa36d875c42c59a70e567bf87673b72a47bb6fbc2d7ad9fc1a1a4c6888
       labels:
         app.kubernetes.io/instance: isthmus
         app.kubernetes.io/name: isthmus
@@ -249,7 +249,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: isthmus:0.3.0
+        image: isthmus:0.4.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6
@@ -335,7 +335,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: isthmus
 spec:
   dnsNames:
