@@ -103,7 +103,8 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
   /** The session's stream lost its connection, or an attempt to continue it failed. */
   paused(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
-    if (remote?.session !== session) return;
+    // A closed session, such as a refused one, has nothing to continue. Its end plans the next dial.
+    if (remote?.session !== session || session.closing !== null) return;
     if (session.awaySince === now) {
       const { connection, peer } = this.wordsFor(remote.session);
       const text = `${connection} is lost: ${why} - messages wait for the next one`;

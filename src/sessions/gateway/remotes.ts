@@ -219,7 +219,8 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
       : "Error connecting to gateway";
     this.failed(remote, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
     note(remote, { at: now, what: "dial failed", why: lastError });
-    const isCut = session !== null && session.awaySince !== NEVER && reason === "Dial Failed";
+    const isRefused = reason !== "Dial Failed" || lastError.startsWith("-ERR");
+    const isCut = session !== null && session.awaySince !== NEVER && !isRefused;
     this.wait(remote, now + (isCut ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)));
   }
 

@@ -70,3 +70,27 @@ test("another process at the same address is turned away thirty times, and then 
   expect(Array.from({ length: 31 }, answer)).toEqual([...Array(30).fill("Not Resumed"), null]);
   expect([away.ended, server.dials]).toEqual(["Not Resumed", []]);
 });
+
+test("a refused login is a failed attempt, also if the connection ends before the session", () => {
+  const { server, away, remote } = cut();
+  away.disconnect();
+  const refused = server.rawOutbound("B");
+  refused.send(infoOf("B"));
+  refused.session.stream ??= new SessionStream();
+  refused.session.receive(Buffer.from("-ERR 'Authorization Violation'\r\n"), server.now);
+  refused.session.streamPaused("Client Closed", server.now);
+  server.wait(900);
+  expect([server.dials, remote.reason, remote.outage.attempts]).toEqual([[], "Authentication Failure", 1]);
+  server.wait(200);
+  expect(server.dials).toHaveLength(1);
+});
+
+test.each(["Authorization Violation", "any other text"])(
+  "a stream refused with '%s' waits a second",
+  (text) => {
+    const { server, away, handOver, remote } = cut();
+    handOver();
+    away.session.streamPaused(`-ERR '${text}'`, server.now);
+    expect(remote.nextAt - server.now).toBeWithin(1_000, 1_100);
+  },
+);
