@@ -42,8 +42,21 @@ export function startProblems(states: readonly ServerState[]): string[] {
   const omitted = servers.find(({ name, link }) => link === "up" && !names.includes(name));
   if (omitted !== undefined) return [`${omitted.name} is in this region too; add its socket`];
   if (states.length === 1) return [`${names[0]} is the only connected server of its region`];
-  const lacking = servers.filter(({ link, lacks }) => link === "self" && lacks.length > 0);
-  return [...roleProblems(states), ...lacking.map(({ name, lacks }) => `${name} lacks ${lacks.join(", ")}`)];
+  return [...roleProblems(states), ...reachProblems(states)];
+}
+
+/** A region that no server reaches is no problem: a hand-over cannot lose it. */
+function reachProblems(states: readonly ServerState[]): string[] {
+  const lacksOf = ({ servers }: ServerState["region"]) =>
+    servers.find(({ link }) => link === "self")?.lacks ?? [];
+  const reached = states.flatMap(({ gateways, region }) =>
+    gateways.map(regionOf).filter((name) => !lacksOf(region).includes(name)),
+  );
+  return states.flatMap(({ name, region, accountsDown }) => {
+    const lacks = lacksOf(region);
+    const matters = lacks.some((lacked) => accountsDown.length > 0 || reached.includes(lacked));
+    return matters ? [`${name} lacks ${lacks.join(", ")}`] : [];
+  });
 }
 
 /** Empty if one server is active, all others are its standbys, and all are connected to each other. */
