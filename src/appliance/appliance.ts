@@ -1,7 +1,8 @@
 // One running server: starts, reloads and stops all its parts. Listeners accept before any remote is
 // dialed.
 
-import { type Change, planOf, requireReloadable } from "../config/plan.ts";
+import type { Configuration } from "../config/config.ts";
+import { type AppliedPlan, type Change, planOf, requireReloadable } from "../config/plan.ts";
 import type { Loaded } from "../config/read.ts";
 import { withPorts } from "../config/running.ts";
 import { effectiveOf } from "../config/schema/effective.ts";
@@ -267,24 +268,35 @@ export class IsthmusServer {
     this.log.info("Server Exiting..");
   }
 
-  /** What would change with this configuration. */
+  /** What would change with this configuration. Throws an Error if a reload would refuse its files. */
   planOf(next: Loaded): Change[] {
-    return planOf(this.#loaded, next);
+    const changes = planOf(this.#loaded, next);
+    if (changes.every(({ effect }) => effect !== "restart")) this.#checkFiles(next.configuration);
+    return changes;
+  }
+
+  /** Reads certificates and credentials, and throws if they are unusable. It changes nothing. */
+  #checkFiles(configuration: Configuration): TlsContexts {
+    const tls = new TlsContexts(configuration, this.#tls);
+    this.#certificates.checkReplacements(tls.uses);
+    coreOptions(configuration, this.#serverId);
+    return tls;
   }
 
   /** Applies another configuration completely or not at all. Returns the changes; throws an Error with the
    *  reason if nothing was changed, such as a key that needs a restart or an unusable file. */
-  async reload(next: Loaded): Promise<Change[]> {
+  async reload(next: Loaded): Promise<AppliedPlan> {
     const started = this.#started;
     if (started === null) throw new Error("the server is still starting");
     const { core } = started;
-    const changes = this.planOf(next);
+    const changes = planOf(this.#loaded, next);
     requireReloadable(changes);
+    let successor: string | null = null;
     let prepared = this.#prepare(next, started);
     if (core.region !== null && wouldInterrupt(core, prepared.options)) {
       // New ports and files must not stay open meanwhile.
       prepared.parts.drop();
-      await handOverBeforeReload(this, core.region);
+      successor = await handOverBeforeReload(this, core.region);
       prepared = this.#prepare(next, started);
     }
     const { parts, options, tls, accountFiles } = prepared;
@@ -292,7 +304,7 @@ export class IsthmusServer {
     this.#loaded = next;
     this.#loadedAt = dateOf(this.#clock);
     this.#tls = tls;
-    tls.renew();
+    this.#certificates.replace(tls.uses, () => tls.renew());
     this.#driver.setTls(tls);
     this.#driver.connectionRates.set(next.configuration.connectionRates);
     this.#certificates.stop();
@@ -303,7 +315,7 @@ export class IsthmusServer {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
     this.#driver.turn();
-    return changes;
+    return successor === null ? { changes } : { changes, handed_over_to: successor };
   }
 
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */
@@ -315,10 +327,7 @@ export class IsthmusServer {
     const { configuration: before } = this.#loaded;
     const stage = new Stage();
     try {
-      const tls = new TlsContexts(next, this.#tls);
-      this.#certificates.checkReplacements(tls.uses);
-      // Called before anything is opened, because credentials files may be unusable.
-      coreOptions(next, this.#serverId);
+      const tls = this.#checkFiles(next);
       const accountFiles = core.operator?.resolver.read() ?? [];
       stage.add(this.#serverLog.stage(before.log, next.log));
       const monitoring = stage.add(monitor.stage(monitorOptions(next, tls)));

@@ -14,14 +14,17 @@ interface ReloadingServer {
 }
 
 /** Resolves when the server carries no messages, or when no standby can take them. The reload goes on in
- *  both cases: a new rule must not depend on a standby. */
-export async function handOverBeforeReload(server: ReloadingServer, region: Region): Promise<void> {
+ *  both cases: a new rule must not depend on a standby. The result is the server that took over, or null. */
+export async function handOverBeforeReload(server: ReloadingServer, region: Region): Promise<string | null> {
   const until = performance.now() + STANDBY_MILLIS;
   for (; ; await Bun.sleep(RETRY_MILLIS)) {
     const refusal = await server.handOver("reload");
-    const { role, servers } = region.status;
-    if (refusal === null || role !== "active") return;
-    if (performance.now() >= until || !servers.some(({ link }) => link === "up"))
-      return server.log.warn(`The reload interrupts messages: ${refusal}`);
+    const { role, servers, active } = region.status;
+    if (refusal === null) return active;
+    if (role !== "active") return null;
+    if (performance.now() >= until || !servers.some(({ link }) => link === "up")) {
+      server.log.warn(`The reload interrupts messages: ${refusal}`);
+      return null;
+    }
   }
 }

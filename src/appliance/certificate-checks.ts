@@ -22,6 +22,11 @@ export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis):
   }
 }
 
+/** Whether the certificate is replaced, and ca_file loses the authority of the previous one with it. */
+export function dropsAuthority(before: TlsFiles, next: TlsFiles): boolean {
+  return next.cert !== before.cert && leadsToAuthority(before) && isForeign({ ...before, ca: next.ca });
+}
+
 /** Such as "expired at …"; null if the certificate is valid at this date, or if there is none. */
 export function dateProblem({ cert }: TlsFiles, date: Millis): string | null {
   if (cert === null) return null;

@@ -9,6 +9,7 @@ import {
   checkReplacement,
   dateProblem,
   dateText,
+  dropsAuthority,
 } from "./certificate-checks.ts";
 import { filesOf, type TlsUse, tlsOptions } from "./tls-contexts.ts";
 import { CHECK_MILLIS, WatchedFiles } from "./watched-files.ts";
@@ -79,6 +80,20 @@ export class CertificateWatch {
     }
   }
 
+  /** Calls `renew`, which gives `next` their new files, and warns of those that no longer trust old peers. */
+  replace(next: readonly TlsUse[], renew: () => void): void {
+    const uses = this.#watched.flatMap((one) => one.uses);
+    const before = new Map(uses.map(({ who, context }) => [who, context.files]));
+    renew();
+    for (const { who, tls, context } of next) {
+      if (!dropsAuthority(before.get(who) ?? context.files, context.files)) continue;
+      this.log.warn(
+        `TLS of ${who}: ${tls.caFile} no longer has the previous authority: peers with its certificates ` +
+          "will be refused when they connect again; keep both authorities in ca_file until all are renewed",
+      );
+    }
+  }
+
   #renew(one: Shared): void {
     try {
       const renewed = one.uses
@@ -88,7 +103,9 @@ export class CertificateWatch {
         checkOptions(options);
         checkReplacement(context.files, options, dateOf(this.clock));
       }
-      for (const { context, options } of renewed) context.renew(options);
+      this.replace(one.uses, () => {
+        for (const { context, options } of renewed) context.renew(options);
+      });
       one.refusal = null;
       if (renewed.length === 0) return;
       const ends = one.uses[0]!.context.notAfter;

@@ -2,7 +2,7 @@
 // applied completely or not at all, and its result is logged.
 
 import { ConfigurationError, type Finding, formatFinding } from "../config/finding.ts";
-import { type Change, planLine } from "../config/plan.ts";
+import { type AppliedPlan, type Change, handOverLine, planLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
@@ -14,16 +14,13 @@ export type Load = (text?: string) => Loaded;
 
 /** The changes, the errors of the configuration, or why a valid one cannot be applied while the server
  *  runs. */
-type ReloadResult =
-  | { readonly changes: readonly Change[] }
-  | { readonly findings: readonly Finding[] }
-  | { readonly why: string };
+type ReloadResult = AppliedPlan | { readonly findings: readonly Finding[] } | { readonly why: string };
 
 /** What these operations need of the server. */
 interface Controlled {
   readonly log: Log;
   /** Applies a configuration completely or not at all. Throws an Error with the reason. */
-  reload(next: Loaded): Promise<readonly Change[]>;
+  reload(next: Loaded): Promise<AppliedPlan>;
   planOf(next: Loaded): readonly Change[];
   lameDuck(): void;
   /** False if there is no log file. Throws the system's error. */
@@ -87,6 +84,7 @@ export class Control {
       const { length: count } = changes;
       for (const change of changes) log.info(`  ${planLine(change)}`);
       log.info(`Reloaded configuration: ${count === 0 ? "no" : count} ${count === 1 ? "change" : "changes"}`);
+      if (result.handed_over_to !== undefined) log.warn(handOverLine(result.handed_over_to));
     }
     for (const line of errorLines(result)) log.error(`Reload failed, configuration not changed: ${line}`);
     return result;
@@ -99,7 +97,7 @@ export class Control {
 
   /** What a reload would change, with the current file or with this text instead. */
   plan(text?: string): Promise<ReloadResult> {
-    return attempt(() => this.server.planOf(this.load(text)));
+    return attempt(() => ({ changes: this.server.planOf(this.load(text)) }));
   }
 
   /** Enters lame duck mode: closes clients and leaf nodes gradually, then stops. */
@@ -122,9 +120,9 @@ export class Control {
   }
 }
 
-async function attempt(act: () => readonly Change[] | Promise<readonly Change[]>): Promise<ReloadResult> {
+async function attempt(act: () => AppliedPlan | Promise<AppliedPlan>): Promise<ReloadResult> {
   try {
-    return { changes: await act() };
+    return await act();
   } catch (error) {
     // Warnings are not the reason.
     if (error instanceof ConfigurationError)

@@ -1,7 +1,7 @@
 // Commands that change a running server through its admin socket: `isthmus reload`, `drain`, `kick`,
 // `log-level` and `yield`. Their requests are described in docs/operate/admin.md.
 
-import { type Change, planLine } from "../config/plan.ts";
+import { type AppliedPlan, handOverLine, planLine } from "../config/plan.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
@@ -9,16 +9,17 @@ import type { ServerClient } from "./server-client.ts";
 /** Time limit for a response. Unit: milliseconds. */
 const RESPONSE_MILLIS = 60_000;
 
-interface Reloaded {
-  readonly changes?: readonly Change[];
+interface Reloaded extends Partial<AppliedPlan> {
   readonly findings?: readonly { file: string; line: number; path: string; message: string }[];
 }
 
 export const reload = adminCommand<Reloaded>(
   () => ["POST", "/-/reload"],
-  ({ changes = [], findings }) =>
-    findings?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ??
-    (changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
+  ({ changes = [], findings, handed_over_to: active }) =>
+    findings?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
+      ...(changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
+      ...(active === undefined ? [] : [handOverLine(active)]),
+    ],
 );
 
 export const drain = adminCommand(

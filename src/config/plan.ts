@@ -18,6 +18,13 @@ export interface Change {
   readonly touches: string;
 }
 
+/** What a reload did, as the admin socket returns it. */
+export interface AppliedPlan {
+  readonly changes: readonly Change[];
+  /** The server of the region that took over before the reload; absent if none did. */
+  readonly handed_over_to?: string;
+}
+
 /** Keys that need a restart, and whose value may come from another key or a file. The value in use counts. */
 const IN_USE: Readonly<Record<string, (configuration: Configuration) => unknown>> = {
   "cluster.name": ({ clusterName }) => clusterName ?? undefined,
@@ -41,7 +48,11 @@ export function planOf(before: Loaded, after: Loaded): Change[] {
   const files = [...after.files]
     .filter(([file, digest]) => before.files.has(file) && before.files.get(file) !== digest)
     .map(([file]): Change => ({ key: file, what: "changed", effect: "now", touches: "" }));
-  return [...inUse, ...keys, ...files];
+  // A cluster without a name of its own has that of the gateway, whose change is listed already.
+  const followsGateway =
+    keys.some(({ key }) => key === "gateway.name") &&
+    [before, after].every(({ settings }) => settings.cluster?.name === undefined);
+  return [...inUse.filter(({ key }) => key !== "cluster.name" || !followsGateway), ...keys, ...files];
 }
 
 /** Throws an Error that names the keys, if a reload cannot make these changes. */
@@ -60,6 +71,12 @@ const EFFECTS: Record<Effect, string> = {
 /** Formats a change: `changed cluster.pool_size: this applies at once and reconnects all routes`. */
 export function planLine({ key, what, effect, touches }: Change): string {
   return `${what.padEnd(7)} ${key}: ${EFFECTS[effect]}${touches === "" ? "" : ` and ${touches}`}`;
+}
+
+/** Says what a hand-over before a reload means for the changes. */
+export function handOverLine(active: string): string {
+  const effect = "the changes have no effect on messages until that server has them too";
+  return `Handed over to "${active}": ${effect}. If it does not, change its file and reload it`;
 }
 
 /** The key that is being compared, and what its change would do. */

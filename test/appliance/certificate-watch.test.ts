@@ -207,6 +207,23 @@ describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), (
     expect(isOld()).toBe(false);
   });
 
+  test.each([
+    ["replaces the previous one", false, 2],
+    ["joins the previous one", true, 0],
+  ])("a certificate is used when its authority %s in ca_file", (_, keeps, warnings) => {
+    const previous = readFileSync(authority.certificate, "utf8");
+    put(made.foreign);
+    copyFileSync(String(made.foreign["ca_file"]), authority.certificate);
+    if (keeps) appendFileSync(authority.certificate, previous);
+    watch.check();
+    watch.check();
+    writeFileSync(authority.certificate, previous);
+    expect(isOld()).toBe(false);
+    expect(lines.filter((line) => /^warn .*no longer has the previous authority/.test(line))).toHaveLength(
+      warnings,
+    );
+  });
+
   test("a later expiry is not logged", () => {
     watch.start(3_600_000);
     watch.stop();

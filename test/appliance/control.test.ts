@@ -25,7 +25,7 @@ test("a reload for a changed password is repeated until it succeeds", async () =
     log,
     reload: async () => {
       if (++reloads === 1) throw new Error("the private key does not match the certificate");
-      return [];
+      return { changes: [] };
     },
     planOf: () => [],
     lameDuck: () => {},

@@ -1,11 +1,12 @@
 // The admin socket of a server process: what it shows, what it does, and what it refuses.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { IsthmusProcess, isthmus } from "../support/admin.ts";
+import { Authority } from "../support/certificates.ts";
 import { commandLine } from "../support/command-line.ts";
 import { guardProcesses, ServerProcess } from "../support/process.ts";
 import { until } from "../support/wait.ts";
@@ -307,4 +308,17 @@ test("an unknown path returns 404, and a wrong method 405", async () => {
   expect([get.status, get.headers.get("allow")]).toEqual([405, "POST"]);
   expect((await admin.ask("/-/log-level", { method: "DELETE" })).status).toBe(405);
   expect((await admin.ask("/varz", { method: "POST" })).status).toBe(405);
+});
+
+test("plan refuses a certificate of another authority, and a reload warns if ca_file is replaced too", async () => {
+  const [tls, foreign] = [new Authority(dir, "ours").tls("own"), new Authority(dir, "other").tls("foreign")];
+  const admin = await start({ tls });
+  const replace = (key: string) => copyFileSync(String(foreign[key]), String(tls[key]));
+  replace("cert_file");
+  replace("key_file");
+  const { code, err } = await isthmus("plan", "--admin", admin.socket);
+  expect([code, err]).toEqual([1, expect.stringContaining("not signed by an authority of ca_file")]);
+  replace("ca_file");
+  expect((await admin.ask("/-/reload", POST)).status).toBe(200);
+  await admin.process.logged(/no longer has the previous authority/);
 });

@@ -149,3 +149,7 @@ test("another operator in the same file, and another URL of the resolver, need a
   expect(planOf(before, loaded(other, 1)).map(planLine)).toContain("changed operator: this needs a restart");
   expect(planOf(before, loaded(one, 2)).map(planLine)).toEqual(["changed resolver: this needs a restart"]);
 });
+
+test("another gateway name is not also listed as a cluster.name that the file does not have", () => {
+  expect(planned({ gateway: { ...BASE.gateway, name: "z" } })).toEqual(["restart changed gateway.name"]);
+});

@@ -137,16 +137,22 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     expect(answer.json<object>()).not.toHaveProperty("error");
   }
 
+  async function byCommand(name: string): Promise<void> {
+    const { out } = await isthmus("reload", "--admin", socketOf(name));
+    expect(out).toContain(`Handed over to "${NAMES.find((other) => other !== name)}": the changes have no`);
+  }
+
   const forHub = ({ leafnodes }: EastSettings) => Object.assign(leafnodes.remotes[0]!, { deny_exports: "b" });
 
   test.each([
     ["a rule, by a signal", forWest({ deny: "a" }), bySignal],
-    ["the hub, by the admin socket", forHub, reload],
+    ["the hub, by the admin socket", forHub, byCommand],
     ["a rule, by the system account", forWest({ import: { deny: "c" } }), bySystemAccount],
   ])("hands over before a reload of %s", async (_, change, ask) => {
     const { active, standby } = await roles();
     await edit(active, change);
     await losesNothing(() => ask(active));
+    expect(members.get(active)!.log).toContain(`[WRN] Handed over to "${standby}"`);
     expect((await stateOf(standby)).region).toMatchObject({
       active: standby,
       reason: "it reloads its configuration",
@@ -205,6 +211,18 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       expect(await rollout()).toMatchObject({ code: 0, err: "" });
     });
     expect([roleChanges(), (await stateOf(standby)).gateways.toSorted()]).toEqual([before, [active, "west"]]);
+  });
+
+  test("rollout removes a region that is down for all servers", async () => {
+    await members.get("north")?.kill();
+    for (const name of NAMES) {
+      await edit(name, ({ gateway }) => gateway.gateways.push(entry("north")));
+      await reload(name);
+      await edit(name, ({ gateway }) => gateway.gateways.pop());
+    }
+    const servers = async () => (await stateOf("east/1")).region.servers;
+    await until("both lack it", async () => (await servers()).every(({ lacks }) => lacks.join() === "north"));
+    expect(await rollout()).toMatchObject({ code: 0, err: "" });
   });
 
   test("rollout refuses a missing server or a bad file, and stops at a broken standby", async () => {
