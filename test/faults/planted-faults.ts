@@ -101,7 +101,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     what: "a sidecar passes a routing prefix on to its hub",
     file: "src/routing/delivery.ts",
-    from: "wayBack !== null && !target.session.isHub",
+    from: "wayBack !== null && isPeerHub",
     to: "false",
     tests: [DELIVERY, "as sidecars.*directly after"],
   },
