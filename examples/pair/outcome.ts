@@ -4,6 +4,8 @@ import type { Delivery } from "../../test/support/steady-traffic.ts";
 
 /** In a hand-over, messages overtake others by less than this time. After an outage they would by seconds. */
 const OVERTAKEN_MILLIS_MAX = 100;
+/** After an outage, a busy machine excuses no more than this: it would hide such old messages. */
+const EXCUSED_MILLIS_MAX = 400;
 
 /** Counts are sums over all directions and accounts, times are the longest. */
 export interface Outcome extends Delivery {
@@ -41,10 +43,11 @@ export function totalOf(deliveries: readonly Delivery[]): Delivery {
 /** Returns a sentence for each. */
 export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
   const { sent, lost, doubled, overtaken, overtakenByMillis, changes, loops, machineMillis } = outcome;
+  const excusedMillis = promised.isLossless ? machineMillis : Math.min(machineMillis, EXCUSED_MILLIS_MAX);
   const broken = [...loops];
   if (promised.isLossless && lost > 0) broken.push(`${lost} of ${sent} messages were lost`);
   if (!promised.mayDouble && doubled > 0) broken.push(`${doubled} of ${sent} messages arrived twice`);
-  if (overtaken > (promised.lateCountMax ?? 0) && overtakenByMillis >= OVERTAKEN_MILLIS_MAX + machineMillis)
+  if (overtaken > (promised.lateCountMax ?? 0) && overtakenByMillis >= OVERTAKEN_MILLIS_MAX + excusedMillis)
     broken.push(`${overtaken} of ${sent} messages were overtaken, by up to ${overtakenByMillis} ms`);
   if (changes !== (promised.changes ?? changes))
     broken.push(`a server became active ${changes} times, not ${promised.changes}`);
