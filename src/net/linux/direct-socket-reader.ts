@@ -79,6 +79,8 @@ export class DirectSocketReader {
   received(link: Link, bytes: number): void {
     const before = this.#receivedAt;
     this.#receivedAt = this.clock.now();
+    // Bytes that came although the link is paused may have requested a stream or TLS, which Bun reads.
+    if (link.room < 0) return this.remove(link);
     // Many bytes also count as busy, since forwarding them may take longer than that.
     if (bytes >= BUSY_BYTES || this.#receivedAt - before <= QUIET_MILLIS) this.add(link);
   }
