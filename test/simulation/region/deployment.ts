@@ -7,6 +7,8 @@ import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 
 const PAUSE_MILLIS_MAX = 1_000;
+/** Time for a fence, and for a mark to cross the cluster. */
+const MOMENT_MILLIS = 10;
 /** A fault explains a change for this time after its end: connections must come back first. */
 const AFTERMATH_MILLIS = 4_000;
 /** Less than the 30 seconds for which a leaf node stays away after a loop. */
@@ -108,9 +110,10 @@ export class RegionDeployment extends Deployment {
     );
     if (active === undefined || active === this.active) return;
     this.changes++;
-    // Two standbys that pause in turn can both fill one vacancy.
+    // Two standbys that pause in turn, or decide in the same moment, can both fill one vacancy.
     const { isBusy, east } = this.layout;
-    const isRace = isBusy && east > 2 && this.clock.now() - this.#changedAt <= PAUSE_MILLIS_MAX;
+    const isRace =
+      east > 2 && this.clock.now() - this.#changedAt <= (isBusy ? PAUSE_MILLIS_MAX : MOMENT_MILLIS);
     this.hasShared ||= isRace;
     this.#changedAt = this.clock.now();
     // The end of a conflict is no new mistake.
