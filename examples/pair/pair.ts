@@ -16,6 +16,7 @@ import { type Outcome, type Promises, totalOf } from "./outcome.ts";
 /** Messages before and after a step, in each direction. */
 const MESSAGES = 30;
 const WITHIN_MILLIS = 25_000;
+const MILLIS_PER_ACCOUNT = 100;
 const LOOP = /^.*(?:Loop detected|Subscription Violation|Permissions Violation).*$/gim;
 
 export interface Step extends Promises {
@@ -51,6 +52,10 @@ export class Pair {
     return new Pair(await LeafWorld.start(descriptionOf(layout)), layout);
   }
 
+  get #withinMillis(): number {
+    return WITHIN_MILLIS + this.layout.accounts.length * MILLIS_PER_ACCOUNT;
+  }
+
   /** The first of the other servers, running or not. */
   get standby(): Member {
     return this.servers.find((server) => server !== this.active)!;
@@ -77,7 +82,7 @@ export class Pair {
   async takenOver(): Promise<void> {
     const { standby } = this;
     const isActive = async (): Promise<boolean> => (await regionAt(standby)).active === standby.name;
-    await until(`${standby.name} takes over`, isActive, WITHIN_MILLIS);
+    await until(`${standby.name} takes over`, isActive, this.#withinMillis);
   }
 
   /** Waits until all running servers agree on the active one, hear each other and lack nothing. */
@@ -94,7 +99,7 @@ export class Pair {
       if (active === undefined || !running.every(isWhole)) throw new Error(JSON.stringify(views));
       return active;
     };
-    this.active = await until("one is active, and the others are its standbys", agreed, WITHIN_MILLIS);
+    this.active = await until("one is active, and the others are its standbys", agreed, this.#withinMillis);
     await this.facing?.settled();
   }
 
@@ -112,7 +117,7 @@ export class Pair {
   async measure(act: () => Promise<unknown>, hubs: readonly number[] = [0]): Promise<Outcome> {
     const ends = await this.#clients(hubs);
     const traffic = ends.flatMap(([a, b]) => [new SteadyTraffic(a, b), new SteadyTraffic(b, a)]);
-    const flow = () => Promise.all(traffic.map((each) => each.flows(MESSAGES, WITHIN_MILLIS)));
+    const flow = () => Promise.all(traffic.map((each) => each.flows(MESSAGES, this.#withinMillis)));
     try {
       await flow();
       const logs = this.world.members().map((member) => ({ name: member.name, read: logFromNow(member) }));

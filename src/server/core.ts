@@ -183,6 +183,7 @@ export class Core implements SessionCore, RoutingHost {
   }
 
   leafDialFailed(request: LeafDialRequest, why: string, now: Millis): void {
+    this.leafs!.remotes.logins?.end(request, true);
     if (request.fence !== undefined) request.fence.attemptEnded(false);
     else this.leafs!.remotes.dialFailed(request.remote, why, now);
   }

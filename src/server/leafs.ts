@@ -48,7 +48,7 @@ export class Leafs implements LeafHost {
     private readonly core: Core,
     private options: LeafOptions,
   ) {
-    this.remotes = new LeafRemotes(core.world, options.remotes);
+    this.remotes = new LeafRemotes(core.world, options.remotes, core.region !== null);
     this.sidecar = core.sidecar;
     this.duplicates = new DuplicateLinks(core, this.remotes);
   }
@@ -256,6 +256,7 @@ export class Leafs implements LeafHost {
     this.all.delete(session);
     this.duplicates.left(session);
     if (session instanceof LeafAccepted) this.core.connections.remove(session);
+    if (session instanceof LeafSolicited) this.remotes.logins?.end(session.request);
     const isFence = session instanceof LeafSolicited && session.fence !== null;
     if (session.isReplaced || isFence) return void this.core.sessions.delete(session.id);
     if (session instanceof LeafSolicited) {

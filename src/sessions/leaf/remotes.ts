@@ -12,6 +12,7 @@ import { tlsNameOf } from "../common/tls-name.ts";
 import { Fence } from "./fence.ts";
 import { HubUrls } from "./hub-urls.ts";
 import { leafUrlKey, withCredentials } from "./leaf-url.ts";
+import { LoginQueue } from "./login-queue.ts";
 import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 import type { LeafSolicited } from "./solicited.ts";
 
@@ -70,12 +71,16 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
   /** In the order of the configuration. */
   all: readonly LeafRemote[];
   protected readonly noun = "leafnode remote";
+  /** null: all remotes dial at once, because each login at a distant hub takes long. */
+  readonly logins: LoginQueue | null;
 
   constructor(
     private readonly world: RemotesContext & { dialLeaf(request: LeafDialRequest): void },
     options: readonly LeafRemoteOptions[],
+    areHubsNear = false,
   ) {
     super(world);
+    this.logins = areHubsNear ? new LoginQueue((request) => world.dialLeaf(request)) : null;
     this.all = options.map((each) => new LeafRemote(each, this.random));
   }
 
@@ -128,7 +133,17 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
   fence(remote: LeafRemote, seat: HubSeat, done: (hasLoggedIn: boolean) => void): void {
     const { order } = remote.urls;
     const fence = new Fence(seat, order.length, done);
-    for (const url of order) this.world.dialLeaf({ ...requestFor(remote, url), fence });
+    for (const url of order) this.#dial({ ...requestFor(remote, url), fence });
+  }
+
+  override stop(): void {
+    super.stop();
+    this.logins?.clear();
+  }
+
+  #dial(request: LeafDialRequest): void {
+    if (this.logins === null) this.world.dialLeaf(request);
+    else this.logins.add(request);
   }
 
   protected dialNext(remote: LeafRemote, now: Millis): void {
@@ -140,7 +155,7 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
   }
 
   protected dial(remote: LeafRemote): void {
-    this.world.dialLeaf(requestFor(remote, remote.urls.current!));
+    this.#dial(requestFor(remote, remote.urls.current!));
   }
 
   protected tryNext(remote: LeafRemote, now: Millis): void {

@@ -28,7 +28,11 @@ export class LeafSolicited extends HubSession {
   readonly fence: Fence | null;
   protected readonly handshake: SolicitedHandshake;
 
-  constructor(connection: Connection, context: LeafContext, request: LeafDialRequest) {
+  constructor(
+    connection: Connection,
+    context: LeafContext,
+    readonly request: LeafDialRequest,
+  ) {
     super(connection, context, request);
     const { options, identity, limits } = this;
     this.fence = request.fence ?? null;
@@ -75,6 +79,11 @@ export class LeafSolicited extends HubSession {
     if (reason === "Maximum Message Payload Exceeded") this.host.payloadRefused(this);
     this.delayMillis = DELAYS[reason] ?? 0;
     this.close(reason);
+  }
+
+  override joined(now: Millis): void {
+    this.host.remotes.logins?.end(this.request);
+    super.joined(now);
   }
 
   protected override onClosing(): void {

@@ -1,0 +1,49 @@
+// Limits the logins that are under way at each hub. A server of a region logs in once for each account, and
+// again for each fence. A thousand handshakes at once would all miss their deadlines, in each attempt.
+
+import { leafUrlKey } from "./leaf-url.ts";
+import type { LeafDialRequest } from "./remotes.ts";
+
+/** Enough to keep a near hub busy. */
+export const LOGINS_MAX = 16;
+
+interface HubLogins {
+  readonly running: Set<LeafDialRequest>;
+  readonly waiting: LeafDialRequest[];
+}
+
+export class LoginQueue {
+  /** By `host:port`, so that a silent hub does not hold up the logins at the others. */
+  readonly #hubs = new Map<string, HubLogins>();
+
+  constructor(private readonly dial: (request: LeafDialRequest) => void) {}
+
+  add(request: LeafDialRequest): void {
+    const key = leafUrlKey(request.url);
+    const hub = this.#hubs.get(key) ?? { running: new Set(), waiting: [] };
+    this.#hubs.set(key, hub);
+    hub.waiting.push(request);
+    this.#start(hub, LOGINS_MAX);
+  }
+
+  /** The login has succeeded or failed; further calls do nothing. If the hub could not be dialed, all that
+   *  wait try at once, and then go on to their next URL. */
+  end(request: LeafDialRequest, isUnreachable = false): void {
+    const key = leafUrlKey(request.url);
+    const hub = this.#hubs.get(key);
+    if (hub?.running.delete(request) !== true) return;
+    this.#start(hub, isUnreachable ? Number.POSITIVE_INFINITY : LOGINS_MAX);
+    if (hub.running.size === 0) this.#hubs.delete(key);
+  }
+
+  /** Forgets all requests. */
+  clear(): void {
+    this.#hubs.clear();
+  }
+
+  #start({ running, waiting }: HubLogins, limit: number): void {
+    const started = waiting.splice(0, Math.max(0, limit - running.size));
+    for (const request of started) running.add(request);
+    for (const request of started) this.dial(request);
+  }
+}

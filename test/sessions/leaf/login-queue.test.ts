@@ -1,0 +1,21 @@
+// How many logins are under way at each hub.
+
+import { expect, test } from "bun:test";
+import { parseLeafUrl } from "../../../src/sessions/leaf/leaf-url.ts";
+import { LOGINS_MAX, LoginQueue } from "../../../src/sessions/leaf/login-queue.ts";
+import type { LeafDialRequest } from "../../../src/sessions/leaf/remotes.ts";
+
+const requestTo = (host: string) => ({ url: parseLeafUrl(`nats-leaf://${host}:7422`) }) as LeafDialRequest;
+
+test("a login waits for one at the same hub, unless that hub cannot be dialed", () => {
+  const dials: LeafDialRequest[] = [];
+  const queue = new LoginQueue((request) => dials.push(request));
+  for (let i = 0; i < 100; i++) queue.add(requestTo("a"));
+  queue.add(requestTo("b"));
+  expect(dials).toHaveLength(LOGINS_MAX + 1);
+  queue.end(dials[0]!);
+  queue.end(dials[0]!);
+  expect(dials).toHaveLength(LOGINS_MAX + 2);
+  queue.end(dials[1]!, true);
+  expect(new Set(dials).size).toBe(101);
+});
