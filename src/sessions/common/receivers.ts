@@ -15,13 +15,16 @@ const { Client, Import, Internal, Spoke, Hub, Route, Gateway, Service, HubImport
 
 /** The receivers, in the order of the table's columns. */
 export const COLUMNS = {
+  /** Clients, subscribers in accounts that import a stream, and the server itself. */
   local: setOf(Client, Import, Internal),
   spoke: setOf(Spoke),
   hub: setOf(Hub),
   route: setOf(Route),
   routedLeaf: setOf(ROUTED_LEAF),
   region: setOf(Gateway),
+  /** Service imports and mappings. */
   service: setOf(Service),
+  /** Hubs in accounts that import a stream. */
   hubImport: setOf(HubImport),
 } as const;
 
