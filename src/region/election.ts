@@ -27,6 +27,7 @@ import {
   DOUBT_MILLIS,
   LACK_MILLIS,
   PATIENCE_MILLIS,
+  PATIENT_QUESTIONS,
   QUESTIONS,
   REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
@@ -48,6 +49,8 @@ export interface Situation {
   isMarkGone(name: string): boolean;
   /** Whether it has one, proved or not: the key changes with a restart. */
   hasMark(name: string): boolean;
+  /** The same for any other server of the region, also one that this server has not met. */
+  hasPartnerMark(): boolean;
 }
 
 export class Election {
@@ -221,7 +224,11 @@ export class Election {
     if (reach.accountsUp === 0 || hasThirdClaim) return null;
     // Rule 5.
     const hasAsked = this.#unansweredQuestions >= QUESTIONS;
-    if (leader === null) return hasAsked || this.#hearsAllPartners(seen) ? this.cause : null;
+    if (leader === null) {
+      // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
+      const hasWaited = !seen.hasPartnerMark() || this.#unansweredQuestions >= PATIENT_QUESTIONS;
+      return (hasAsked && hasWaited) || this.#hearsAllPartners(seen) ? this.cause : null;
+    }
     // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
     const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
     if (!hasAsked && unheard.some(({ name }) => hasMark(name))) return null;

@@ -15,6 +15,9 @@ export const PATIENCE_MILLIS: Millis = 2_000;
 /** Questions in a row that the cluster must have read, and no server answered. They take about a second. */
 export const QUESTIONS = 5;
 
+/** This many take about PATIENCE_MILLIS. */
+export const PATIENT_QUESTIONS = 11;
+
 /** If more time passes between two steps, this process slept for the rest. */
 export const STEP_MILLIS_MAX: Millis = 300;
 

@@ -68,8 +68,8 @@ export class RegionHubs {
   }
 
   /** Unlike shows(), it also counts marks without a proof. */
-  hasMark(gateway: string): boolean {
-    return this.#all.some(({ marks }) => marks.claims.some((claim) => claim.gateway === gateway));
+  hasMark(isAuthor: (gateway: string) => boolean): boolean {
+    return this.#all.some(({ marks }) => marks.claims.some(({ gateway }) => isAuthor(gateway)));
   }
 
   /** A new connection that has no mark proves nothing: a hub may not list marks. */

@@ -187,7 +187,8 @@ export class Region {
       partnerCount: others.reduce((sum, count) => sum + count, 0),
       isCarrying: this.hubs.answering.some(({ ready }) => ready),
       handOver: this.#handOver?.progress(now) ?? "running",
-      hasMark: (gateway) => this.hubs.hasMark(gateway),
+      hasMark: (gateway) => this.hubs.hasMark((each) => each === gateway),
+      hasPartnerMark: () => this.hubs.hasMark((each) => this.core.sidecar.isPartner(each)),
       isMarkGone: (gateway) => this.hubs.isMarkGone(gateway),
     };
   }

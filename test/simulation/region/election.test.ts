@@ -10,7 +10,7 @@ import { runTrial } from "./trial.ts";
 
 const FIRST_SEEDS = Array.from({ length: 24 }, (_, i) => i + 1);
 /** Seeds that once found a fault. */
-const FINDERS = [68, 110, 244, 407, 466, 750, 857, 1274];
+const FINDERS = [68, 110, 244, 407, 466, 750, 857, 1274, 2980];
 
 test.each(FAILURE_TABLE.map((row) => [row.what, row] as const))("%s", (_, row) => {
   const trial = trialOfRow(row, 1, 100);
