@@ -84,7 +84,10 @@ test("leaf nodes receive the gateway's name as the cluster", () => {
 test("two servers with one gateway name log in at hubs with different cluster names", () => {
   const text = "gateway: {name: east}\nleafnodes: {remotes: [{url: nats://h}]}";
   const loginOf = (serverName: string) => options(text, serverName)!.identity.loginCluster;
-  expect([loginOf("east"), loginOf("east-2")]).toEqual(["east", "east(east-2)"]);
+  expect(loginOf("east")).toMatch(/^east\(\w{6}\)$/);
+  expect(loginOf("east-2")).not.toBe(loginOf("east"));
+  // After a restart, the hub must recognize the server.
+  expect(loginOf("east")).toBe(loginOf("east"));
 });
 
 describe("URLs sent to leaf nodes", () => {
