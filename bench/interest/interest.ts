@@ -6,6 +6,7 @@ import { LOAD_GATEWAY } from "../lib/handshakes.ts";
 import { machineText } from "../lib/machine.ts";
 import type { Answers, Span } from "../lib/probe.ts";
 import { type Bound, besideLeast, figureText, type Ratio, ratioOf, ratiosTable } from "../lib/ratios.ts";
+import { isWanted } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
 import { grouped, table } from "../lib/table.ts";
 import {
@@ -85,7 +86,7 @@ function casesOf(quick: boolean): Case[] {
 export async function run({ quick, self, only }: Options): Promise<Report> {
   const systems = pair(self);
   const results: CaseResult[] = [];
-  for (const spec of casesOf(quick).filter(({ name }) => name.includes(only))) {
+  for (const spec of casesOf(quick).filter(({ name }) => isWanted(name, only))) {
     process.stderr.write(`${spec.name} … `);
     const turns = await inTurn(spec.systems, spec.rounds, (name) => sampled(systems, name, spec));
     results.push({ spec, turns });

@@ -39,7 +39,7 @@ export interface WholeReport {
 
 /** Whether a row is selected, by a part of its name or by the name of one of its ratios. */
 export function isWanted(name: string, only: string): boolean {
-  return name.includes(only) || only.startsWith(name);
+  return name.includes(only) || only.startsWith(`${name}:`);
 }
 
 /** Whether a ratio has reached its target; null without a target or a measurement. */
