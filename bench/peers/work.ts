@@ -34,7 +34,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "connections open at once",
     amount: [500, "connection"],
-    bound: "the system's queue of connections; connection_rate",
+    bound: `${OUTPUT}; connection_rate`,
     async prepare(start, count) {
       const peers = await start();
       return () => times(count, () => peers.greeted());

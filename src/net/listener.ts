@@ -100,14 +100,7 @@ export class Listener implements PortOwner {
     return {
       ...handlers,
       ...(isCiphertextOnly(tls) ? {} : { data }),
-      open: (socket: Socket<Link>) => {
-        try {
-          this.#accept(socket);
-        } catch (error) {
-          this.driver.core.world.log.unexpected(`${this.kind} port ${this.port}`, error);
-          socket.terminate();
-        }
-      },
+      open: (socket: Socket<Link>) => this.#guarded(socket, () => this.#accept(socket)),
     };
   }
 
@@ -122,11 +115,9 @@ export class Listener implements PortOwner {
     link.tlsPolicy = () => this.driver.listenerTls(this.kind);
     link.startStream = () => this.driver.streams.begin(link);
     const { context } = this.settings;
-    if (context === null) {
-      // WebSocket input has frames, so it cannot go directly to the session's parser.
-      if (this.kind !== "websocket") link.fd = fdOf(socket);
-      return this.begin(link, address, CLEAR);
-    }
+    // A WebSocket gets its session after the HTTP request, and its frames cannot go directly to the parser.
+    if (context === null && this.kind === "websocket") return this.begin(link, address, CLEAR);
+    if (context === null) return this.#beginInTurn(link, socket, address);
     const acceptor = new TlsAcceptor(this.driver, socket, context, {
       begin: (transport) => this.begin(link, address, transport),
       explainsRefusal: this.#isForServers,
@@ -134,6 +125,41 @@ export class Listener implements PortOwner {
       mayHandshake: () => this.#mayHandshake(link, socket),
     });
     acceptor.accept(this.settings);
+  }
+
+  /** Bun accepts all waiting connections at once. Those that find no time in this turn get their session and
+   *  its INFO in a later one. */
+  #beginInTurn(link: Link, socket: Socket<Link>, address: Address): void {
+    const { outputBudget } = this.driver;
+    const begin = (): void =>
+      this.#guarded(socket, () => {
+        if (link.isClosed) return;
+        if (link.input !== null) socket.resume();
+        link.input = null;
+        link.fd = fdOf(socket);
+        this.begin(link, address, CLEAR);
+        // Within the job, so that the write counts too.
+        link.flush();
+      });
+    outputBudget.run(begin);
+    this.driver.planTurn();
+    if (!outputBudget.isQueued(begin)) return;
+    socket.pause();
+    // A paused socket may still deliver what its peer sent before it closed.
+    link.input = (chunk) => {
+      outputBudget.run(begin, true);
+      link.data(chunk);
+    };
+  }
+
+  /** An exception closes only this connection. */
+  #guarded(socket: Socket<Link>, act: () => void): void {
+    try {
+      act();
+    } catch (error) {
+      this.driver.core.world.log.unexpected(`${this.kind} port ${this.port}`, error);
+      socket.terminate();
+    }
   }
 
   #mayConnect(link: Link, socket: Socket<Link>): boolean {

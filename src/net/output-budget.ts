@@ -4,7 +4,7 @@
 import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
 
 /** Time of a turn for new jobs. The queue gets as much again, so that neither starves the other. */
-const OUTPUT_MILLIS: Millis = 5;
+const OUTPUT_MILLIS: Millis = 2;
 
 export class OutputBudget {
   /** A job is here once, however often it is run meanwhile. */

@@ -59,7 +59,7 @@ function inflated(frames: readonly Buffer[]): string {
 test("compressed WebSockets share the output time of a turn, and get every byte", () => {
   const hub = new SlowServer();
   const [publisher, sockets] = [hub.client(), Array.from({ length: 12 }, () => hub.webSocket())];
-  expect(hub.longestTurn(() => publisher.send(PUBLISH))).toBe(10);
+  expect(hub.longestTurn(() => publisher.send(PUBLISH))).toBe(4);
   for (const { written } of sockets)
     expect(inflated(written) === `MSG big 1 1000000\r\n${PAYLOAD}\r\n`).toBe(true);
 });
@@ -67,7 +67,7 @@ test("compressed WebSockets share the output time of a turn, and get every byte"
 test("so do streams", () => {
   const hub = new SlowServer();
   const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.stream("LS+ big\r\n"))];
-  expect(hub.longestTurn(() => publisher.send(PUBLISH, PUBLISH))).toBe(10);
+  expect(hub.longestTurn(() => publisher.send(PUBLISH, PUBLISH))).toBe(4);
   expect(leaf.session.egress.pendingBytes).toBe(0);
 });
 
@@ -79,7 +79,7 @@ test("s2_best compresses a large message in parts, and nothing gets between them
   const { codec, buffers } = hub.server.core.s2;
   hub.slowWrites(leaf).session.egress.encodeWith(new S2Encoder("s2_best", codec));
   publisher.send(PUBLISH, PUBLISH);
-  expect(leaf.written.length).toBe(5);
+  expect(leaf.written.length).toBe(2);
   hub.server.now += 100;
   leaf.send("PING\r\n");
   hub.settle();
@@ -107,7 +107,7 @@ test("receivers cannot stop a publisher for long", () => {
   const from = hub.server.now;
   publisher.send(PUBLISH);
   while (publisher.isPaused) hub.driver.turn();
-  expect(hub.server.now - from).toBe(45);
+  expect(hub.server.now - from).toBe(42);
   expect(sockets.every(({ session }) => session.egress.pendingBytes > 0)).toBe(true);
 });
 
