@@ -1,7 +1,7 @@
 // Message tracing in virtual time: which events are sent, which peers get no message, and the limits of what
 // a trace header can do.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
@@ -192,24 +192,19 @@ describe("trace events", () => {
 });
 
 test("the headers of a traced message are searched once, not for each server", () => {
-  const block = `NATS/1.0\r\nNats-Trace-Dest: told\r\n${"a:b\r\n".repeat(20_000)}\r\n`;
-  /** CPU time for one message to this many leaf nodes, in microseconds: the minimum of several runs. */
-  const cost = (count: number): number => {
-    const isthmus = new TestServer();
-    const leafs = Array.from({ length: count }, (_, i) => isthmus.spoke(`s${i}`));
-    for (const leaf of leafs) leaf.send("LS+ foo");
-    const client = isthmus.client();
-    const all = Array.from({ length: 4 }, () => {
-      const before = process.cpuUsage();
-      client.send(`HPUB foo ${block.length} ${block.length}\r\n${block}`);
-      const { user, system } = process.cpuUsage(before);
-      expect(leafs.every((leaf) => leaf.receivedRaw().includes("\r\nNats-Trace-Hop: "))).toBe(true);
-      return user + system;
-    });
-    return Math.min(...all);
-  };
-  // If the header were parsed again for each leaf node, ten times as many would cost eight times as much.
-  expect(cost(40) / cost(4)).toBeLessThan(4.5);
+  const lineCount = 2_000;
+  const block = `NATS/1.0\r\nNats-Trace-Dest: told\r\n${"a:b\r\n".repeat(lineCount)}\r\n`;
+  const isthmus = new TestServer();
+  const leafs = Array.from({ length: 40 }, (_, i) => isthmus.spoke(`s${i}`));
+  for (const leaf of leafs) leaf.send("LS+ foo");
+  const client = isthmus.client();
+  // Each search for the end of a line is one call.
+  const indexOf = spyOn(Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array, "indexOf");
+  client.send(`HPUB foo ${block.length} ${block.length}\r\n${block}`);
+  const searches = indexOf.mock.calls.length;
+  indexOf.mockRestore();
+  expect(leafs.every((leaf) => leaf.receivedRaw().includes("\r\nNats-Trace-Hop: "))).toBe(true);
+  expect(Math.round(searches / lineCount)).toBe(1);
 });
 
 /** The least processor time that a client's 300 lines took, in microseconds. */
