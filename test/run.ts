@@ -21,6 +21,9 @@ import { CACHE_DIR } from "./support/nats-server.ts";
 const UNIT_LANES = 2;
 const REAL_LANES = 4;
 
+/** These load both cores and compare round trips meanwhile, so no other job runs beside them. */
+const ALONE = ["test/interop/exhaustion.test.ts"];
+
 /** Up to this many failed files run again, alone. More failures are no matter of timing. */
 const AGAIN_MAX = 5;
 const PASSED_ALONE_FILE = join(CACHE_DIR, "passed-only-alone.json");
@@ -39,7 +42,11 @@ async function main({ unit, real, tools }: Part, executable: string): Promise<nu
   };
   const preparations = real.length === 0 ? [] : [fetchTools(tools), compileForTests(executable)];
   await Promise.all([inLanes(UNIT_LANES, unit, runAndPrint), ...preparations]);
-  await inLanes(REAL_LANES, real, runAndPrint);
+  const { alone = [], together = [] } = Object.groupBy(real, ({ title }) =>
+    ALONE.includes(title) ? "alone" : "together",
+  );
+  await inLanes(REAL_LANES, together, runAndPrint);
+  await inLanes(1, alone, runAndPrint);
 
   const failures = results.filter(({ job, failed }) => job.isTest && failed > 0);
   for (const first of failures.length > AGAIN_MAX ? [] : failures) {
