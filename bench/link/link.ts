@@ -91,7 +91,7 @@ export function text({ machine, ratios, bounds = [], failures = [] }: Report): s
   return [
     "",
     machineText(machine),
-    `method   two ${describeKind(NATS)} and two appliances at the same time, each pair over its own link:`,
+    `method   two ${describeKind(NATS)} and two Isthmus servers at the same time, each pair over its own link:`,
     `         a proxy with a rate, a delay of ${DELAY_MILLIS} ms each way and a buffer of about 100 ms`,
     "",
     table(["", "nats-server", "Isthmus", "", "goal"], rows, ["left", "right", "right", "left", "right"]),
