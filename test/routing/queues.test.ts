@@ -1,6 +1,7 @@
 // Queue groups: which member gets a message. gateway.md §7.2.
 
 import { describe, expect, test } from "bun:test";
+import { processorMillis } from "../support/processor-time.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
 /** A server with the remotes B and C, with this interest in $G and a measured round-trip time; B is
@@ -151,11 +152,11 @@ describe("a publisher with echo off", () => {
 test("the time to join and leave a queue group does not depend on other groups of the subject", () => {
   const count = 20_000;
   const spent = (subject: (i: number) => string): number => {
-    const [client, before] = [new TestServer().client(), process.cpuUsage().user];
+    const [client, before] = [new TestServer().client(), processorMillis()];
     for (let i = 0; i < count; i++) client.send(`SUB ${subject(i)} group${i} ${i}`);
     for (let i = 0; i < count; i++) client.send(`UNSUB ${i}`);
     expect(client.received()).toEqual([]);
-    return process.cpuUsage().user - before;
+    return processorMillis() - before;
   };
   const apart = spent((i) => `foo.${i}`);
   expect(spent(() => "foo") / apart).toBeLessThan(5);
@@ -168,12 +169,12 @@ test("a line that names thousands of queue groups takes no longer than one for a
   client.send(...names.map((name, i) => `SUB foo ${name} ${i}`));
   const peers = { own: server.client(), region: server.inbound("B"), leaf: server.spoke("edge") };
   const spent = (peer: keyof typeof peers, line: string): number => {
-    const before = process.cpuUsage().user;
+    const before = processorMillis();
     for (let i = 0; i < 3; i++) {
       peers[peer].send(line);
       expect(client.received()).toHaveLength(2 * names.length);
     }
-    return process.cpuUsage().user - before;
+    return processorMillis() - before;
   };
   const own = spent("own", "PUB foo 1\r\nx");
   expect(spent("region", `RMSG $G foo | ${names.join(" ")} 1\r\nx`) / own).toBeLessThan(8);
@@ -185,9 +186,9 @@ test("a queue group with a weight of millions costs no more than one with a smal
     const server = new TestServer({ fastPath: true });
     const leafs = [server.spoke("one"), server.spoke("two")];
     for (const leaf of leafs) leaf.send(`LS+ foo g ${weight}`);
-    const [client, before] = [server.client(), process.cpuUsage().user];
+    const [client, before] = [server.client(), processorMillis()];
     for (let i = 0; i < 20; i++) client.send("PUB foo 1\r\nx");
-    const took = process.cpuUsage().user - before;
+    const took = processorMillis() - before;
     const heard = leafs.flatMap((leaf) => leaf.received()).filter((line) => line.startsWith("LMSG "));
     expect(heard).toHaveLength(20);
     return took;
