@@ -2,7 +2,7 @@
 // cluster.
 
 import type { Millis } from "../lib/clock.ts";
-import { regionOf } from "../lib/region-name.ts";
+import { isOwnRegion, namesServer } from "../lib/region-name.ts";
 import type { Beat } from "./beat.ts";
 import type { MarkSign } from "./hub-marks.ts";
 import type { HubLogin } from "./mark.ts";
@@ -11,8 +11,7 @@ import { PATIENCE_MILLIS } from "./times.ts";
 
 /** Whether two gateway names are those of different servers of one region. */
 export function arePartners(one: string, other: string): boolean {
-  const region = regionOf(one);
-  return one !== other && region === regionOf(other) && one !== region && other !== region;
+  return one !== other && namesServer(other) && isOwnRegion(one, other);
 }
 
 export class Partner {
