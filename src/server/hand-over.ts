@@ -179,9 +179,10 @@ export class HandOver {
       case "joins":
         return this.#tellHubs("group");
       case "replaces":
-        this.#shared.isExclusive = false;
         return this.#tellHubs("both");
       case "ends":
+        // Not before: the input may still have messages that the other server has carried.
+        this.#shared.isExclusive = false;
         this.#tellHubs("normal");
         return this.#tellRegions("remove");
       case "ended":

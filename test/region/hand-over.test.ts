@@ -44,6 +44,15 @@ test("the heir joins the group, and carries everything when the other server has
   expect([scene.server.core.handOverGroups.size, scene.logins()]).toEqual([0, []]);
 });
 
+test("the heir does not carry what the other server has carried, although it reads that after the last beat", () => {
+  const scene = Scene.standby([markOf(), "there G 1"]);
+  scene.says = { role: "leaving", term: 1, cause: "yield", heir: "A/1", group: "G" };
+  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
+  expect(scene.pass(50).forget().role).toBe("active");
+  scene.fromRegion.send("RMSG $G here 1", "a", "RMSG $G here | G 1", "b");
+  expect(scene.hub.received()).toEqual(["LMSG here 1", "b"]);
+});
+
 test("without its heir, the server is active again in a later term, and the next group has another name", () => {
   const { scene, group } = leaving();
   expect(scene.forget().pass(5_500).beat).toMatchObject({ role: "active", term: 2 });
