@@ -163,6 +163,10 @@ export class Gateways implements GatewayHost {
     return this.core.options.accounts.systemAccount;
   }
 
+  get mayBeReplaced(): boolean {
+    return this.core.region?.mayBeReplaced ?? false;
+  }
+
   refusalOf(login: GatewayLogin, from: Waiter): GatewayRefusal | "waits" | null {
     const refusal = refusalOf(this.options, login, this.core.passwords.checkFor(from));
     return refusal ?? (this.core.routes.bridge?.isActive === false ? BRIDGE_WAITS : null);

@@ -80,6 +80,13 @@ export class Region {
     return role === "leaving" || role === "joining" || leader?.heard(this.core.now())?.role === "joining";
   }
 
+  /** Whether this server carries, and a partner could take over. Not after a stop. */
+  get mayBeReplaced(): boolean {
+    return (
+      this.deadline !== NEVER && carries(this.election.role) && this.election.hasCompany(this.core.now())
+    );
+  }
+
   // ---- steps ----
 
   /** Lets the election decide, and acts on its role. Early calls are harmless. */

@@ -42,6 +42,9 @@ export interface GatewayHost {
 
   // ---- outbound connections ----
 
+  /** A partner may take over from this server. A connection that closes is then reset: what the system still
+   *  holds of it could arrive behind the partner's messages, and no later step can reach it. */
+  readonly mayBeReplaced: boolean;
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
   outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
   readonly remotes: GatewayRemotes;

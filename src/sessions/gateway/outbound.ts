@@ -248,7 +248,9 @@ export class GatewayOutbound extends ProtocolSession {
     if (this.isUnreachable) this.#reaches(true);
   }
 
-  protected onClosing(): void {}
+  protected onClosing(): void {
+    this.abort ||= this.host.mayBeReplaced;
+  }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
     this.host.outboundEnded(this, reason, now);
