@@ -294,9 +294,10 @@ export class Election {
     return this.#lackMillis >= LACK_MILLIS;
   }
 
+  /** After LACK_MILLIS, only a beat counts whose author has read what we lack, and has checked it. */
   #isOutdone({ now, reach }: Situation): boolean {
-    const [best] = this.#candidates(now);
-    return best !== undefined && compareReach(reach, best.beat!) > 0;
+    const beat = this.#candidates(now)[0]?.heard(now, LACK_MILLIS) ?? null;
+    return beat !== null && compareReach(reach, beat) > 0;
   }
 
   /** The partner with the best claim to be active. */

@@ -27,6 +27,10 @@ export const REPLACEABLE_MILLIS: Millis = 1_600;
 /** How long the active server may lack what a standby has. */
 export const LACK_MILLIS: Millis = 1_000;
 
+/** After an outage of a region for all, the active server has this time to connect too. Its streams have kept
+ *  the messages of the outage, which a take-over would drop. */
+export const RETURN_MILLIS: Millis = 3_000;
+
 /** How long a server leaves a vacancy to a better one. */
 export const DEFER_MILLIS: Millis = 3_000;
 

@@ -1,9 +1,11 @@
 // Which regions exchange messages with this cluster, and through which of their servers. A server of another
 // region opens one connection to this cluster, at any of its servers, so these tell each other of them.
 
+import type { Millis } from "../lib/clock.ts";
 import { hash6 } from "../lib/digest.ts";
 import { namesServer, regionOf } from "../lib/region-name.ts";
 import type { Reach } from "../region/beat.ts";
+import { RETURN_MILLIS } from "../region/times.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOptions } from "../sessions/gateway/options.ts";
@@ -24,6 +26,10 @@ interface Owner {
 }
 
 export class ReachedRegions {
+  #doubted: readonly string[] = [];
+  /** The regions that this server has lacked within RETURN_MILLIS, and when. */
+  readonly #lackedAt = new Map<string, Millis>();
+
   constructor(
     private readonly core: Core,
     private readonly gateways: Owner,
@@ -57,26 +63,47 @@ export class ReachedRegions {
     return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, MARKED_REGIONS_MAX).map(hash6);
   }
 
-  /** The other configured regions. One is reached if its gateways are connected in both directions, or at
-   *  least one that wants messages: a connection to its standby is not enough. */
+  /** Call it at each step. `doubted`: for a standby, the regions that the active server lacks. A link without
+   *  traffic looks whole although it is cut, so the standby must get an answer before it claims one. */
+  review(doubted: readonly string[], now: Millis): void {
+    for (const [region, at] of this.#lackedAt) if (now - at >= RETURN_MILLIS) this.#lackedAt.delete(region);
+    for (const region of this.configured.lacks) this.#lackedAt.set(region, now);
+    const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
+    for (const one of this.gateways.outbounds) if (isNew(regionOf(one.gateway))) one.sync();
+    this.#doubted = doubted;
+  }
+
+  /** The other configured regions. One that is in doubt is in neither list. */
   get configured(): Pick<Reach, "reaches" | "lacks"> {
-    const { options, outbounds, inbounds, remotes } = this.gateways;
+    const { options, outbounds, inbounds } = this.gateways;
     const since = this.core.now() - UNREACHABLE_MILLIS;
     const accepted = [...inbounds].filter(({ ready, awaySince }) => ready && awaySince > since);
     const connected = outbounds.filter(
       (one) => one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway),
     );
-    const missing = [...remotes.all.keys()].filter((name) => connected.every((one) => one.gateway !== name));
-    const incomplete = new Set(missing.map(regionOf));
-    const reached = connected
-      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.#wantsMessages(one))
-      .map(({ gateway }) => regionOf(gateway));
+    const reached = this.#reachedBy(connected);
+    const answered =
+      this.#doubted.length === 0 ? [] : this.#reachedBy(connected.filter((one) => one.isSynced));
+    const isSure = (name: string): boolean =>
+      !this.#doubted.includes(name) || (answered.includes(name) && !this.#lackedAt.has(name));
     const regions = new Set(options.remotes.map(({ name }) => regionOf(name)));
     regions.delete(regionOf(options.identity.gateway));
     return {
-      reaches: [...regions].filter((name) => reached.includes(name)),
+      reaches: [...regions].filter((name) => reached.includes(name) && isSure(name)),
       lacks: [...regions].filter((name) => !reached.includes(name)),
     };
+  }
+
+  /** A region is reached if all its gateways are connected, or at least one that wants messages: a connection
+   *  to its standby is not enough. */
+  #reachedBy(connected: readonly GatewayOutbound[]): readonly string[] {
+    const names = [...this.gateways.remotes.all.keys()];
+    const incomplete = new Set(
+      names.filter((name) => connected.every((one) => one.gateway !== name)).map(regionOf),
+    );
+    return connected
+      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.#wantsMessages(one))
+      .map(({ gateway }) => regionOf(gateway));
   }
 
   /** A standby has interest only in the system account. */

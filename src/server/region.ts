@@ -98,6 +98,8 @@ export class Region {
     hubs.wait(election.awakeMillis(now), now);
     this.#handOver?.tick(election.heir?.heard(now) ?? null, now);
     const before = election.role;
+    const leading = before === "standby" ? election.leader?.heard(now) : null;
+    this.gateways.regions.review(leading?.lacks ?? [], now);
     const event = election.step(this.#situation(now));
     if (event !== null) this.#roleChanged(before, event, now);
     const { role, leader } = election;

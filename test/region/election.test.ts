@@ -115,6 +115,23 @@ describe("a standby", () => {
     expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G $JS.edge.API.INFO"]);
   });
 
+  test("claims a region that the active server lacks only when that region has answered it", () => {
+    const scene = Scene.standby().pass(3_000);
+    scene.toRegion.readableBytes = 0;
+    scene.says = { role: "active", term: 1, reaches: [], lacks: ["B"] };
+    expect(scene.pass(200).beat).toMatchObject({ reaches: [], lacks: [] });
+    scene.toRegion.resumeReading();
+    expect(scene.pass(200).beat?.reaches).toEqual(["B"]);
+  });
+
+  test("leaves the active server three seconds to return to a region that both have lacked", () => {
+    const scene = Scene.standby();
+    scene.says = { role: "active", term: 1, reaches: [], lacks: ["B"] };
+    scene.fromRegion.disconnect();
+    scene.pass(5_000).server.inbound("B");
+    expect([scene.pass(2_800).beat?.reaches, scene.pass(400).beat?.reaches]).toEqual([[], ["B"]]);
+  });
+
   test("keeps the permissions of its login when the hub announces URLs", () => {
     const scene = Scene.standby();
     scene.hub.send(

@@ -30,7 +30,8 @@ export interface DialRequest {
   readonly tlsName: string;
 }
 
-/** Pause after a discovered region lost a connection that had lasted. Source: gateway.md §5.4. */
+/** Pause after a connection that had lasted: to a discovered region (source: gateway.md §5.4), or with a
+ *  stream that the peer no longer has. */
 const REDIAL_SOON_MILLIS: Millis = 20;
 
 /** Pause between two rounds while a stream waits for its next connection. */
@@ -248,7 +249,8 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
       return this.tryNext(remote, now);
     }
     const hasLasted = session.confirmed && now - session.startedAt >= REDIAL_MILLIS;
-    this.wait(remote, now + (hasLasted && !explicit ? REDIAL_SOON_MILLIS : REDIAL_MILLIS));
+    const isSoon = hasLasted && (!explicit || reason === "Not Resumed");
+    this.wait(remote, now + (isSoon ? REDIAL_SOON_MILLIS : REDIAL_MILLIS));
   }
 
   protected serverOf({ serverId, serverName, url }: GatewayOutbound): ReachedServer {

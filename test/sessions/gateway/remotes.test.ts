@@ -255,6 +255,19 @@ describe("configured remotes after a lost connection", () => {
     expect(dialled(server)).toEqual(["b"]);
   });
 
+  test.each([
+    [0, []],
+    [1_000, ["b"]],
+  ])("are dialed at once if they have lost a stream that had lasted: %d ms", (millis, dials) => {
+    const server = explicit(["b"]);
+    const { session } = server.outbound("B");
+    server.wait(millis);
+    session.close("Not Resumed");
+    server.wait(0);
+    server.wait(150);
+    expect(dialled(server)).toEqual(dials);
+  });
+
   test("are dialed at once when they connect to us, but only once a second", () => {
     const server = explicit(["b"], { connectBackoff: true });
     refuseFor(server, 40_000);
