@@ -23,6 +23,7 @@ import { carries, type RegionEvent, ROLES } from "./roles.ts";
 import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
 import {
   ABSENT_MILLIS,
+  AWAKE_QUESTIONS,
   DEFER_MILLIS,
   DOUBT_MILLIS,
   LACK_MILLIS,
@@ -73,7 +74,9 @@ export class Election {
   #silentMillis = 0;
   #lackMillis = 0;
   #vacantMillis = 0;
+  /** Questions that the cluster has read: since the last answer, and since this process last paused. */
   #unansweredQuestions = 0;
+  #awakeQuestions = 0;
   /** The last sign of life of any partner, and the last question of one that goes before this server. */
   #signAt = LONG_AGO;
   #precededAt = LONG_AGO;
@@ -101,18 +104,20 @@ export class Election {
   onSign(sign: MarkSign, now: Millis): void {
     const { gateway, mark, isProved } = sign;
     this.#signAt = now;
-    const isHeard = this.#isComplete || this.partners.get(gateway)?.heard(now) != null;
+    const partner = this.partners.get(gateway);
+    const isHeard = this.#isComplete || partner?.heard(now) != null;
     // Rule 8: a mark without a proof can only keep a server waiting that has no better source.
     const knowsActive = this.leader?.isProved === true && this.leader.heard(now)?.role !== "standby";
     const isGuessing = this.role === "listening" || (this.role === "standby" && !knowsActive);
     if (!isProved && (isHeard || !isGuessing)) return;
     if (mark.term !== null) this.#partner(gateway).onAnswer(sign);
-    else if (!isHeard && gateway < this.name) this.#precededAt = now;
+    else if (gateway < this.name && partner?.heard(now, DOUBT_MILLIS) == null) this.#precededAt = now;
   }
 
   /** The cluster has read one more of our questions. */
   onAsked(): void {
     this.#unansweredQuestions++;
+    this.#awakeQuestions++;
   }
 
   /** Rule 2: whether to ask at the cluster who is active, because no beat says it. */
@@ -194,6 +199,9 @@ export class Election {
   #observe(seen: Situation): void {
     const { now, reach } = seen;
     const awake = this.awakeMillis(now);
+    // Rule 4: the leader may have spoken during the sleep, in beats that are too old to count now.
+    if (this.#hasSlept(now)) this.#silentMillis = this.#unansweredQuestions = 0;
+    if (awake < now - this.#steppedAt) this.#awakeQuestions = 0;
     const heard = this.#all.filter((each) => each.heard(now) !== null);
     this.#isComplete = seen.partnerCount > 0 && heard.length >= seen.partnerCount;
     if (this.role === "standby") this.leader = this.#claimant(now) ?? this.leader;
@@ -223,7 +231,7 @@ export class Election {
     const hasThirdClaim = this.#all.some((each) => each !== leader && each.claims(now));
     if (reach.accountsUp === 0 || hasThirdClaim) return null;
     // Rule 5.
-    const hasAsked = this.#unansweredQuestions >= QUESTIONS;
+    const hasAsked = this.#unansweredQuestions >= QUESTIONS && this.#awakeQuestions >= AWAKE_QUESTIONS;
     if (leader === null) {
       // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
       const hasWaited = !seen.hasPartnerMark() || this.#unansweredQuestions >= PATIENT_QUESTIONS;
@@ -232,7 +240,7 @@ export class Election {
     // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
     const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
     if (!hasAsked && unheard.some(({ name }) => hasMark(name))) return null;
-    const resignation = leader.carries ? null : leader.heard(now);
+    const resignation = leader.carries ? null : leader.heard(now, DOUBT_MILLIS);
     if (resignation !== null) {
       const { role, cause } = resignation;
       // In a region of three, the leader may have left for the third server, whose beat we still miss.
@@ -241,7 +249,8 @@ export class Election {
       const hasRestarted = cause === "start";
       return hasRestarted ? "gone" : cause;
     }
-    if (!leader.isLinked && isMarkGone(leader.name)) return "gone";
+    // A mark without a proof may be that of its next process, which started while we slept.
+    if (!leader.isLinked && isMarkGone(leader.name) && !hasMark(leader.name)) return "gone";
     return hasAsked && this.#silentMillis >= PATIENCE_MILLIS ? "silent" : null;
   }
 
@@ -264,11 +273,12 @@ export class Election {
     const isAlone = !this.hasCompany(Math.max(this.#carriedAt, this.since));
     if (isAlone) return null;
     // In both cases, what has waited in our sockets would arrive behind what the partner has carried.
-    const hasSlept = now - this.#steppedAt >= REPLACEABLE_MILLIS;
     const isCutOff = reach.accountsUp === 0 && now - this.#signAt >= REPLACEABLE_MILLIS;
-    if (hasSlept || isCutOff) return "silent";
+    if (this.#hasSlept(now) || isCutOff) return "silent";
     const hasNothingToCarry = reach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#hasLacked && hasNothingToCarry) return "lacks";
+    // Else a hand-over that fails would make it active in a new term, without a question.
+    if (this.role === "leaving" && !isCarrying) return this.cause;
     // Rule 6: our connections had ended, and a new one waits.
     const isBack = !isCarrying && reach.accountsUp > 0 && this.#carriedAt >= this.since;
     return isBack && !this.#allStandBy(now) ? "gone" : null;
@@ -288,6 +298,10 @@ export class Election {
     if (beat?.role !== "leaving" || beat.heir !== this.name || beat.group === "") return null;
     const isReady = reach.accountsUp > 0 && (beat.cause === "stop" || compareReach(reach, beat) <= 0);
     return isReady ? beat.cause : null;
+  }
+
+  #hasSlept(now: Millis): boolean {
+    return now - this.#steppedAt >= REPLACEABLE_MILLIS;
   }
 
   get #hasLacked(): boolean {

@@ -18,6 +18,10 @@ export const QUESTIONS = 5;
 /** This many take about PATIENCE_MILLIS. */
 export const PATIENT_QUESTIONS = 11;
 
+/** After a pause, another server may have taken over. The first question that the cluster confirms may be
+ *  from before the pause; the second one comes behind that server's mark. */
+export const AWAKE_QUESTIONS = 2;
+
 /** If more time passes between two steps, this process slept for the rest. */
 export const STEP_MILLIS_MAX: Millis = 300;
 

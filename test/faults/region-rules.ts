@@ -32,10 +32,17 @@ export const RULE_FAULTS: readonly (PlantedFault & { readonly rule: number })[] 
     to: "now - this.#steppedAt",
   },
   {
+    rule: 4,
+    what: "and so does the silence before it",
+    file: "src/region/election.ts",
+    from: "if (this.#hasSlept(now)) this.#silentMillis",
+    to: "if (false) this.#silentMillis",
+  },
+  {
     rule: 5,
     what: "silence counts without the cluster",
     file: "src/region/election.ts",
-    from: "this.#unansweredQuestions >= QUESTIONS",
+    from: "this.#unansweredQuestions >= QUESTIONS && this.#awakeQuestions >= AWAKE_QUESTIONS",
     to: "now - this.since >= DOUBT_MILLIS",
   },
   {
