@@ -85,6 +85,11 @@ export class Deployment extends World {
     for (const path of this.paths(one, others)) this.network.stall(path, millis);
   }
 
+  /** The links carry this many bytes a millisecond for this time. */
+  throttle(one: DeployedServer, others: readonly DeployedServer[], rate: number, millis: Millis): void {
+    for (const path of this.paths(one, others)) this.network.throttle(path, rate, millis);
+  }
+
   /** Resets the connections, and prevents new ones for this time. */
   sever(one: DeployedServer, others: readonly DeployedServer[], millis: Millis): void {
     for (const path of this.paths(one, others)) this.network.partition(path, millis);

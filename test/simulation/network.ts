@@ -21,6 +21,7 @@ export interface ConnectionEvents {
 const CONNECT_MILLIS = 1_000;
 /** How long the system tries to send the rest of a closed socket. */
 const ORPHAN_MILLIS = 5_000;
+const THROTTLED_WINDOW_BYTES = 128;
 /** Maximum size of the pieces in which bytes arrive; each connection uses one of these values. */
 const PIECE_BYTES = [7, 100, 1_500, 65_536, 65_536] as const;
 
@@ -312,6 +313,15 @@ export class Network {
     path.stalledUntil = Math.max(path.stalledUntil, now + millis);
     this.#troubled(path, millis);
     this.trace.add(`stall ${path.name} for ${millis}`);
+  }
+
+  /** The path carries this many bytes a millisecond for a while, and the systems hold few bytes for it. */
+  throttle(path: Path, rate: number, millis: Millis): void {
+    const before = { rate: path.rate, window: path.window };
+    if (before.window === THROTTLED_WINDOW_BYTES) return;
+    Object.assign(path, { rate, window: THROTTLED_WINDOW_BYTES });
+    this.trace.add(`throttle ${path.name} for ${millis}`);
+    this.clock.after(millis, () => Object.assign(path, before));
   }
 
   /** Resets all connections and prevents new ones for a while. */

@@ -32,7 +32,9 @@ export interface ClockError {
 export class SimulatedProcess implements Clock, Sockets {
   /** How far the date of this machine is wrong. */
   dateAhead: Millis = 0;
-  #frozenUntil: Millis = 0;
+  /** The last time in which it ran no code, which may not be over. */
+  frozenSince: Millis = 0;
+  frozenUntil: Millis = 0;
   /** What waits for the frozen process, by its socket; null: it runs. */
   #backlog: Map<SimulatedSocket | null, (() => void)[]> | null = null;
   #hasEnded = false;
@@ -74,10 +76,11 @@ export class SimulatedProcess implements Clock, Sockets {
   /** Runs no code for this time. The system still accepts connections and bytes. */
   freeze(millis: Millis): void {
     const { clock } = this.world;
-    this.#frozenUntil = Math.max(this.#frozenUntil, clock.now() + millis);
+    this.frozenUntil = Math.max(this.frozenUntil, clock.now() + millis);
+    if (this.#backlog === null) this.frozenSince = clock.now();
     this.#backlog ??= new Map();
-    clock.at(this.#frozenUntil, () => {
-      if (this.#backlog === null || clock.now() < this.#frozenUntil) return;
+    clock.at(this.frozenUntil, () => {
+      if (this.#backlog === null || clock.now() < this.frozenUntil) return;
       const sources = [...this.#backlog.values()];
       this.#backlog = null;
       // The event loop does not know which socket or timer was ready first.

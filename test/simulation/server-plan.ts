@@ -19,6 +19,8 @@ export interface ServerPlan {
   readonly hub?: string;
   /** Its gateway connections are no streams, like those of a nats-server. */
   readonly isPlain?: boolean;
+  /** It compresses its streams to other regions. */
+  readonly compresses?: boolean;
   /** It hides its leaf nodes from each other. */
   readonly isolates?: boolean;
   /** Its password for the hub is wrong in this account. */
@@ -51,12 +53,15 @@ function clusterSettings({ host, cluster, gateway, isolates }: ServerPlan, all: 
   };
 }
 
-function gatewaySettings({ host, gateway, isPlain, omits }: ServerPlan, all: readonly ServerPlan[]) {
+function gatewaySettings(
+  { host, gateway, isPlain, compresses, omits }: ServerPlan,
+  all: readonly ServerPlan[],
+) {
   const regions = Map.groupBy(all, (other) => regionOf(other.gateway ?? ""));
   const gateways = [...regions]
     .filter(([name]) => name !== "" && name !== omits)
     .map(([name, servers]) => ({ name, urls: servers.map((each) => `nats://${each.host}:${GATEWAY_PORT}`) }));
-  const link = { compression: "off", ...(isPlain && { resume: false }) };
+  const link = { compression: compresses ? "auto" : "off", ...(isPlain && { resume: false }) };
   return { name: gateway, ...listener(host, GATEWAY_PORT), gateways, link, reject_unknown: true };
 }
 

@@ -44,7 +44,7 @@ export class Stream {
 
   take(buf: Uint8Array, from: number, length: number): number {
     if (this.#finished !== null) return -1;
-    let taken = Math.min(length, this.path.window - this.#queuedBytes);
+    let taken = Math.min(length, Math.max(0, this.path.window - this.#queuedBytes));
     if (taken > 1 && below(this.random, PARTIAL_ONE_IN) === 0) taken = 1 + below(this.random, taken);
     if (taken < length) this.#wantsDrain = true;
     const pieceMax = Math.max(this.pieceMax, taken / WRITE_PIECES);

@@ -2,13 +2,15 @@
 // all is well in the end.
 
 import type { Millis } from "../../../src/lib/clock.ts";
+import { carries } from "../../../src/region/roles.ts";
 import type { RegionRole } from "../../../src/region/status.ts";
+import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 
-const PAUSE_MILLIS_MAX = 1_000;
-/** Time for a fence, and for a mark to cross the cluster. */
-const MOMENT_MILLIS = 10;
+export const PAUSE_MILLIS_MAX = 1_000;
+/** A server notices a sleep of this length. */
+export const SLEEP_MILLIS = 1_700;
 /** A fault explains a change for this time after its end: connections must come back first. */
 const AFTERMATH_MILLIS = 4_000;
 /** Less than the 30 seconds for which a leaf node stays away after a loop. */
@@ -20,6 +22,7 @@ const FOREVER_MILLIS = 1e9;
 
 export class RegionDeployment extends Deployment {
   readonly east = this.servers.filter(({ plan }) => plan.hub === "nats-east");
+  readonly west = this.servers.filter(({ plan }) => plan.hub === "nats-west");
   readonly hubs = this.servers.filter(({ plan }) => plan.cluster === "nats-east");
   /** The gateways of the other regions. */
   readonly others = this.servers.filter(({ plan }) => plan.region !== "east" && plan.gateway !== undefined);
@@ -28,9 +31,18 @@ export class RegionDeployment extends Deployment {
   changes = 0;
   /** Changes away from a server that no fault had touched. */
   falseChanges = 0;
-  /** A hand-over or a race has let two servers carry at once. */
-  hasShared = false;
+  hasHandedOver = false;
+  /** For how long replaced servers did not know it, in sum. null: each knew it before it forwarded more. */
+  conflictMillis: Millis | null = null;
+  /** Since when a server that still has its role is replaced. */
+  readonly #replacedAt = new Map<DeployedServer, Millis>();
+  /** When the last change was, and to which term. */
   #changedAt: Millis = 0;
+  #term = 0;
+  /** When the last hand-over ended, or was given up. */
+  #leftAt: Millis = 0;
+  /** The active server has given up its role for a good reason. */
+  #hasResigned = false;
   readonly #roles = new Map<DeployedServer, RegionRole>();
   readonly #harmedUntil = new Map<DeployedServer, Millis>();
 
@@ -41,17 +53,32 @@ export class RegionDeployment extends Deployment {
   ) {
     super(seed, plansOf(layout), periodMillis);
     if (layout.hasFirewall) for (const server of this.east) this.sever(server, this.east, FOREVER_MILLIS);
-    this.onStart = (server) => {
-      if (this.east.includes(server)) server.process.beforeTurn = () => this.#observe(server);
+    this.onStart = (server) => this.#watch(server);
+  }
+
+  /** A server can take several roles while it reads one chunk of beats, so each step is observed. */
+  #watch(server: DeployedServer): void {
+    const election = server.core.region?.election;
+    if (election === undefined) return;
+    const observe = (): void => {
+      this.hasHandedOver ||= election.role === "joining";
+      if (this.east.includes(server)) this.#observe(server);
     };
+    const step = election.step.bind(election);
+    election.step = (seen) => {
+      const event = step(seen);
+      if (event !== null) observe();
+      return event;
+    };
+    observe();
   }
 
   /** Starts all servers, and begins to measure when they serve. */
   override start(): void {
     super.start();
     this.settle();
-    this.changes = this.falseChanges = 0;
-    this.hasShared = false;
+    this.changes = this.falseChanges = this.#term = 0;
+    this.hasHandedOver = false;
     this.probes.worst.gapMillis = 0;
   }
 
@@ -101,26 +128,54 @@ export class RegionDeployment extends Deployment {
 
   #observe(server: DeployedServer): void {
     const { role, term, cause } = server.core.region!.election;
-    if (role === this.#roles.get(server)) return;
+    if (this.#roles.get(server) === "leaving") this.#leftAt = this.clock.now();
     this.#roles.set(server, role);
-    this.hasShared ||= role === "joining";
+    const isInvited =
+      [...this.#roles.values()].includes("leaving") || this.clock.now() - this.#leftAt <= PATIENCE_MILLIS;
+    if (role === "joining" && !isInvited)
+      this.fail(`late join: ${server.host} joins a hand-over that is over`);
+    // A hand-over or a vacancy can outlast its reason.
+    if (server === this.active)
+      this.#hasResigned = role !== "active" && (this.#hasResigned || this.#isHarmed(server));
+    this.#observeConflict(server, role);
     this.trace.add(`role ${server.host}: ${role}, term ${term}, ${cause}`);
     const active = [server, this.active, ...this.east].find(
       (each) => each.isUp && this.#roles.get(each) === "active",
     );
     if (active === undefined || active === this.active) return;
     this.changes++;
-    // Two standbys that pause in turn, or decide in the same moment, can both fill one vacancy.
-    const { isBusy, east } = this.layout;
-    const isRace =
-      east > 2 && this.clock.now() - this.#changedAt <= (isBusy ? PAUSE_MILLIS_MAX : MOMENT_MILLIS);
-    this.hasShared ||= isRace;
+    // Two servers that pause in turn, or do not hear each other, can both fill one vacancy.
+    const isRace = this.clock.now() - this.#changedAt <= PAUSE_MILLIS_MAX && term <= this.#term;
     this.#changedAt = this.clock.now();
+    this.#term = active.core.region!.election.term;
     // The end of a conflict is no new mistake.
-    if (active === server && !isRace && this.clock.now() > (this.#harmedUntil.get(this.active) ?? 0)) {
+    if (active === server && !isRace && !this.#hasResigned && !this.#isHarmed(this.active)) {
       this.falseChanges++;
       this.trace.add(`false change from ${this.active.host}`);
     }
     this.active = active;
+    this.#hasResigned = false;
+  }
+
+  #isHarmed(server: DeployedServer): boolean {
+    return this.clock.now() <= (this.#harmedUntil.get(server) ?? 0);
+  }
+
+  #observeConflict(server: DeployedServer, role: RegionRole): void {
+    const now = this.clock.now();
+    const carrying = this.east.filter((each) => each.isUp && carries(each.core.region!.election.role));
+    if (role === "active") {
+      for (const other of carrying)
+        if (other !== server && !this.#replacedAt.has(other)) this.#replacedAt.set(other, now);
+    }
+    if (carrying.length > 1) return;
+    for (const [{ process, host }, since] of this.#replacedAt) {
+      // A process that has slept for so long must give up its role before it forwards anything.
+      const { frozenSince, frozenUntil } = process;
+      if (frozenSince <= since && frozenUntil > since && frozenUntil - frozenSince >= SLEEP_MILLIS) continue;
+      this.conflictMillis = (this.conflictMillis ?? 0) + now - since;
+      this.trace.add(`conflict of ${(now - since).toFixed()} ms with ${host}`);
+    }
+    this.#replacedAt.clear();
   }
 }

@@ -4,13 +4,13 @@ import { expect, test } from "bun:test";
 import { seeds } from "../support.ts";
 import { RegionDeployment } from "./deployment.ts";
 import { PAIR } from "./layout.ts";
-import { trialOf, violationsOf } from "./seeds.ts";
+import { describeTrial, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
 import { runTrial } from "./trial.ts";
 
 const FIRST_SEEDS = Array.from({ length: 24 }, (_, i) => i + 1);
-/** Seeds that once found a fault. */
-const FINDERS = [68, 110, 244, 407, 466, 750, 857, 1274, 2980];
+/** Trials that once found a fault, as the search printed them: a new fault changes what a seed means. */
+const FINDERS = (await Bun.file(new URL("finders.txt", import.meta.url)).text()).trim().split("\n");
 
 test.each(FAILURE_TABLE.map((row) => [row.what, row] as const))("%s", (_, row) => {
   const trial = trialOfRow(row, 1, 100);
@@ -21,13 +21,10 @@ test.each(FAILURE_TABLE.map((row) => [row.what, row] as const))("%s", (_, row) =
   else expect(outcome.gapMillis).toBeLessThanOrEqual(row.gapMillisMax + trial.periodMillis);
 });
 
-test.each(seeds([...FIRST_SEEDS, ...FINDERS]))(
-  "seed %d: the region recovers from several faults at once",
-  (seed) => {
-    const trial = trialOf(seed);
-    expect(violationsOf(trial, runTrial(trial))).toEqual([]);
-  },
-);
+test.each([...seeds(FIRST_SEEDS).map(trialOf).map(describeTrial), ...FINDERS])("%s", (text) => {
+  const trial = readTrial(text);
+  expect(violationsOf(trial, runTrial(trial))).toEqual([]);
+});
 
 test("a seed always runs the same way", () => {
   const run = (): string => runTrial(trialOf(3)).trace.tail(Number.POSITIVE_INFINITY);

@@ -1,30 +1,48 @@
 // What can happen to a server of east, or around it.
 
+import { textOf } from "../../../src/lib/bytes.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
-import { markSubject } from "../../../src/region/mark.ts";
+import { markSubject, readMark } from "../../../src/region/mark.ts";
+import { DOUBT_MILLIS } from "../../../src/region/times.ts";
 import type { DeployedServer } from "../deployment.ts";
+import { Outlet } from "../frames.ts";
+import type { End } from "../network.ts";
+import { LEAF_PORT } from "../server.ts";
 import { ACCOUNTS } from "../server-plan.ts";
-import type { RegionDeployment } from "./deployment.ts";
+import { PAUSE_MILLIS_MAX, type RegionDeployment } from "./deployment.ts";
 
-interface RegionFault {
+export interface RegionFault {
   /** The servers of east that may lose their role by it. */
   readonly harms: "it" | "all" | "none";
+  /** It is over at once, whatever its length. */
+  readonly isInstant?: true;
+  /** A random trial adds this to its length. */
+  readonly leastMillis?: Millis;
   begin(world: RegionDeployment, server: DeployedServer, millis: Millis): void;
 }
 
 export type RegionFaultName = keyof typeof REGION_FAULTS;
+
+/** In bytes a millisecond: less than the clients of east send. */
+const SLOW_RATE = 0.4;
+const FORGED_TERM = 1_000;
 
 export const REGION_FAULTS = {
   kill: { harms: "it", begin: (_, server, millis) => server.restart(millis) },
   freeze: { harms: "it", begin: (_, server, millis) => server.process.freeze(millis) },
   yield: {
     harms: "it",
-    begin: (_, server) => server.command(() => server.core.region!.yield("yield", server.core.now())),
+    isInstant: true,
+    begin: (_, server) => yieldRole(server),
   },
   stop: { harms: "it", begin: (_, server, millis) => stop(server, millis) },
   "no network": { harms: "it", begin: (world, server, millis) => world.stall(server, world.servers, millis) },
   "cluster cut": { harms: "it", begin: (world, server, millis) => world.stall(server, world.hubs, millis) },
-  "cluster reset": { harms: "it", begin: (world, server) => world.sever(server, world.hubs, 0) },
+  "cluster reset": {
+    harms: "it",
+    isInstant: true,
+    begin: (world, server) => world.sever(server, world.hubs, 0),
+  },
   "link cut": { harms: "none", begin: (world, server, millis) => world.stall(server, world.east, millis) },
   "link reset": { harms: "none", begin: (world, server) => world.sever(server, world.east, 0) },
   "link blocked": {
@@ -38,6 +56,19 @@ export const REGION_FAULTS = {
   "region blocked": {
     harms: "it",
     begin: (world, server, millis) => world.sever(server, [world.pick(world.others)], millis),
+  },
+  "region cut for all": {
+    harms: "none",
+    begin: (world, _, millis) => world.west.forEach((each) => void world.stall(each, world.east, millis)),
+  },
+  "region blocked for all": {
+    harms: "none",
+    begin: (world, _, millis) => world.west.forEach((each) => void world.sever(each, world.east, millis)),
+  },
+  "region slow for all": {
+    harms: "none",
+    begin: (world, _, millis) =>
+      world.west.forEach((each) => void world.throttle(each, world.east, SLOW_RATE, millis)),
   },
   "account refused": { harms: "it", begin: refuseAccount },
   "hub killed": { harms: "all", begin: (world, server, millis) => hubOf(world, server).restart(millis) },
@@ -58,6 +89,10 @@ export const REGION_FAULTS = {
     harms: "none",
     begin: (world, server, millis) => holdMarks(world, server, millis, "invented"),
   },
+  "answers forged": { harms: "none", begin: forgeAnswers },
+  "machine stalls": { harms: "none", begin: stallMachine },
+  "link cut, yield": { harms: "it", leastMillis: 4_000, begin: yieldBehindCutLink },
+  "link cut, cluster reset": { harms: "it", isInstant: true, begin: resetBehindCutLink },
   "date set": { harms: "none", begin: setDate },
   "old configuration": { harms: "none", begin: omitRegion },
 } as const satisfies Record<string, RegionFault>;
@@ -98,7 +133,13 @@ function holdMarks(
   for (const { core } of how === "copied" ? world.east : [server]) {
     for (const { marks, account } of core.sidecar.sessions) {
       const claims = marks!.claims.filter(({ gateway }) => gateway === server.plan.gateway);
-      const invented = { ...marks!.seat, term: 1_000, regions: marks!.regions, nonce: "x", answers: "" };
+      const invented = {
+        ...marks!.seat,
+        term: FORGED_TERM,
+        regions: marks!.regions,
+        nonce: "x",
+        answers: "",
+      };
       const subjects =
         how === "copied"
           ? claims.flatMap((claim) => [...claim.subjects])
@@ -107,6 +148,66 @@ function holdMarks(
         world.probes.subscribe(host, core.accounts.text(account), subject, millis);
     }
   }
+}
+
+/** A leaf node of the cluster poses as the server, with a later term. Unlike a client, it sees questions. */
+function forgeAnswers(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
+  const [session] = server.core.sidecar.sessions;
+  if (session === undefined) return;
+  const { seat, regions } = session.marks!;
+  const account = server.core.accounts.text(session.account);
+  const markLine = (answers: string): string =>
+    `LS+ ${markSubject({ ...seat, term: FORGED_TERM, regions, nonce: "x", answers }, "a guess")}\r\n`;
+  const opened = (end: End): void => {
+    const outlet = new Outlet(world.clock, end);
+    let rest = "";
+    const data = (chunk: Uint8Array): void => {
+      const lines = (rest + textOf(chunk)).split("\r\n");
+      rest = lines.pop()!;
+      for (const line of lines) {
+        const mark = line.startsWith("LS+ ") ? readMark(line.slice("LS+ ".length)) : null;
+        if (mark?.term === null) outlet.put(markLine(mark.nonce));
+      }
+    };
+    end.events = { data, drain: () => outlet.flush(), gone: () => {} };
+    const login = { user: account, pass: account, name: `forger ${world.random.uint32()}` };
+    outlet.put(`CONNECT ${JSON.stringify(login)}\r\n${markLine("")}`);
+    world.clock.after(millis, () => end.terminate());
+  };
+  const { host } = world.pick(world.hubs);
+  world.network.dial({ from: host, to: host, port: LEAF_PORT, opened, failed: () => {} });
+}
+
+/** The standbys freeze. When they wake, they take the processor from the active server for a second. */
+function stallMachine(world: RegionDeployment, _: DeployedServer, millis: Millis): void {
+  const { active, east } = world;
+  const standbys = east.filter((other) => other !== active);
+  world.harm(standbys, millis);
+  for (const { process } of standbys) process.freeze(millis);
+  world.clock.after(millis, () => {
+    // A second pause would make it a freeze.
+    if (world.layout.isBusy) world.harm([active], 0);
+    active.process.freeze(PAUSE_MILLIS_MAX);
+  });
+}
+
+/** The beats of the time in which the server was not sure of its role arrive long after it. */
+function resetBehindCutLink(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
+  world.stall(server, world.east, millis);
+  world.clock.after(Math.min(millis, DOUBT_MILLIS), () => {
+    world.harm([server], 0);
+    world.sever(server, world.hubs, 0);
+  });
+}
+
+/** The heir reads of the hand-over when the active server has long given it up. */
+function yieldBehindCutLink(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
+  world.stall(server, world.east, millis);
+  yieldRole(server);
+}
+
+function yieldRole(server: DeployedServer): void {
+  server.command(() => server.core.region!.yield("yield", server.core.now()));
 }
 
 /** By up to an hour, in either direction. */

@@ -14,6 +14,8 @@ export interface RegionLayout {
   readonly hasFirewall: boolean;
   /** The cluster has isolate_leafnode_interest. */
   readonly hidesMarks: boolean;
+  /** The streams between regions are compressed. */
+  readonly compresses: boolean;
 }
 
 export const PAIR: RegionLayout = {
@@ -23,15 +25,16 @@ export const PAIR: RegionLayout = {
   isBusy: false,
   hasFirewall: false,
   hidesMarks: false,
+  compresses: false,
 };
 
-export function plansOf({ east, west, hasNorth, hidesMarks }: RegionLayout): ServerPlan[] {
+export function plansOf({ east, west, hasNorth, hidesMarks, compresses }: RegionLayout): ServerPlan[] {
   const north = { host: "north", region: "north", gateway: "north", hasClients: true, isPlain: true };
   return [
     ...cluster("east", 3).map((plan) => ({ ...plan, isolates: hidesMarks })),
-    ...sidecars("east", east),
+    ...sidecars("east", east, compresses),
     ...cluster("west", west),
-    ...sidecars("west", west),
+    ...sidecars("west", west, compresses),
     ...(hasNorth ? [north] : []),
   ];
 }
@@ -45,9 +48,9 @@ function cluster(region: string, length: number): ServerPlan[] {
   }));
 }
 
-function sidecars(region: string, length: number): ServerPlan[] {
+function sidecars(region: string, length: number, compresses: boolean): ServerPlan[] {
   return Array.from({ length }, (_, i) => {
     const gateway = length === 1 ? region : `${region}/${i + 1}`;
-    return { host: `gw${i + 1}.${region}`, region, gateway, hub: `nats-${region}` };
+    return { host: `gw${i + 1}.${region}`, region, gateway, hub: `nats-${region}`, compresses };
   });
 }

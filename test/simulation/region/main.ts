@@ -2,23 +2,25 @@
 
 import { inCopy, plant } from "../../faults/copy.ts";
 import { RULE_FAULTS } from "../../faults/region-rules.ts";
-import { describeTrial, trialOf, violationsOf } from "./seeds.ts";
+import { describeTrial, holdsRoutes, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
-import { runTrial, type TrialOutcome } from "./trial.ts";
+import { runTrial, type Trial, type TrialOutcome } from "./trial.ts";
 
 const USAGE = `bun run sim:region COMMAND
   table [runs]             prints the failure table
   seeds [count] [first]    runs random faults, and prints the seeds that fail
   replay SEED              prints all that happens in one seed
+  replay "seed 7, …"       the same for the line of a trial, which may be edited
   rules [count] [rule…]    runs the seeds with each rule left out, and counts those that notice`;
 
 const TABLE_PERIOD_MILLIS = 20;
+const DISORDERS = { twiceMillis: "twice", lateMillis: "old behind new" } as const;
 
 /** Each returns whether all is well. */
 const COMMANDS: Record<string, (...numbers: number[]) => boolean | Promise<boolean>> = {
   table,
   seeds,
-  replay,
+  replay: (seed = 1) => replay(trialOf(seed)),
   rules,
 };
 
@@ -47,34 +49,40 @@ function table(runs = 20): boolean {
 }
 
 function seeds(count = 1_000, first = 1): boolean {
-  const measured: Pick<TrialOutcome, "twiceMillis" | "lateMillis">[] = [];
+  const measured: Record<string, Pick<TrialOutcome, "twiceMillis" | "lateMillis">[]> = {
+    without: [],
+    with: [],
+  };
   const kinds: string[] = [];
   for (let seed = first; seed < first + count; seed++) {
     const trial = trialOf(seed);
     const outcome = runTrial(trial);
     const violations = violationsOf(trial, outcome);
-    measured.push({ twiceMillis: outcome.twiceMillis, lateMillis: outcome.lateMillis });
+    measured[holdsRoutes(trial) ? "with" : "without"]!.push({
+      twiceMillis: outcome.twiceMillis,
+      lateMillis: outcome.lateMillis,
+    });
     if (violations.length === 0) continue;
     kinds.push(violations[0]!.split(":")[0]!);
     console.log([describeTrial(trial), ...violations].join("\n    "));
   }
-  for (const [what, key] of [
-    ["twice", "twiceMillis"],
-    ["old behind new", "lateMillis"],
-  ] as const) {
-    const values = measured.map((each) => each[key]);
-    const seen = values.filter((millis) => millis > 0).length;
-    console.log(
-      `${what}: in ${seen} seeds; 99 %, 99.9 % and all are within ${quantiles(values, [0.99, 0.999, 1])} ms`,
-    );
+  for (const [which, outcomes] of Object.entries(measured)) {
+    if (outcomes.length === 0) continue;
+    console.log(`${outcomes.length} seeds ${which} routes that hold messages:`);
+    for (const [key, what] of Object.entries(DISORDERS) as [keyof typeof DISORDERS, string][]) {
+      const values = outcomes.map((each) => each[key]);
+      const seen = values.filter((millis) => millis > 0).length;
+      console.log(
+        `  ${what} in ${seen}; 99 %, 99.9 % and all within ${quantiles(values, [0.99, 0.999, 1])} ms`,
+      );
+    }
   }
   const counts = [...Map.groupBy(kinds, (kind) => kind)].map(([kind, all]) => `${kind} ${all.length}`);
   console.log([`${kinds.length} of ${count} seeds fail`, ...counts].join(", "));
   return kinds.length === 0;
 }
 
-function replay(seed = 1): boolean {
-  const trial = trialOf(seed);
+function replay(trial: Trial): boolean {
   const outcome = runTrial(trial);
   const violations = violationsOf(trial, outcome);
   console.log([outcome.trace.tail(Number.POSITIVE_INFINITY), describeTrial(trial), ...violations].join("\n"));
@@ -105,7 +113,9 @@ function quantiles(values: readonly number[], shares: readonly number[]): string
 }
 
 const [name = "", ...words] = process.argv.slice(2);
-if (Object.hasOwn(COMMANDS, name) && words.every((word) => /^[1-9]\d*$/.test(word))) {
+if (name === "replay" && words[0]?.startsWith("seed ")) {
+  process.exitCode = replay(readTrial(words[0])) ? 0 : 1;
+} else if (Object.hasOwn(COMMANDS, name) && words.every((word) => /^[1-9]\d*$/.test(word))) {
   process.exitCode = (await COMMANDS[name]!(...words.map(Number))) ? 0 : 1;
 } else {
   console.error(USAGE);

@@ -1,7 +1,8 @@
 // Random trials with one to six faults at once, and what must hold in each of them.
 
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { REGION_FAULTS, type RegionFaultName } from "./faults.ts";
+import { SLEEP_MILLIS } from "./deployment.ts";
+import { REGION_FAULTS, type RegionFault, type RegionFaultName } from "./faults.ts";
 import { PAIR } from "./layout.ts";
 import type { Trial, TrialFault, TrialOutcome } from "./trial.ts";
 
@@ -13,43 +14,84 @@ const SHARED_DELAY_MILLIS = 2_000;
 export function trialOf(seed: number): Trial {
   const random = new SeededRandom(seed);
   const oneIn = (count: number): boolean => below(random, count) === 0;
-  const fault = (): TrialFault => ({
-    name: NAMES[below(random, NAMES.length)]!,
-    hits: oneIn(3) ? "standby" : "active",
-    at: oneIn(3) ? 0 : below(random, 3_000),
-    millis: 100 + below(random, oneIn(20) ? 15_000 : 5_000),
-  });
+  const fault = (): TrialFault => {
+    const name = NAMES[below(random, NAMES.length)]!;
+    const { leastMillis = 100 }: RegionFault = REGION_FAULTS[name];
+    const hits = oneIn(3) ? "standby" : "active";
+    const at = oneIn(3) ? 0 : below(random, 3_000);
+    return { name, hits, at, millis: leastMillis + below(random, oneIn(10) ? 15_000 : 5_000) };
+  };
   const faults = Array.from({ length: 1 + below(random, 6) }, fault).sort((a, b) => a.at - b.at);
   const hasNorth = oneIn(4) || faults.some(({ name }) => name === "old configuration");
-  const layout = { ...PAIR, east: oneIn(3) ? 3 : 2, hasNorth, isBusy: oneIn(4), hasFirewall: oneIn(10) };
+  const sizes = { east: oneIn(3) ? 3 : 2, west: oneIn(6) ? 2 : 1 };
+  const traits = { hasNorth, isBusy: oneIn(4), hasFirewall: oneIn(10), compresses: oneIn(16) };
+  const layout = { ...PAIR, ...sizes, ...traits };
   return { seed, layout, faults, periodMillis: PERIOD_MILLIS };
 }
 
 /** Each begins with its kind and a colon. */
 export function violationsOf(trial: Trial, outcome: TrialOutcome): string[] {
-  const { falseChanges, twiceMillis, lateMillis } = outcome;
+  const { falseChanges, twiceMillis, lateMillis, strayed } = outcome;
   const violations = [...outcome.violations];
   if (falseChanges > 0) violations.push(`false change: ${falseChanges}`);
+  if (strayed > 0 && losesNothing(trial)) violations.push(`lost: ${strayed} deliveries`);
   const allowed = allowanceOf(trial, outcome);
   if (twiceMillis > allowed.twiceMillis) violations.push(`twice: for ${twiceMillis} ms`);
   if (lateMillis > allowed.lateMillis) violations.push(`old behind new: by ${lateMillis} ms`);
   return violations;
 }
 
-function allowanceOf({ faults, periodMillis }: Trial, { hasShared }: TrialOutcome) {
-  const has = (...names: RegionFaultName[]): boolean => faults.some(({ name }) => names.includes(name));
+const has = ({ faults }: Trial, ...names: RegionFaultName[]): boolean =>
+  faults.some(({ name }) => names.includes(name));
+
+/** Each part of the cluster may then get its own copy, and the routes deliver what they hold later. */
+export const holdsRoutes = (trial: Trial): boolean => has(trial, "routes cut", "sites cut");
+
+/** Messages arrive twice or late only while two servers carry, or if the network holds them. */
+function allowanceOf(trial: Trial, { hasHandedOver, conflictMillis }: TrialOutcome) {
+  const { faults, layout, periodMillis } = trial;
   const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
-  // Each part of the cluster may get its own copy, and the routes deliver all that they hold when they heal.
-  if (has("routes cut", "sites cut")) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
-  // One message can fall into the moment in which two active servers find each other.
-  const twiceMillis = periodMillis;
-  // A frozen process cannot take back what its system sends when a cut heals.
-  if (has("freeze") && has("region cut", "no network")) return { twiceMillis, lateMillis: wholeMillis };
-  return { twiceMillis, lateMillis: hasShared ? SHARED_DELAY_MILLIS : 0 };
+  if (holdsRoutes(trial)) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
+  const twiceMillis = conflictMillis === null ? 0 : conflictMillis + periodMillis;
+  // When a link returns, a server that does not know of its successor sends what has waited. So does the
+  // system of a frozen one.
+  const isUnaware = conflictMillis !== null || has(trial, "freeze", "machine stalls");
+  const isHeld = isUnaware && faults.some(({ name }) => name.startsWith("region ") || name === "no network");
+  // A hand-over drops nothing from a link that is only slow.
+  const isBehind = hasHandedOver && has(trial, "region slow for all");
+  if (isHeld || isBehind) return { twiceMillis, lateMillis: wholeMillis };
+  const isDisturbed = hasHandedOver && (layout.isBusy || faults.length > 1);
+  const lateMillis = conflictMillis === null ? 0 : conflictMillis + SLEEP_MILLIS;
+  return { twiceMillis, lateMillis: Math.max(lateMillis, isDisturbed ? SHARED_DELAY_MILLIS : 0) };
+}
+
+/** Whether each message must arrive: no fault gives a reason to change the role, or there are only yields. */
+function losesNothing(trial: Trial): boolean {
+  const { faults } = trial;
+  if (has(trial, "old configuration", "answers forged", "machine stalls")) return false;
+  return (
+    faults.every(({ name }) => REGION_FAULTS[name].harms === "none") ||
+    faults.every(({ name }) => name === "yield")
+  );
 }
 
 export function describeTrial({ seed, layout, faults }: Trial): string {
   const traits = Object.entries(layout).flatMap(([trait, value]) => (value === true ? trait : []));
   const texts = faults.map(({ name, hits, at, millis }) => `${name} (${hits}) ${at}+${millis}`);
-  return `seed ${seed}, ${[`${layout.east} servers`, ...traits].join(", ")}: ${texts.join("; ")}`;
+  return `seed ${seed}, ${[`${layout.east} and ${layout.west} servers`, ...traits].join(", ")}: ${texts.join("; ")}`;
+}
+
+/** The reverse of describeTrial(). Throws if the text has another form. */
+export function readTrial(text: string): Trial {
+  const head = /^seed (\d+), (\d) and (\d) servers((?:, \w+)*): (.+)$/.exec(text);
+  if (head === null) throw new Error(`expected a line like "${describeTrial(trialOf(1))}"`);
+  const [seed, east, west] = head.slice(1, 4).map(Number) as [number, number, number];
+  const traits = Object.fromEntries((head[4]!.match(/\w+/g) ?? []).map((trait) => [trait, true]));
+  const faults = head[5]!.split("; ").map((each): TrialFault => {
+    const [, name = "", hits, at, millis] = /^(.+) \((active|standby)\) (\d+)\+(\d+)$/.exec(each) ?? [];
+    if (!Object.hasOwn(REGION_FAULTS, name))
+      throw new Error(`"${each}" is no fault; there are: ${NAMES.join("; ")}`);
+    return { name, hits, at: Number(at), millis: Number(millis) } as TrialFault;
+  });
+  return { seed, layout: { ...PAIR, east, west, ...traits }, faults, periodMillis: PERIOD_MILLIS };
 }

@@ -4,7 +4,7 @@ import type { Millis } from "../../../src/lib/clock.ts";
 import type { Disturbance } from "../probes.ts";
 import type { Trace } from "../trace.ts";
 import { RegionDeployment } from "./deployment.ts";
-import { REGION_FAULTS, type RegionFaultName } from "./faults.ts";
+import { REGION_FAULTS, type RegionFault, type RegionFaultName } from "./faults.ts";
 import type { RegionLayout } from "./layout.ts";
 
 export interface TrialFault {
@@ -27,7 +27,8 @@ export interface Trial {
 export interface TrialOutcome extends Disturbance {
   readonly changes: number;
   readonly falseChanges: number;
-  readonly hasShared: boolean;
+  readonly hasHandedOver: boolean;
+  readonly conflictMillis: Millis | null;
   /** Number of deliveries that were missing or doubled. */
   readonly strayed: number;
   readonly violations: readonly string[];
@@ -49,16 +50,29 @@ export function runTrial({ seed, layout, faults, periodMillis }: Trial): TrialOu
   world.settle();
   const loop = trace.tail(1, ["Loop detected", "Loop Detected"]);
   if (loop !== "") world.fail(`a loop: ${loop.trim()}`);
-  const { changes, falseChanges, hasShared } = world;
+  for (const { host, core } of world.east) {
+    if (core.outbounds.some(({ isPartner, interestCount }) => isPartner && interestCount > 0))
+      world.fail(`interest of a partner: at ${host}`);
+  }
+  const { changes, falseChanges, hasHandedOver, conflictMillis } = world;
   const strayed = probes.strayed(startedAt, clock.now() - 100).length;
-  return { ...probes.worst, changes, falseChanges, hasShared, strayed, violations, trace };
+  return {
+    ...probes.worst,
+    changes,
+    falseChanges,
+    hasHandedOver,
+    conflictMillis,
+    strayed,
+    violations,
+    trace,
+  };
 }
 
 function begin(world: RegionDeployment, { name, hits, millis }: TrialFault): void {
   const { active, east } = world;
   const server = hits === "active" ? active : world.pick(east.filter((other) => other !== active));
-  const fault = REGION_FAULTS[name];
+  const fault: RegionFault = REGION_FAULTS[name];
   world.trace.add(`fault "${name}" of ${server.host} for ${millis}`);
-  world.harm({ it: [server], all: east, none: [] }[fault.harms], millis);
+  world.harm({ it: [server], all: east, none: [] }[fault.harms], fault.isInstant ? 0 : millis);
   fault.begin(world, server, millis);
 }
