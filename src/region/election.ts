@@ -74,7 +74,8 @@ export class Election {
   #silentMillis = 0;
   #lackMillis = 0;
   #vacantMillis = 0;
-  /** Questions that the cluster has read: since the last answer, and since this process last paused. */
+  /** Questions that the cluster has read: since the last answer, and since this process last paused or
+   *  lost the cluster. */
   #unansweredQuestions = 0;
   #awakeQuestions = 0;
   /** The last sign of life of any partner, and the last question of one that goes before this server. */
@@ -201,7 +202,7 @@ export class Election {
     const awake = this.awakeMillis(now);
     // Rule 4: the leader may have spoken during the sleep, in beats that are too old to count now.
     if (this.#hasSlept(now)) this.#silentMillis = this.#unansweredQuestions = 0;
-    if (awake < now - this.#steppedAt) this.#awakeQuestions = 0;
+    if (awake < now - this.#steppedAt || reach.accountsUp === 0) this.#awakeQuestions = 0;
     const heard = this.#all.filter((each) => each.heard(now) !== null);
     this.#isComplete = seen.partnerCount > 0 && heard.length >= seen.partnerCount;
     if (this.role === "standby") this.leader = this.#claimant(now) ?? this.leader;
@@ -231,7 +232,8 @@ export class Election {
     const hasThirdClaim = this.#all.some((each) => each !== leader && each.claims(now));
     if (reach.accountsUp === 0 || hasThirdClaim) return null;
     // Rule 5.
-    const hasAsked = this.#unansweredQuestions >= QUESTIONS && this.#awakeQuestions >= AWAKE_QUESTIONS;
+    const isUpToDate = this.#awakeQuestions >= AWAKE_QUESTIONS;
+    const hasAsked = this.#unansweredQuestions >= QUESTIONS && isUpToDate;
     if (leader === null) {
       // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
       const hasWaited = !seen.hasPartnerMark() || this.#unansweredQuestions >= PATIENT_QUESTIONS;
@@ -239,7 +241,7 @@ export class Election {
     }
     // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
     const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
-    if (!hasAsked && unheard.some(({ name }) => hasMark(name))) return null;
+    if (!hasAsked && unheard.some(({ name }) => !isUpToDate || hasMark(name))) return null;
     const resignation = leader.carries ? null : leader.heard(now, DOUBT_MILLIS);
     if (resignation !== null) {
       const { role, cause } = resignation;

@@ -42,7 +42,7 @@ export const RULE_FAULTS: readonly (PlantedFault & { readonly rule: number })[] 
     rule: 5,
     what: "silence counts without the cluster",
     file: "src/region/election.ts",
-    from: "this.#unansweredQuestions >= QUESTIONS && this.#awakeQuestions >= AWAKE_QUESTIONS",
+    from: "this.#unansweredQuestions >= QUESTIONS && isUpToDate",
     to: "now - this.since >= DOUBT_MILLIS",
   },
   {
