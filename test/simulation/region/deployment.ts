@@ -87,13 +87,20 @@ export class RegionDeployment extends Deployment {
     for (const server of this.east) {
       for (let at = this.below(PAUSE_MILLIS_MAX); at < millis - PAUSE_MILLIS_MAX; ) {
         const pause = this.below(PAUSE_MILLIS_MAX);
-        this.clock.after(at, () => {
-          this.trace.add(`pause ${server.host} for ${pause}`);
-          server.process.freeze(pause);
-        });
+        this.clock.after(at, () => this.pause(server, pause));
         at += pause + 10 + this.below(PAUSE_MILLIS_MAX);
       }
     }
+  }
+
+  /** A pause is no reason to lose the role, unless it adds to the silence of a direct link. */
+  pause(server: DeployedServer, millis: Millis): void {
+    const isSilent = this.paths(server, this.east).some(
+      ({ stalledUntil }) => stalledUntil > this.clock.now(),
+    );
+    if (isSilent && millis > PAUSE_MILLIS_MAX / 2) this.harm([server], 0);
+    this.trace.add(`pause ${server.host} for ${millis}`);
+    server.process.freeze(millis);
   }
 
   /** Records that these servers have a reason to lose their role in this time. */

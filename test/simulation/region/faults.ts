@@ -66,7 +66,8 @@ export const REGION_FAULTS = {
     begin: (world, _, millis) => world.west.forEach((each) => void world.sever(each, world.east, millis)),
   },
   "region slow for all": {
-    harms: "none",
+    // A new connection may not finish its handshake in time.
+    harms: "all",
     begin: (world, _, millis) =>
       world.west.forEach((each) => void world.throttle(each, world.east, SLOW_RATE, millis)),
   },
@@ -187,7 +188,7 @@ function stallMachine(world: RegionDeployment, _: DeployedServer, millis: Millis
   world.clock.after(millis, () => {
     // A second pause would make it a freeze.
     if (world.layout.isBusy) world.harm([active], 0);
-    active.process.freeze(PAUSE_MILLIS_MAX);
+    world.pause(active, PAUSE_MILLIS_MAX);
   });
 }
 

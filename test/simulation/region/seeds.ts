@@ -70,7 +70,7 @@ function losesNothing(trial: Trial): boolean {
   const { faults } = trial;
   if (has(trial, "old configuration", "answers forged", "machine stalls")) return false;
   return (
-    faults.every(({ name }) => REGION_FAULTS[name].harms === "none") ||
+    faults.every(({ name }) => REGION_FAULTS[name].harms === "none" || name === "region slow for all") ||
     faults.every(({ name }) => name === "yield")
   );
 }
