@@ -303,7 +303,7 @@ export class Gateways implements GatewayHost {
   }
 }
 
-/** Queue groups are served by the nearest cluster, and by an unreachable one only if there is no other. */
-function distanceOf({ heartbeat, isUnreachable }: GatewayOutbound): Millis {
-  return isUnreachable ? UNREACHABLE_DISTANCE : heartbeat.distanceMillis;
+/** Queue groups are served by the nearest cluster, and by a silent one only if there is no other. */
+function distanceOf({ heartbeat, isUnreachable, isOverdue }: GatewayOutbound): Millis {
+  return isUnreachable || isOverdue ? UNREACHABLE_DISTANCE : heartbeat.distanceMillis;
 }

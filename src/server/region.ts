@@ -27,8 +27,8 @@ const HAND_OVER_STEP_MILLIS: Millis = 10;
 const GROUP_CHARACTERS = 22;
 
 /** How late an active server with a standby answers PINGs: more than the distances of the two differ, and
- *  less than those of most regions. Isthmus gets less, because it compresses links above 5 ms. */
-const LATE_PONG_MILLIS = { plain: 20, stream: 2 } as const;
+ *  less than those of most regions. */
+const LATE_PONG_MILLIS: Millis = 20;
 
 /** By then, nats-servers have closed their connections to a silent server. */
 const SILENT_CLOSED_MILLIS: Millis = 60_000;
@@ -277,7 +277,8 @@ export class Region {
     const { role, cause, since } = this.election;
     const hasReplaced = cause === "silent" && now - since < SILENT_CLOSED_MILLIS;
     if (role !== "active" || hasReplaced || heartbeat.owesPong || !this.election.hasCompany(now)) return 0;
-    return LATE_PONG_MILLIS[login !== null && login.asked.streamVersion > 0 ? "stream" : "plain"];
+    // The sender of a stream notices the silence itself.
+    return login !== null && login.asked.streamVersion > 0 ? 0 : LATE_PONG_MILLIS;
   }
 }
 

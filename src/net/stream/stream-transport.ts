@@ -20,6 +20,9 @@ const ACKNOWLEDGE_MILLIS: Millis = 1_000;
  *  The peer sends one every second. */
 const SILENCE_MILLIS: Millis = 10_000;
 
+/** After this much of that silence, the peer may have frozen. */
+const DOUBT_MILLIS: Millis = 2_000;
+
 /** The first byte of -ERR, and of no frame. */
 const MINUS = 0x2d;
 
@@ -34,6 +37,8 @@ export interface StreamEvents {
   /** The peer refused another connection, and the stream goes on over the one that it has. */
   refused(why: string): void;
   resumed(): void;
+  /** An acknowledgement has become overdue, or no longer is. */
+  overdue(isOverdue: boolean): void;
   /** The last round trip, for the choice of compression. */
   rttMillis(): Millis;
   /** The stream is over. `why`: "" if an end closed it on purpose, else why it was given up. */
@@ -64,6 +69,7 @@ export class StreamTransport implements Transport, Carried {
   #awaySince: Millis = NEVER;
   /** Since when nothing arrived although the peer owes something. */
   #silentSince: Millis = NEVER;
+  #isOverdue = false;
   #acknowledgedAt: Millis = 0;
   /** We dialed the first connection, and have not received anything yet. */
   #isUnanswered: boolean;
@@ -211,6 +217,10 @@ export class StreamTransport implements Transport, Carried {
     const isOwed = this.#stream.keptBytes > 0 || !this.#stream.isOpen;
     if (!isOwed) this.#silentSince = NEVER;
     else if (this.#silentSince === NEVER) this.#silentSince = now;
+    if (this.#isOverdue !== now - this.#silentSince >= DOUBT_MILLIS) {
+      this.#isOverdue = !this.#isOverdue;
+      this.events.overdue(this.#isOverdue);
+    }
     if (now - this.#silentSince >= SILENCE_MILLIS) this.#link?.close("Stale Connection");
     else if (this.#stream.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
       this.#acknowledgedAt = now;

@@ -153,6 +153,7 @@ export class Streams {
         session.streamResumed(clock.now());
         driver.planTurn();
       },
+      overdue: (isOverdue) => session.streamOverdue(isOverdue),
       rttMillis: () => session.heartbeat.distanceMillis || clock.now() - session.startedAt,
       over: (reason, why) => {
         this.#entries.delete(id);

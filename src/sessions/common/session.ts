@@ -185,6 +185,9 @@ export abstract class Session {
     if (this.closing !== null) this.egress.mark(); // Its last bytes are not worth another connection.
   }
 
+  /** The peer has owed an acknowledgement for seconds, or no longer does. */
+  streamOverdue(_isOverdue: boolean): void {}
+
   /** We logged in again, and the peer refused it. The stream goes on over its connection. */
   streamRefused(_why: string, _now: Millis): void {}
 

@@ -58,7 +58,7 @@ export interface GatewayHost {
   outboundConfirmed(session: GatewayOutbound, now: Millis): void;
   /** The remote sent URLs: of a third cluster, or of its own (with its own name). */
   urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void;
-  /** A round trip time was measured. */
+  /** A round trip time was measured, or `isOverdue` of a session changed. */
   distanceMeasured(): void;
   outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void;
 }

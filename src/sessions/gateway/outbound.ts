@@ -40,6 +40,8 @@ export class GatewayOutbound extends ProtocolSession {
   ready = false;
   /** The stream has been without a connection for so long that requests to this cluster fail at once. */
   isUnreachable = false;
+  /** The peer has not acknowledged the stream's messages for seconds. */
+  isOverdue = false;
   /** It leads to another server of our region, and carries only beats. */
   readonly isPartner: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
@@ -236,6 +238,11 @@ export class GatewayOutbound extends ProtocolSession {
   override streamPaused(why: string, now: Millis): void {
     super.streamPaused(why, now);
     this.host.outboundPaused(this, why, now);
+  }
+
+  override streamOverdue(isOverdue: boolean): void {
+    this.isOverdue = isOverdue;
+    this.host.distanceMeasured();
   }
 
   override streamRefused(why: string, now: Millis): void {

@@ -122,6 +122,7 @@ export class End {
       writable: () => {},
       paused: (why) => void this.events.push(`paused: ${why}`),
       refused: (why) => void this.events.push(`refused: ${why}`),
+      overdue: () => {},
       resumed: () => void this.events.push("resumed"),
       rttMillis: () => 50,
       over: (reason, why) => void this.events.push(`over: ${reason}: ${why}`),

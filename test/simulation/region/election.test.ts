@@ -26,6 +26,21 @@ test.each([...seeds(FIRST_SEEDS).map(trialOf).map(describeTrial), ...FINDERS])("
   expect(violationsOf(trial, runTrial(trial))).toEqual([]);
 });
 
+test("jobs of an Isthmus region go to the new server while the old one is frozen, although that is nearer", () => {
+  const world = new RegionDeployment(1, PAIR, 100);
+  const [near, far] = world.paths(world.west[0]!, world.east);
+  near!.delayMillis = 5;
+  far!.delayMillis = 30;
+  world.start();
+  // The region measures its distances.
+  world.pass(2_000);
+  expect(world.active).toBe(world.east[0]!);
+  const from = world.clock.now();
+  world.active.process.freeze(8_000);
+  world.pass(5_000);
+  expect(world.probes.strayed(from + 2_500, from + 4_900)).toEqual([]);
+});
+
 test("a seed always runs the same way", () => {
   const run = (): string => runTrial(trialOf(3)).trace.tail(Number.POSITIVE_INFINITY);
   expect(run()).toBe(run());
