@@ -10,6 +10,7 @@ import { run as micro, text as microText } from "./micro/micro.ts";
 import { run as peers, text as peersText } from "./peers/peers.ts";
 import { run as request, text as requestText } from "./request/request.ts";
 import { run as soak, text as soakText } from "./soak/soak.ts";
+import { run as tails, text as tailsText } from "./tails/tails.ts";
 import { run as transition, text as transitionText } from "./transition/transition.ts";
 import { forward, forwardText } from "./versus/forward.ts";
 import { leaf, leafText } from "./versus/leaf.ts";
@@ -57,6 +58,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     limitsText,
   ),
   latency: suite("latency that a server adds at 10, 50 and 80 % of its capacity", latency, latencyText),
+  tails: suite("the slowest messages while a server does other work", tails, tailsText),
   request: suite("CPU time and latency of requests to a service in another region", request, requestText),
   micro: suite("parts of the message path without sockets, in nanoseconds", micro, microText),
   cores: suite(

@@ -17,6 +17,7 @@ export interface Latency {
   /** In microseconds. */
   readonly p50: number;
   readonly p99: number;
+  readonly p999: number;
   readonly max: number;
 }
 
@@ -41,6 +42,7 @@ export function latencyOf(histogram: Histogram): Latency {
     count: histogram.totalCount,
     p50: histogram.getValueAtPercentile(50),
     p99: histogram.getValueAtPercentile(99),
+    p999: histogram.getValueAtPercentile(99.9),
     max: histogram.maxValue,
   };
 }
@@ -51,6 +53,7 @@ export class Live {
   stepNanos = 0;
   readonly #gap: number;
   readonly #seen: Uint8Array;
+  readonly #written: Float64Array;
   readonly #arrived: Float64Array;
   #startedAt = 0;
   #running = false;
@@ -68,6 +71,7 @@ export class Live {
     this.#gap = 1e9 / perSecond;
     const most = Math.ceil(perSecond * seconds);
     this.#seen = new Uint8Array(most);
+    this.#written = new Float64Array(most);
     this.#arrived = new Float64Array(most);
     this.#heads = [WANTED, UNWANTED].map((subject) => `${this.verb}${subject} ${PAYLOAD_BYTES}\r\n`);
   }
@@ -96,8 +100,9 @@ export class Live {
     await Bun.sleep(aftermathMillis);
   }
 
-  /** Results of the messages planned from `from` until `to`, both as Bun.nanoseconds. */
-  between(from: number, to: number): Interval {
+  /** Results of the messages planned from `from` until `to`, both as Bun.nanoseconds. Latency since
+   *  "written" leaves out the pauses of the load itself. */
+  between(from: number, to: number, since: "planned" | "written" = "planned"): Interval {
     const latencies = histogram();
     let [lost, doubled, wasted] = [0, 0, 0];
     const first = Math.max(0, Math.ceil((from - this.#startedAt) / this.#gap));
@@ -109,7 +114,7 @@ export class Live {
         continue;
       }
       if (seen === 0) lost++;
-      else latencies.recordValue(Math.min(LATENCY_MAX, this.#micros(number)));
+      else latencies.recordValue(Math.min(LATENCY_MAX, this.#micros(number, since)));
       if (seen > 1) doubled++;
     }
     return { ...latencyOf(latencies), lost, doubled, wasted };
@@ -128,9 +133,9 @@ export class Live {
     return [...longest].map(([at, micros]) => [round((from + at * step - zero) / 1e6), round(micros)]);
   }
 
-  #micros(number: number): number {
-    const planned = this.#startedAt + number * this.#gap;
-    return Math.max(1, (this.#arrived[number]! - planned) / 1e3);
+  #micros(number: number, since = "planned"): number {
+    const begun = since === "planned" ? this.#startedAt + number * this.#gap : this.#written[number]!;
+    return Math.max(1, (this.#arrived[number]! - begun) / 1e3);
   }
 
   #pump(): void {
@@ -142,6 +147,7 @@ export class Live {
       const digits = String(number).padStart(NUMBER_DIGITS, "0");
       lines.push(`${this.#heads[number % this.shares]}${digits}${FILLER}\r\n`);
     }
+    this.#written.fill(Bun.nanoseconds(), this.sent, due);
     this.sent = due;
     this.sender.sendText(lines.join(""));
   }

@@ -64,6 +64,8 @@ export interface SystemOptions {
   readonly farGateway: number;
   readonly farName: string;
   readonly gatewayKeys?: Readonly<Record<string, unknown>>;
+  /** Further top-level keys of the configuration. */
+  readonly keys?: Readonly<Record<string, unknown>>;
   /** The interest that the minimal gateway sends, because it can't learn any. */
   readonly interest?: SentInterest;
 }
@@ -88,7 +90,7 @@ const NO_INTEREST: SentInterest = { accounts: 0, subjects: 0 };
 export async function withSystem<Result>(
   { systems, pinned }: Pair,
   name: SystemName,
-  { accounts, farGateway, farName, gatewayKeys, interest }: SystemOptions,
+  { accounts, farGateway, farName, gatewayKeys, keys = {}, interest }: SystemOptions,
   use: (system: TestedSystem) => Promise<Result>,
 ): Promise<Result> {
   const system = name === "bare" ? bareGateway(interest ?? NO_INTEREST) : systems[name];
@@ -100,6 +102,7 @@ export async function withSystem<Result>(
     remotes: { [farName]: farGateway },
     accounts: Object.fromEntries(accounts.map((name) => [name, login(name)])),
     ports: freePorts(),
+    keys,
     ...(gatewayKeys === undefined || name === "nats" ? {} : { gatewayKeys }),
   };
   const running = await startSystem(system, config, pinned?.system ?? null);

@@ -55,11 +55,14 @@ const SENDING: readonly Row<SendingSample>[] = [
     ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosSwitch)),
     null,
   ],
-  ["duration", "ms", "lower", ({ rounds }) => middle(rounds.map((one) => one.seconds * 1e3)), null],
+  ["duration", "ms", "lower", ({ rounds }) => middle(rounds.map((one) => one.seconds * 1e3)), 1],
 ];
 const FIRST: readonly Row<SendingSample>[] = [
   ["first remote, CPU per line", "µs", "lower", ({ first }) => first.cpuMicrosLine, 6],
   ["first remote, extra memory", "MB", "lower", ({ first }) => Math.max(0.1, first.extraBytes / 1e6), null],
+];
+const FIRST_SHORT: readonly Row<SendingSample>[] = [
+  ["first remote, duration", "ms", "lower", ({ first }) => first.seconds * 1e3, 1],
 ];
 const CHURN: readonly Row<ChurnSample>[] = [
   ["lag p50", "µs", "lower", ({ lag }) => lag.p50, null],
@@ -89,7 +92,7 @@ export function ratiosOf({ spec, turns }: CaseResult): Ratio[] {
   }
   if (spec.kind === "send") {
     const sides = turns as Both<SendingSample>;
-    const first = spec.spec.accounts * spec.spec.subjects >= 100_000 ? FIRST : [];
+    const first = spec.spec.accounts * spec.spec.subjects >= 100_000 ? FIRST : FIRST_SHORT;
     if (spec.spec.live) return rows(name, liveSamplesOf(sides), LIVE);
     return rows(name, sides, [...SENDING, ...first]);
   }

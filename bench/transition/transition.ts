@@ -54,7 +54,7 @@ export async function run({ quick, self, only }: Options): Promise<Report> {
   const results: CaseResult[] = [];
   for (const [at, spec] of cases.entries()) {
     process.stderr.write(`[${at + 1}/${cases.length}] ${spec.name} … `);
-    const turns = await inTurn(systemsOf(spec), 1, (name) => sampled(systems, name, spec));
+    const turns = await inTurn(systemsOf(spec), processesOf(spec), (name) => sampled(systems, name, spec));
     const result = { spec, turns };
     results.push(result);
     process.stderr.write(`${outcome(result)}\n`);
@@ -112,6 +112,11 @@ function systemsOf(spec: Case): readonly SystemName[] {
   const isShort = spec.kind === "churn" || spec.spec.accounts * spec.spec.subjects <= LEAST_LINES;
   const isQuiet = spec.kind === "churn" || (spec.kind !== "threshold" && !spec.spec.live);
   return isShort && isQuiet ? ["nats", "isthmus", "bare"] : ["nats", "isthmus"];
+}
+
+/** Each process has only one first remote, and a short list takes so little time that one says nothing. */
+function processesOf({ kind, spec }: Case): number {
+  return kind === "send" && spec.accounts === 1 && spec.subjects <= 1_000 ? 5 : 1;
 }
 
 function accountsOf(spec: Case): number {

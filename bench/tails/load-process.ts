@@ -1,0 +1,91 @@
+// Process that sends live traffic from a client to the far region and disturbs the system meanwhile, on a
+// core of its own, controlled over IPC.
+
+import { accountName, FarRegion, listsOf } from "../lib/far-region.ts";
+import { type Interval, Live, WANTED } from "../lib/live.ts";
+import { until } from "../lib/process.ts";
+import type { TestedSystem } from "../lib/turns.ts";
+import { dialWire, type WireEnd } from "../lib/wire-end.ts";
+import { answer } from "../lib/worker.ts";
+import {
+  accountsConnected,
+  type CaseName,
+  DISTURBANCES,
+  type Disturbance,
+  type Renewal,
+  TIMES,
+} from "./disturbances.ts";
+
+export type Question =
+  | { readonly ask: "listen" }
+  | { readonly ask: "relay"; readonly port: number }
+  | {
+      readonly ask: "server";
+      readonly system: TestedSystem;
+      readonly renewal: Renewal;
+      readonly cases: readonly CaseName[];
+    };
+
+/** The messages of one round of each case. */
+export type Sample = Partial<Record<CaseName, Interval>>;
+
+const PER_SECOND = 10_000;
+/** Time from one disturbance to the next, unless it takes longer. */
+const PERIOD_MILLIS = 500;
+/** Faster traffic before the first case, until the engine has compiled the path of a message. */
+const WARM_PER_SECOND = 50_000;
+const WARM_MILLIS = 1_500;
+/** The load allocates for a round when it begins. */
+const LEAD_MILLIS = 50;
+
+const region = new FarRegion(false);
+
+answer(async (question: Question): Promise<number | Sample> => {
+  if (question.ask === "listen") return region.port;
+  if (question.ask === "relay") {
+    const sender = await dialWire(question.port);
+    await until("the relay to connect", () => region.accepted !== null);
+    const verb = `RMSG ${accountName(0)} `;
+    await warm(sender, verb);
+    return { quiet: await round(sender, verb, await DISTURBANCES.quiet()) };
+  }
+  const { system, renewal, cases } = question;
+  const link = await region.reached();
+  for (const piece of listsOf(0, 1, 0, [WANTED])) link.send(piece);
+  await link.answered();
+  await region.dial(system.gateway, false, () => {});
+  const [sender] = await accountsConnected(system.client, 0);
+  await warm(sender!, "PUB ");
+  const sample: Sample = {};
+  for (const name of cases) {
+    sample[name] = await round(sender!, "PUB ", await DISTURBANCES[name]({ region, system, renewal }));
+  }
+  return sample;
+});
+
+function started(sender: WireEnd, verb: string, perSecond: number): Live {
+  const live = new Live(sender, verb, perSecond, 1, 10);
+  region.accepted!.sink.onMessage = live.arrived;
+  live.start();
+  return live;
+}
+
+async function warm(sender: WireEnd, verb: string): Promise<void> {
+  const live = started(sender, verb, WARM_PER_SECOND);
+  await Bun.sleep(WARM_MILLIS);
+  await live.stop();
+}
+
+async function round(sender: WireEnd, verb: string, { happen, verify }: Disturbance): Promise<Interval> {
+  const { sink } = region.accepted!;
+  const before = sink.messages;
+  const live = started(sender, verb, PER_SECOND);
+  await Bun.sleep(LEAD_MILLIS);
+  const from = Bun.nanoseconds();
+  for (let time = 0; time < TIMES; time++) await Promise.all([happen(time), Bun.sleep(PERIOD_MILLIS)]);
+  const to = Bun.nanoseconds();
+  await live.stop(0);
+  await sender.held("the last message", () => sink.messages - before >= live.sent);
+  await verify?.();
+  return live.between(from, to, "written");
+}
