@@ -4,6 +4,7 @@
 import { X509Certificate } from "node:crypto";
 import { copyFileSync, readFileSync } from "node:fs";
 import { connect } from "node:tls";
+import { CHECK_MILLIS } from "../../src/appliance/watched-files.ts";
 import { accountsHeld, type FarRegion, listsOf, loginTo, wantedSubject } from "../lib/far-region.ts";
 import type { Tls } from "../lib/raw-end.ts";
 import type { TestedSystem } from "../lib/turns.ts";
@@ -13,6 +14,8 @@ import { dialWire, type WireEnd } from "../lib/wire-end.ts";
 export const ACCOUNTS = 100;
 /** How often a disturbance happens in a round. */
 export const TIMES = 3;
+/** Isthmus reads changed files at the second check after the change. */
+const RENEWAL_MILLIS = 2 * CHECK_MILLIS + 100;
 const ACCOUNT_SUBJECTS = 10;
 const LIST_SUBJECTS = 100_000;
 /** The account of the first list; none of the system's own. */
@@ -26,14 +29,17 @@ export interface Scene {
   readonly renewal: Renewal;
 }
 
-/** A TLS listener of the system, the files that it uses, and those that replace them one after the other. */
+/** A TLS listener of the system, the files that it uses, and those that replace them. */
 export interface Renewal {
   readonly port: number;
   readonly used: Tls;
-  readonly next: readonly Tls[];
+  readonly next: Tls;
+  readonly needsReload: boolean;
 }
 
 export interface Disturbance {
+  /** Instead of TIMES. */
+  readonly times?: number;
   /** `time` counts from 0. */
   happen(time: number): Promise<void>;
   /** After the round: fails unless the system did the work. */
@@ -47,6 +53,7 @@ export const DISTURBANCES = {
   "a list of 100,000 subjects comes in": listing,
   "metrics are scraped": scraping,
   "a certificate is renewed": renewing,
+  "the configuration is reloaded": reloading,
 } satisfies Record<string, (scene: Scene) => Promise<Disturbance>>;
 
 export type CaseName = keyof typeof DISTURBANCES;
@@ -121,12 +128,13 @@ async function isServed(port: number, path: string): Promise<boolean> {
   return head?.includes(" 200 ") ?? false;
 }
 
-/** By SIGHUP, which nats-server needs for it. */
-async function renewing({ system, renewal: { port, used, next } }: Scene): Promise<Disturbance> {
-  const happen = async (time: number): Promise<void> => {
-    copyFileSync(next[time]!.cert_file, used.cert_file);
-    copyFileSync(next[time]!.key_file, used.key_file);
-    process.kill(system.pid, "SIGHUP");
+/** Isthmus notices the new files by itself. nats-server needs a reload. */
+async function renewing({ system, renewal: { port, used, next, needsReload } }: Scene): Promise<Disturbance> {
+  const happen = async (): Promise<void> => {
+    copyFileSync(next.cert_file, used.cert_file);
+    copyFileSync(next.key_file, used.key_file);
+    if (needsReload) process.kill(system.pid, "SIGHUP");
+    await Bun.sleep(RENEWAL_MILLIS);
   };
   const verify = async (): Promise<void> => {
     const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false });
@@ -134,7 +142,11 @@ async function renewing({ system, renewal: { port, used, next } }: Scene): Promi
     const shown = socket.getPeerCertificate().fingerprint256;
     socket.destroy();
     const wanted = new X509Certificate(readFileSync(used.cert_file)).fingerprint256;
-    if (shown !== wanted) throw new Error("the server does not use the last certificate");
+    if (shown !== wanted) throw new Error("the server does not use the new certificate");
   };
-  return { happen, verify };
+  return { happen, verify, times: 1 };
+}
+
+async function reloading({ system }: Scene): Promise<Disturbance> {
+  return { happen: async () => void process.kill(system.pid, "SIGHUP") };
 }

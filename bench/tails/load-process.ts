@@ -31,10 +31,10 @@ export type Sample = Partial<Record<CaseName, Interval>>;
 
 const PER_SECOND = 10_000;
 /** Time from one disturbance to the next, unless it takes longer. */
-const PERIOD_MILLIS = 500;
+const PERIOD_MILLIS = 400;
 /** Faster traffic before the first case, until the engine has compiled the path of a message. */
 const WARM_PER_SECOND = 50_000;
-const WARM_MILLIS = 1_500;
+const WARM_MILLIS = 1_200;
 /** The load allocates for a round when it begins. */
 const LEAD_MILLIS = 50;
 
@@ -76,13 +76,14 @@ async function warm(sender: WireEnd, verb: string): Promise<void> {
   await live.stop();
 }
 
-async function round(sender: WireEnd, verb: string, { happen, verify }: Disturbance): Promise<Interval> {
+async function round(sender: WireEnd, verb: string, disturbance: Disturbance): Promise<Interval> {
+  const { happen, verify, times = TIMES } = disturbance;
   const { sink } = region.accepted!;
   const before = sink.messages;
   const live = started(sender, verb, PER_SECOND);
   await Bun.sleep(LEAD_MILLIS);
   const from = Bun.nanoseconds();
-  for (let time = 0; time < TIMES; time++) await Promise.all([happen(time), Bun.sleep(PERIOD_MILLIS)]);
+  for (let time = 0; time < times; time++) await Promise.all([happen(time), Bun.sleep(PERIOD_MILLIS)]);
   const to = Bun.nanoseconds();
   await live.stop(0);
   await sender.held("the last message", () => sink.messages - before >= live.sent);

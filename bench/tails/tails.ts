@@ -46,10 +46,9 @@ export async function run({ quick, self, only }: SuiteOptions): Promise<TailsRep
   const cases = (Object.keys(DISTURBANCES) as CaseName[]).filter((name) => isWanted(name, only));
   if (cases.length === 0) throw new Error(`no case has "${only}" in its name`);
   const authority = new Authority(scratchDir(), "tails");
-  const certificates = Array.from({ length: 1 + TIMES }, (_, at) => authority.tls(`${at}`) as unknown as Tls);
   const turns = await inTurn(["bare", ...SERVERS], quick ? 1 : ROUNDS, (name) => {
     process.stderr.write(`${TITLES[name]} … `);
-    return sampled(systems, name, cases, certificates);
+    return sampled(systems, name, cases, authority);
   });
   process.stderr.write("\n");
   const ratios = cases.flatMap((name) => [ratioAt(turns, name, "p99"), ratioAt(turns, name, "p999")]);
@@ -66,7 +65,8 @@ export function text({ machine, cases, turns, failures }: TailsReport): string {
     "",
     machineText(machine),
     "method   10,000 messages/s from a client to a gateway, µs from the write of each to its arrival; median and",
-    `         range of ${turns.isthmus.length} alternating rounds, each with a new process and ${TIMES} disturbances in 1.5 s`,
+    `         range of ${turns.isthmus.length} alternating rounds, each with a new process`,
+    `         a case has ${TIMES} disturbances in 1.2 s, or one renewal of a certificate in 4.1 s`,
     "",
     table(["", ...Object.values(FIGURES)], rows, ["left", "right", "right", "right", "right"]),
     "",
@@ -78,13 +78,15 @@ async function sampled(
   systems: Pair,
   name: SystemName,
   cases: readonly CaseName[],
-  [used, ...next]: readonly Tls[],
+  authority: Authority,
 ): Promise<Sample> {
   const load = new Worker<Question, number | Sample>(LOAD_SCRIPT, systems.pinned?.load ?? null);
   try {
     const farGateway = (await load.ask({ ask: "listen" })) as number;
     if (name === "bare") return (await relayed(load, farGateway, systems.pinned?.system ?? null)) as Sample;
-    const renewal = { port: freePort(), used: used!, next };
+    const [used, next] = ["used", "next"].map((holder) => authority.tls(holder) as unknown as Tls);
+    const needsReload = systems.systems[name].name !== "isthmus";
+    const renewal = { port: freePort(), used: used!, next: next!, needsReload };
     const setting = {
       accounts: Array.from({ length: 2 * ACCOUNTS + 1 }, (_, index) => accountName(index)),
       farGateway,
