@@ -1,126 +1,103 @@
-// A region of the warm-up: a core and its driver, connected in memory to another region in this process.
+// A region of the warm-up: a core with its driver and its log, and clients. It uses the same classes and
+// system calls as a server, because the engine compiles a function again when it meets other ones.
 
+import { devNull } from "node:os";
+import type { Socket } from "bun";
 import { loadText } from "../config/load.ts";
-import type { Clock } from "../lib/clock.ts";
+import { SystemClock } from "../lib/clock.ts";
 import { Log, SILENT } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
 import { Driver } from "../net/driver.ts";
-import { Link } from "../net/link.ts";
-import type { Transport } from "../net/transport.ts";
+import { type Sockets, SYSTEM_SOCKETS } from "../net/sockets.ts";
 import { Core } from "../server/core.ts";
 import type { CoreOptions } from "../server/options.ts";
-import type { Session } from "../sessions/common/session.ts";
-import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import { coreOptions } from "./core-options.ts";
+import { openLogOutput } from "./log/output.ts";
 import { TlsContexts } from "./tls-contexts.ts";
 
-const ADDRESS = { ip: "127.0.0.1", port: 1 };
+/** They only become a part of the names of sockets. */
+const CLIENT_PORT = 1;
+const GATEWAY_PORT = 2;
 
-/** One end of a connection. Data from the other end is queued until it is read. */
-class ConnectionEnd implements Transport {
-  readonly link: Link;
-  /** null: written data is discarded. */
-  other: ConnectionEnd | null = null;
-  #received: Uint8Array[] = [];
+/** Abstract Unix sockets have neither a port nor a file. */
+const PREFIX = `\0isthmus-warm-up-${crypto.randomUUID()}`;
 
-  constructor(private readonly region: WarmUpRegion) {
-    this.link = new Link(region.clock, this);
-  }
-
-  write(buf: Uint8Array, from: number, length: number): number {
-    this.other?.deliver(buf.slice(from, from + length));
-    return length;
-  }
-
-  end(): void {}
-  terminate(): void {}
-
-  deliver(chunk: Uint8Array): void {
-    this.#received.push(chunk);
-  }
-
-  /** Returns whether there was any data. */
-  read(): boolean {
-    const { driver } = this.region;
-    const chunks = this.#received;
-    this.#received = [];
-    for (const chunk of chunks) {
-      this.link.data(chunk);
-      driver.flushLarge();
-      driver.received(this.link, chunk.length);
-    }
-    return chunks.length > 0;
-  }
+function withoutPort<T extends { hostname: string; port: number }>({ hostname, port, ...options }: T) {
+  return { ...options, unix: `${PREFIX}-${hostname}-${port}` };
 }
 
-export class WarmUpRegion {
-  readonly driver: Driver;
-  readonly core: Core;
-  readonly ends = new Set<ConnectionEnd>();
-  #dials: DialRequest[] = [];
+const SOCKETS: Sockets = {
+  ...SYSTEM_SOCKETS,
+  listen: (options) => Bun.listen(withoutPort(options)) as unknown as ReturnType<Sockets["listen"]>,
+  connect: (options) => Bun.connect(withoutPort(options)),
+  // One region would wait for its sockets while the other has work.
+  openPoll: () => null,
+};
 
+export class WarmUpRegion {
+  readonly core: Core;
+  readonly #driver: Driver;
+
+  /** `name` and `other` are gateway names and host names. */
   constructor(
-    name: string,
+    private readonly name: string,
     other: string,
     accounts: readonly string[],
-    readonly clock: Clock,
   ) {
-    // As with nats-servers: a resumable stream would need sockets that the driver opens.
+    // As with nats-servers.
     const link = "{resume: false, compression: off}";
-    const gateways = `[{name: ${other}, url: "nats://${other}:1"}]`;
-    const text = `{ping_interval: 1h, gateway: {name: ${name}, port: 1, link: ${link}, gateways: ${gateways}}}`;
+    const gateways = `[{name: ${other}, url: "nats://${other}:${GATEWAY_PORT}"}]`;
+    const text = `{gateway: {name: ${name}, port: ${GATEWAY_PORT}, link: ${link}, gateways: ${gateways}}}`;
     const { configuration } = loadText(text, "warm-up", { environment: {} });
-    const random = new SystemRandom();
-    this.driver = new Driver(clock, new TlsContexts(configuration));
-    this.core = new Core(
+    const [clock, random] = [new SystemClock(), new SystemRandom()];
+    const driver = new Driver(clock, new TlsContexts(configuration), SOCKETS);
+    this.#driver = driver;
+    const output = openLogOutput({ ...configuration.log, file: devNull }, process.pid);
+    this.core = driver.core = new Core(
       small(coreOptions({ ...configuration, serverName: name }, makeServerId(random)), accounts),
       {
         clock,
         random,
-        log: new Log(SILENT, clock),
-        dial: (request) => this.#dials.push(request),
+        log: new Log(output, clock),
+        dial: (request) => driver.dial(request),
         dialLeaf: () => {},
         dialRoute: () => {},
         passwordMatches: (given, wanted) => given === wanted,
-        flushLarge: (leastBytes) => this.driver.flushLarge(leastBytes),
+        flushLarge: (leastBytes) => driver.flushLarge(leastBytes),
       },
     );
-    this.driver.core = this.core;
-    this.core.start(clock.now());
   }
 
-  client(account: string): ConnectionEnd {
-    const end = this.#bind(this.core.acceptClient(ADDRESS, this.clock.now()));
-    end.deliver(Buffer.from(`CONNECT {"verbose":false,"headers":true,"user":"${account}","pass":""}\r\n`));
-    return end;
+  /** Throws the system's error. */
+  listen(): void {
+    this.#driver.listen("client", this.name, CLIENT_PORT);
+    this.#driver.listen("gateway", this.name, GATEWAY_PORT);
   }
 
-  /** Opens the connections that the core asks for; all lead to the other region. */
-  dial(other: WarmUpRegion): void {
-    const now = this.clock.now();
+  /** Logs in and sends `lines`. What the client receives is discarded. */
+  async client(account: string, lines: string): Promise<Socket> {
+    const address = withoutPort({ hostname: this.name, port: CLIENT_PORT });
+    const socket = await Bun.connect({ ...address, socket: { data: () => {} } });
+    socket.write(`CONNECT {"verbose":false,"headers":true,"user":"${account}","pass":""}\r\n${lines}`);
+    return socket;
+  }
+
+  /** Dials the other region, without the pause after the last connection. */
+  dial(): void {
+    const now = this.core.now();
+    this.core.start(now);
     this.core.tick(now);
-    for (const request of this.#dials.splice(0)) {
-      const near = this.#bind(this.core.dialed(request, ADDRESS, now));
-      const far = other.#bind(other.core.acceptGateway(ADDRESS, now));
-      near.other = far;
-      far.other = near;
-    }
   }
 
-  /** Closes all connections to the other region. */
   disconnect(): void {
-    for (const end of this.ends) {
-      if (end.other === null) continue;
-      this.ends.delete(end);
-      this.driver.linkClosed(end.link, "Client Closed");
-    }
+    for (const session of this.core.outbounds) session.close("Client Closed");
+    this.#driver.planTurn();
   }
 
-  #bind(session: Session): ConnectionEnd {
-    const end = new ConnectionEnd(this);
-    this.driver.bind(end.link, session);
-    this.ends.add(end);
-    return end;
+  async stop(): Promise<void> {
+    await this.#driver.stop(0);
+    // A dial may still end, and the server may get the descriptor of the log.
+    this.core.world.log.setSink(SILENT);
   }
 }
 

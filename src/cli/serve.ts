@@ -127,9 +127,10 @@ async function runServer(read: Load, exit: Invocation["exit"]): Promise<void> {
   const loaded = load();
   if (member === null && loaded.configuration.processes > 1) return new Starter(loaded.configuration).run();
   const server = new IsthmusServer(loaded, load);
-  handleSignals(server, exit);
+  const warm = Promise.resolve().then(() => warmUp());
+  handleSignals(server, exit, warm);
   handleUncaughtErrors(server, exit);
-  warmUp();
+  await warm;
   await Promise.race([server.start(), server.ended]);
   server.control.watchSecrets(loaded);
   if (member !== null) reportToStarter(() => void server.stop());

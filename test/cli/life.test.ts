@@ -206,3 +206,19 @@ describe("a lame duck", () => {
     expect(isthmus.exitCode).toBe(0);
   });
 });
+
+test.skipIf(process.platform !== "linux")("a reload during the warm-up follows the start", async () => {
+  const log = join(dir, "isthmus.log");
+  const child = Bun.spawn([process.execPath, MAIN, "-p", "-1", "-l", log], { cwd: dir });
+  try {
+    // SIGHUP is the lowest bit of the signals that have a handler.
+    const isHandled = () => /^SigCgt:.*[13579bdf]$/m.test(readFileSync(`/proc/${child.pid}/status`, "utf8"));
+    await until("it handles SIGHUP", isHandled, 15_000);
+    child.kill("SIGHUP");
+    await until("it has tried", () => /Reload(ed| failed)/.test(readFileSync(log, "utf8")), 15_000);
+    expect(readFileSync(log, "utf8")).toMatch(/Server is ready[\s\S]*Reloaded configuration/);
+  } finally {
+    child.kill("SIGKILL");
+    await child.exited;
+  }
+});
