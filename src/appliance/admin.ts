@@ -7,6 +7,7 @@ import { requestUrl } from "../lib/request-url.ts";
 import type { AdminActions } from "../monitoring/admin-routes.ts";
 import { AdminServer, json } from "../monitoring/admin-server.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
+import type { TimeBudget } from "../monitoring/time-budget.ts";
 import { UnixPeers } from "../net/linux/unix-peers.ts";
 import { isListening } from "../net/unix-socket.ts";
 import type { IsthmusServer } from "./appliance.ts";
@@ -24,11 +25,12 @@ const ANSWER_MILLIS = 20;
 const ADMIN_PREFIX = "/-/";
 
 export function adminServer(appliance: IsthmusServer, monitor: MonitorServer): AdminServer {
-  return new AdminServer(adminActions(appliance), (request, share) => {
+  const others = (request: Request, share: TimeBudget): Response | Promise<Response> => {
     const { pathname } = requestUrl(request);
     if (pathname.startsWith(ADMIN_PREFIX)) return json(404, { error: `${pathname} not found` });
     return monitor.answer(request, "", share);
-  });
+  };
+  return new AdminServer(adminActions(appliance), others, monitor.clock);
 }
 
 /** Reading is not logged, except that of messages. */

@@ -142,11 +142,15 @@ export class IsthmusServer {
     });
     this.#driver.core = core;
     const source = this.#monitorSource(core);
-    const monitor = new MonitorServer(source);
+    const monitor = new MonitorServer(source, {
+      now: () => this.#clock.now(),
+      sleep: (millis) => this.#driver.sleep(millis),
+    });
     const system = startSystemAccount(
       source,
       () => monitor.listener,
       () => this.#driver.planTurn(),
+      monitor.clock,
     );
     this.#started = { core, monitor, system };
     if (configuration.admin !== null) {

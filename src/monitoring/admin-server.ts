@@ -8,7 +8,7 @@ import { jsonInSlices } from "./answer-text.ts";
 import { QueryError } from "./query.ts";
 import { response } from "./response.ts";
 import type { Sliced } from "./slices.ts";
-import { SYSTEM_CLOCK, TimeBudget } from "./time-budget.ts";
+import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "./time-budget.ts";
 
 /** Maximum size of a request body in bytes: the same as for a configuration file. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
@@ -18,14 +18,17 @@ const BODY_BYTES_MAX = 16 * 1024 * 1024;
 const NO_TIMEOUT: object = { idleTimeout: 0 };
 
 export class AdminServer {
-  readonly #budget = new TimeBudget(SYSTEM_CLOCK);
+  readonly #budget: TimeBudget;
   #server: Bun.Server<undefined> | null = null;
 
   constructor(
     private readonly acts: AdminActions,
     /** Answers all other paths. */
     private readonly others: (request: Request, share: TimeBudget) => Response | Promise<Response>,
-  ) {}
+    clock: BudgetClock = SYSTEM_CLOCK,
+  ) {
+    this.#budget = new TimeBudget(clock);
+  }
 
   /** `received` is called with each request first. Throws an Error that names the path and the cause. */
   start(path: string, received: (request: Request) => void): void {

@@ -22,10 +22,10 @@ export class MonitorServer extends MonitorListeners {
 
   constructor(
     private readonly source: MonitorSource,
-    world: BudgetClock = SYSTEM_CLOCK,
+    readonly clock: BudgetClock = SYSTEM_CLOCK,
   ) {
     super(source.core.world.log);
-    this.#budget = new TimeBudget(world);
+    this.#budget = new TimeBudget(clock);
   }
 
   /** Answers a request from a listener of this server, or from another server with its own base path and

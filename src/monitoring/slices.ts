@@ -8,9 +8,6 @@ import type { Millis } from "../lib/clock.ts";
  *  changed: connections may be closed, subscriptions removed. */
 export type Sliced<T> = Generator<void, T>;
 
-/** Duration of one slice. */
-const SLICE_MILLIS: Millis = 2;
-
 /** Number of short looks, such as at one connection or subject, in one step. */
 const ITEMS_AT_ONCE = 32;
 
@@ -29,8 +26,12 @@ export function* inOneStep<T>(work: () => T): Sliced<T> {
 }
 
 /** Runs the next slice; null if the work is not finished. */
-export function runSlice<T>(sliced: Sliced<T>, now: () => Millis): { readonly value: T } | null {
-  const until = now() + SLICE_MILLIS;
+export function runSlice<T>(
+  sliced: Sliced<T>,
+  millis: Millis,
+  now: () => Millis,
+): { readonly value: T } | null {
+  const until = now() + millis;
   do {
     const step = sliced.next();
     if (step.done === true) return { value: step.value };

@@ -9,6 +9,12 @@ import { runSlice, type Sliced } from "./slices.ts";
 const SHARE = 0.2;
 const BURST_MILLIS = 250;
 
+/** A message waits for one slice at most. Slices grow with the age of an answer, so that a long one does not
+ *  take five times its work: each pause lasts at least a millisecond. */
+const SLICE_MILLIS_MIN: Millis = 0.2;
+const SLICE_MILLIS_MAX: Millis = 2;
+const SLICE_OF_AGE = 1 / 500;
+
 /** Maximum debt, so that one long answer does not block monitoring for a minute. */
 const DEBT_MILLIS_MAX = 1_000;
 
@@ -44,7 +50,7 @@ export class TimeBudget {
     if (this.#open === 0 && this.#refilled() > 0) {
       const sliced = work();
       const began = this.world.now();
-      const done = this.#slice(sliced);
+      const done = this.#slice(sliced, 0);
       return done === null ? this.#queued(() => this.#finish(sliced, began)) : done.value;
     }
     if (this.#waiting >= WAITING_MAX) return null;
@@ -75,15 +81,16 @@ export class TimeBudget {
       // The pause was time for other work, which refills the allowance.
       this.#refilled();
       from = this.world.now();
-      const done = this.#slice(sliced);
+      const done = this.#slice(sliced, from - began);
       if (done !== null) return done.value;
     }
   }
 
-  #slice<T>(sliced: Sliced<T>): { readonly value: T } | null {
+  #slice<T>(sliced: Sliced<T>, age: Millis): { readonly value: T } | null {
+    const millis = Math.min(Math.max(age * SLICE_OF_AGE, SLICE_MILLIS_MIN), SLICE_MILLIS_MAX);
     const began = this.world.now();
     try {
-      return runSlice(sliced, () => this.world.now());
+      return runSlice(sliced, millis, () => this.world.now());
     } finally {
       // Only time used by other work refills the allowance.
       this.#at = this.world.now();

@@ -218,6 +218,15 @@ export class Driver implements TurnHost {
     });
   }
 
+  /** Like Bun.sleep, but on time also while busy sockets are read. */
+  async sleep(millis: Millis): Promise<void> {
+    const slept = Bun.sleep(millis);
+    const at = this.clock.now() + millis;
+    this.directReader.dueTimes.add(at);
+    await slept;
+    this.directReader.dueTimes.delete(at);
+  }
+
   #tick(): void {
     this.#tickedAt = this.clock.now();
     this.streams.tick(this.#tickedAt);

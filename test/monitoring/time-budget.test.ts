@@ -80,3 +80,24 @@ test("work that throws counts towards the time, and the next work is done", asyn
   await expect(first as Promise<never>).rejects.toThrow("broken");
   expect(await second).toBe(2);
 });
+
+test("the slices of a short answer are short, and a long answer takes less than three times its work", async () => {
+  const { world, share } = makeWorld();
+  const slices: number[] = [];
+  const { sleep } = world;
+  let from = 0;
+  world.sleep = async (millis) => {
+    slices.push(world.millis - from);
+    await sleep(millis);
+    from = world.millis;
+  };
+  await share.run(function* () {
+    for (let step = 0; step < 16_000; step++) {
+      world.millis += 1 / 16;
+      yield;
+    }
+  });
+  expect(Math.max(...slices.slice(0, 80))).toBe(0.25);
+  expect(Math.max(...slices)).toBe(2);
+  expect(world.millis).toBeLessThan(3 * 1_000);
+});

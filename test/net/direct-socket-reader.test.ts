@@ -5,6 +5,8 @@ import { afterAll, expect, test } from "bun:test";
 import type { Socket } from "bun";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Driver } from "../../src/net/driver.ts";
+import type { Link } from "../../src/net/link.ts";
+import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
 import { freePort } from "../support/ports.ts";
 import { complete, infoOf, start, TestServer } from "../support/test-server.ts";
 import { until } from "../support/wait.ts";
@@ -183,6 +185,27 @@ test("a connection that was idle is read again", async () => {
     await until("it is answered", () => pongs() === asked);
   }
   one.socket.end();
+});
+
+test("a socket that always has data delays timers by ten milliseconds, but not the end of a sleep", async () => {
+  let now = 0;
+  const wait = (): number => {
+    now += 0.25;
+    return 1;
+  };
+  const poll = { add: () => true, remove: () => {}, wait, ready: () => 7, read: () => 64, close: () => {} };
+  const driver = new Driver({ now: () => now }, ALL_CLEAR, { ...SYSTEM_SOCKETS, openPoll: () => poll });
+  driver.core = new TestServer().core;
+  driver.directReader.add({ fd: 7, room: 0, transport: {}, arrived: () => {} } as unknown as Link);
+  const readMillis = (): number => {
+    const from = now;
+    driver.directReader.read(driver);
+    return now - from;
+  };
+  const slept = driver.sleep(1);
+  expect(readMillis()).toBe(1.25);
+  await slept;
+  expect(readMillis()).toBe(10.25);
 });
 
 function openClients(driver: Driver): number {

@@ -108,7 +108,11 @@ export class ConnectionEvents {
 
   tick(now: Millis): void {
     if (now < this.#notBefore) return;
-    const due = [...this.#nextCountAt].filter(([, at]) => at <= now).map(([account]) => account);
+    // Without a copy of the entries: this runs ten times a second, and garbage makes collections longer.
+    const due: string[] = [];
+    this.#nextCountAt.forEach((at, account) => {
+      if (at <= now) due.push(account);
+    });
     if (due.length === 0) return;
     this.#notBefore = now + COUNT_MILLIS;
     for (const account of due) this.#nextCountAt.set(account, now + REPEAT_MILLIS);

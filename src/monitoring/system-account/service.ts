@@ -14,7 +14,7 @@ import { QueryError } from "../query.ts";
 import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { inOneStep, type Sliced } from "../slices.ts";
 import type { MonitorListener, MonitorSource } from "../source.ts";
-import { SYSTEM_CLOCK, TimeBudget } from "../time-budget.ts";
+import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "../time-budget.ts";
 import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";
 import { countSubscribers, requestedAccount, userInfo } from "./lookups.ts";
@@ -260,8 +260,9 @@ export function startSystemAccount(
   source: MonitorSource,
   listener: () => MonitorListener,
   planTurn: () => void,
+  clock: BudgetClock = SYSTEM_CLOCK,
 ): SystemService {
-  const budget = new TimeBudget(SYSTEM_CLOCK);
+  const budget = new TimeBudget(clock);
   const defer = (work: () => Sliced<void>): boolean =>
     budget.run(function* () {
       yield* work();

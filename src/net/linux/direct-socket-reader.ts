@@ -54,6 +54,8 @@ export class DirectSocketReader {
   #openableAt: Millis = 0;
   /** Total bytes read this way. */
   bytes = 0;
+  /** When timers of Bun are due that must not be delayed. */
+  readonly dueTimes = new Set<Millis>();
   #receivedAt: Millis = 0;
   /** Readable links with low priority: they are read when no other link has data. */
   readonly #lowPriority: Link[] = [];
@@ -104,7 +106,7 @@ export class DirectSocketReader {
    *  events: the caller must then call it again after Bun's turn. */
   read(turns: TurnHost): boolean {
     const epoll = this.#epoll!;
-    const until = this.clock.now() + READ_MILLIS_MAX;
+    const until = Math.min(this.clock.now() + READ_MILLIS_MAX, ...this.dueTimes);
     let hasMore = turns.turn();
     for (let kept = 0; ; ) {
       const count = epoll.wait(kept > 0 || hasMore ? 0 : QUIET_MILLIS);
