@@ -11,6 +11,8 @@ ARG TARGETARCH
 COPY --chmod=0755 dist/isthmus-linux-$TARGETARCH /usr/local/bin/isthmus
 COPY appliance.yaml /etc/isthmus/appliance.yaml
 WORKDIR /etc/isthmus
+# Bun would collect garbage every second, and each collection delays messages by 1 to 3 ms.
+ENV BUN_GC_TIMER_INTERVAL=10000
 USER 10001:10001
 # Clients, leaf nodes, gateways, monitoring.
 EXPOSE 4222 7422 7222 8222 8443

@@ -9,6 +9,8 @@ case $1 in
   start) shift; set -- -c "$here/appliance.yaml" "$@" ;;
   demo) shift; main=$here/examples/demo/demo.js ;;
 esac
+# Bun would collect garbage every second, and each collection delays messages by 1 to 3 ms.
+export BUN_GC_TIMER_INTERVAL="${BUN_GC_TIMER_INTERVAL:-10000}"
 # Bun is inside of this package or beside it. Without install scripts only its platform package has the program.
 for bun in "$here"/node_modules/bun/bin/bun.exe "$here"/../bun/bin/bun.exe \
   "$here"/node_modules/@oven/*/bin/bun "$here"/../@oven/*/bin/bun "$(command -v bun)"; do

@@ -74,7 +74,8 @@ export function isthmus(): System {
     name: "isthmus",
     version: versionIn(shown),
     command: [process.execPath, "src/main.ts", "-c"],
-    env: {},
+    // As in the image, the service and the npm package.
+    env: { BUN_GC_TIMER_INTERVAL: "10000" },
     warmTurns: 3,
   };
 }
