@@ -13,7 +13,7 @@ import { SUITES, suitesNamed } from "./suites.ts";
 const HELP = `bun run bench [SUITE ...] [options]
 
 Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it runs all
-suites except cores, link, peers and soak, in under ten minutes (--quick: a minute and a half). Prints tables,
+suites except cores, link, peers and soak, in about 13 minutes (--quick: two minutes). Prints tables,
 and writes bench/out/report.html with plots.
 
 suites

@@ -8,6 +8,7 @@ import { SUITES } from "../suites.ts";
 import { chartsOf } from "./charts.ts";
 import { cellText } from "./escape.ts";
 import { slugOf, svgFiles, written } from "./out.ts";
+import { slowerRows } from "./slower.ts";
 import { cellsOf, targetRows, timesText } from "./targets.ts";
 
 const DOCS = join(import.meta.dir, "../../docs/develop");
@@ -34,6 +35,7 @@ export function docsText(report: WholeReport, suites: readonly string[] = []): s
     "",
     ...targetLines(report),
     "",
+    ...slowerLines(report),
     ...chartsOf(report).flatMap(({ title }) => [`![${title}](${FIGURES}/${slugOf(title)}.svg)`, ""]),
     ...report.suites.flatMap(suiteLines),
   ]
@@ -44,16 +46,18 @@ export function docsText(report: WholeReport, suites: readonly string[] = []): s
 const METHOD = [
   "## Method",
   "",
-  "`bun run bench` runs these benchmarks in under ten minutes. `bun run bench:compare` compares a run",
+  "`bun run bench` runs these benchmarks in about 13 minutes. `bun run bench:compare` compares a run",
   "with `bench/baseline.json` and fails if a ratio fell by more than 15 %.",
   "",
   "Isthmus and an unmodified nats-server get the same load from the same generator, in alternating rounds",
   "of one run. The measured server has a CPU core of its own; generator and receiver share another one.",
-  "nats-server runs with `GOMAXPROCS=1`, which is its fastest mode on one core. Every message is counted,",
+  "nats-server runs with `GOMAXPROCS=1`, which is its fastest mode on one core, and Isthmus with",
+  "`BUN_GC_TIMER_INTERVAL=10000`, as in its packages. Every message is counted,",
   "and a run with lost or duplicate messages fails. A figure is the median of its rounds, and a ratio the",
   "median of the ratios of the rounds. A ratio above 1 means that Isthmus is better. CPU is the user and",
   "system time of the process. Latency is measured from the planned time of each message, so a pause",
-  "counts for every message that had to wait.",
+  "counts for every message that had to wait. In *tails* it is measured from the write, which leaves out",
+  "the pauses of the generator.",
   "",
   "*possible* is the ratio that a minimal C program reaches in the same run: for messages a relay that",
   "does not parse them, for interest a gateway that only stores the received lines in a hash table.",
@@ -76,6 +80,17 @@ function machineLines({ machine, systems, seconds, quick }: WholeReport): string
 function targetLines(report: WholeReport): string[] {
   const rows = targetRows(report).map(cellsOf);
   return markdown(["suite", "case", "result", "target", "possible", ""], rows);
+}
+
+function slowerLines(report: WholeReport): string[] {
+  const rows = slowerRows(report);
+  if (rows.length === 0) return [];
+  return [
+    "## Where Isthmus is slower, and why",
+    "",
+    ...markdown(["suite", "case", "ratio", "why"], rows),
+    "",
+  ];
 }
 
 function suiteLines(report: Report): string[] {

@@ -198,3 +198,16 @@ test("the document has the machine, the targets and each row, and the figures wr
   expect(text).toContain("| made up | a pause | – | ≤ 5.00 ms |  | not measured |");
   expect(text).toContain(`](benchmarks/${slugOf("Latency at 50 %")}.svg)`);
 });
+
+test("the document lists each ratio below 1 with its reason, and admits where it has none", () => {
+  const ratios = [ratio("TLS of the client", 0.9), ratio("new", 0.5), ratio("even", 1), ratio("none", null)];
+  const text = docsText(wholeOf([reportOf("s", ratios)]));
+  expect(text.split("## Where Isthmus is slower, and why")[1]!.split("\n## ")[0]!.trim().split("\n")).toEqual(
+    [
+      "| suite | case | ratio | why |",
+      "| --- | --- | --- | --- |",
+      "| s | TLS of the client | 0.90× | Bun copies decrypted data four times. |",
+      "| s | new | 0.50× | Not examined. |",
+    ],
+  );
+});
