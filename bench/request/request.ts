@@ -43,6 +43,8 @@ interface Side {
 }
 
 const LOAD_SCRIPT = join(import.meta.dir, "load-process.ts");
+const WARM_REQUESTS = 300_000;
+const WARM_TURNS_MAX = 60;
 
 export async function run({ quick, self, only }: SuiteOptions): Promise<RequestReport> {
   const systems = pair(self);
@@ -59,7 +61,7 @@ export async function run({ quick, self, only }: SuiteOptions): Promise<RequestR
   try {
     for (const system of [systems.nats, systems.isthmus])
       sides.push(await begin(system, sides.length, pinned));
-    for (const side of sides) await side.load.ask({ ask: "fast", millis: quick ? 300 : 600, underWay: 64 });
+    for (const side of sides) await warm(side, quick ? 1 : WARM_TURNS_MAX);
     for (const [name, question] of plans.filter(([name]) => isWanted(name, only))) {
       process.stderr.write(`${name} … `);
       const row = await rowOf(name, question, sides, quick ? 2 : 3);
@@ -128,6 +130,13 @@ async function begin(system: System, slot: number, pinned: Pinning | null): Prom
     throw new Error(`${system.name}: ${(error as Error).message}`);
   }
   return { name: slot === 0 ? "nats-server" : "Isthmus", regions, load };
+}
+
+/** By count, because the engine compiles by count, and both servers do that on one core. */
+async function warm({ load }: Side, turnsMax: number): Promise<void> {
+  for (let [turn, answered] = [0, 0]; turn < turnsMax && answered < WARM_REQUESTS; turn++) {
+    answered += (await load.ask({ ask: "fast", millis: 300, underWay: 64 })).answered;
+  }
 }
 
 async function rowOf(name: string, question: Question, sides: readonly Side[], rounds: number): Promise<Row> {
