@@ -2,7 +2,6 @@
 // system calls as a server, because the engine compiles a function again when it meets other ones.
 
 import { devNull } from "node:os";
-import type { Socket } from "bun";
 import { loadText } from "../config/load.ts";
 import { SystemClock } from "../lib/clock.ts";
 import { Log, SILENT } from "../lib/log.ts";
@@ -75,7 +74,7 @@ export class WarmUpRegion {
   }
 
   /** Logs in and sends `lines`. What the client receives is discarded. */
-  async client(account: string, lines: string): Promise<Socket> {
+  async client(account: string, lines: string): Promise<Bun.Socket> {
     const address = withoutPort({ hostname: this.name, port: CLIENT_PORT });
     const socket = await Bun.connect({ ...address, socket: { data: () => {} } });
     socket.write(`CONNECT {"verbose":false,"headers":true,"user":"${account}","pass":""}\r\n${lines}`);

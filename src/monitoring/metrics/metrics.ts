@@ -42,6 +42,7 @@ export function* metrics(
   const text = new MetricsText();
   if (only === "" || only === "isthmus") {
     const own = new OwnMetricsWriter(text);
+    yield;
     scrapeProcess(own, source, listener, removedRemotes);
     yield;
     scrapeRegions(own, core);
