@@ -14,6 +14,7 @@ import { run as tails, text as tailsText } from "./tails/tails.ts";
 import { run as transition, text as transitionText } from "./transition/transition.ts";
 import { forward, forwardText } from "./versus/forward.ts";
 import { leaf, leafText } from "./versus/leaf.ts";
+import { subjects, subjectsText } from "./versus/subjects.ts";
 
 export interface Suite {
   /** For the help text. */
@@ -46,6 +47,11 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     "the same for leaf nodes, with and without S2 compression, and the compressed size",
     leaf,
     leafText,
+  ),
+  subjects: suite(
+    "the same with up to a million subjects: CPU time, memory, new subjects, and a flood of them",
+    subjects,
+    subjectsText,
   ),
   interest: suite(
     "a remote cluster with up to five million subscriptions: speed, memory and pauses",

@@ -25,6 +25,8 @@ export interface Figures {
   readonly rate: Spread;
   /** Share of one core used while the load ran. A value well below 1 means that the load was the limit. */
   readonly busy: Spread;
+  /** Resident memory of the process under load, in bytes. */
+  readonly residentBytes: Spread;
   /** Bytes per message on the leaf node connection: those that the system sent or, if the sink is not a leaf
    *  node, those that it received. */
   readonly leafBytes: Spread | null;
@@ -100,6 +102,7 @@ function figures(spec: LoadSpec, samples: readonly Sample[]): Figures {
     cpuMicros: spreadBy(samples, (one) => one.cpuMicros),
     rate: spreadBy(samples, (one) => one.rate),
     busy: spreadBy(samples, (one) => one.busy),
+    residentBytes: spreadBy(samples, (one) => one.residentBytes),
     leafBytes: spreadOf(samples.map(({ round }) => leafBytesOf(spec, round))),
     blockBytes: spreadOf(
       samples.map(({ round }) => (round.blocks === 0 ? null : round.plainBytes / round.blocks)),

@@ -83,12 +83,16 @@ export function copiesOf(spec: LoadSpec): number {
   return spec.fanout ?? 1;
 }
 
+function numberOf(spec: LoadSpec, index: number): number {
+  return (spec.subjects > MANY ? FIRST_NUMBER_OF_MANY : FIRST_NUMBER) + index;
+}
+
 function subjectOf(spec: LoadSpec, index: number): string {
-  return `bench.orders.${(spec.subjects > MANY ? FIRST_NUMBER_OF_MANY : FIRST_NUMBER) + index}`;
+  return `bench.orders.${numberOf(spec, index)}`;
 }
 
 function sidOf(spec: LoadSpec, index: number): string {
-  return String(FIRST_NUMBER + (spec.wildcard === true ? 0 : index));
+  return String(spec.wildcard === true ? FIRST_NUMBER : numberOf(spec, index));
 }
 
 /** The subscriptions of a client for these subjects: subject and subscription id. */

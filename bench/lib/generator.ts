@@ -20,6 +20,7 @@ import {
   subscriptionsOf,
 } from "./frames.ts";
 import {
+  HANDSHAKE_MILLIS,
   loginClient,
   loginGateway,
   loginLeaf,
@@ -89,15 +90,18 @@ class Generator {
   /** Opens all connections and gives each sender its batch. The system dials our gateway by itself. */
   async connect(ports: ListenPorts): Promise<void> {
     if (this.#from !== "raw") {
-      await until("the system to dial our gateway", () => {
+      const isWelcomed = (): boolean => {
         if (this.#failure !== null) throw this.#failure;
         return this.#welcomed === processesOf(this.#spec);
-      });
+      };
+      await until("the system to dial our gateway", isWelcomed, HANDSHAKE_MILLIS);
     }
     if (this.#to === "client" || this.#to === "leaf") {
       this.#sinks.push(...(await inTurns(this.#indexes(this.#to), (at) => this.#sink(at, ports))));
     }
-    this.#senders = await inTurns(this.#indexes(this.#from), (at) => this.#sender(at, ports));
+    // Each leaf node gets all interest. Meanwhile, nats-server would let the logins of others time out.
+    const dials = this.#from === "leaf" ? 1 : DIALS;
+    this.#senders = await inTurns(this.#indexes(this.#from), (at) => this.#sender(at, ports), dials);
     if (this.#to === "raw") await until("the relay to dial on", () => this.#sinks.length > 0);
     this.#shares = this.#senders.map((_, at) => shareOf(this.#spec, at, this.#senders.length));
     for (const [at, sender] of this.#senders.entries()) {
@@ -276,10 +280,14 @@ class Generator {
 }
 
 /** Opens a few connections at a time: a thousand at once would be refused. */
-async function inTurns<T>(indexes: readonly number[], make: (at: number) => Promise<T>): Promise<T[]> {
+async function inTurns<T>(
+  indexes: readonly number[],
+  make: (at: number) => Promise<T>,
+  dials = DIALS,
+): Promise<T[]> {
   const made: T[] = [];
-  for (let from = 0; from < indexes.length; from += DIALS) {
-    made.push(...(await Promise.all(indexes.slice(from, from + DIALS).map(make))));
+  for (let from = 0; from < indexes.length; from += dials) {
+    made.push(...(await Promise.all(indexes.slice(from, from + dials).map(make))));
   }
   return made;
 }

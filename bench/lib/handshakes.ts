@@ -8,6 +8,8 @@ import { encoderOf } from "./s2-encode.ts";
 
 /** The name of the remote cluster that the load simulates. */
 export const LOAD_GATEWAY = "LOAD";
+/** Time limit for a handshake: nats-server may need a minute for interest in a million subjects. */
+export const HANDSHAKE_MILLIS = 180_000;
 
 /** Logs a client in; fails without an answer. */
 export async function loginClient(end: RawEnd): Promise<void> {
@@ -155,10 +157,11 @@ function argumentsOf(key: string): string {
 }
 
 async function held(end: RawEnd, what: string, holds: () => boolean): Promise<void> {
-  await until(what, () => {
+  const isDone = (): boolean => {
     if (end.closed !== null) throw new Error(`waiting for ${what}: ${end.closed}`);
     return holds();
-  });
+  };
+  await until(what, isDone, HANDSHAKE_MILLIS);
 }
 
 /** The INFO of the load's gateway. An old gateway doesn't announce all its interest by itself. */

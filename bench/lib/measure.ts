@@ -5,6 +5,7 @@ import { copiesOf, type LoadSpec, peersOf } from "./frames.ts";
 import { LOAD_GATEWAY } from "./handshakes.ts";
 import { type ListenPorts, Load, type Round } from "./load.ts";
 import type { Pinning } from "./machine.ts";
+import { memoryOf } from "./proc.ts";
 import { type Child, cpuMicros } from "./process.ts";
 import type { Tls } from "./raw-end.ts";
 import { type Spread, spread } from "./stats.ts";
@@ -54,6 +55,8 @@ export interface Sample {
   readonly rate: number;
   /** Share of one core used while the load ran. A value well below 1 means that the load was the limit. */
   readonly busy: number;
+  /** Resident memory of all its processes after the round, in bytes. */
+  readonly residentBytes: number;
   readonly round: Round;
 }
 
@@ -207,6 +210,7 @@ async function sample({ candidate, processes, load }: Run, lead: number, turn: T
     loadMicros: loaded / round.arrived,
     rate: (round.arrived * 1e9) / round.nanos,
     busy: (micros * 1e3) / round.nanos,
+    residentBytes: processes.children.reduce((sum, { pid }) => sum + memoryOf(pid).resident, 0),
     round,
   };
 }

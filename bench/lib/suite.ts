@@ -30,11 +30,17 @@ export interface Suite {
 
 /** Runs the suite, with progress on stderr. Fails if a system is missing; failed cases become part of the
  *  report. */
-export async function runSuite(suite: Suite, { self, only }: SuiteOptions): Promise<SuiteReport> {
+export async function runSuite(suite: Suite, options: SuiteOptions): Promise<SuiteReport> {
+  const report = await runCases(suite, options);
+  if (report.cases.length === 0) throw new Error(`no case has "${options.only}" in its name`);
+  return report;
+}
+
+/** The same for a suite that has other parts too, so that none of these cases has to be selected. */
+export async function runCases(suite: Suite, { self, only }: SuiteOptions): Promise<SuiteReport> {
   const systems = pair(self);
   const pinned = pinning();
   const wanted = suite.cases.filter(({ name }) => isWanted(name, only));
-  if (wanted.length === 0) throw new Error(`no case has "${only}" in its name`);
   const cases: CaseResult[] = [];
   for (const [at, one] of wanted.entries()) {
     process.stderr.write(`[${at + 1}/${wanted.length}] ${one.name} … `);

@@ -23,7 +23,8 @@ function gatewayCases(): Case[] {
 
 function sideCases(): Case[] {
   return [
-    ...[OUT, IN].map((direction) => sideCase({ direction, size: 128, ...MANY })),
+    sideCase({ direction: OUT, size: 128, ...MANY }, 10),
+    sideCase({ direction: IN, size: 128, ...MANY }),
     sideCase({ direction: IN, size: 128, queues: QUEUES }),
     sideCase({ direction: "leaf-to-leaf", size: 128 }),
   ];

@@ -12,6 +12,7 @@ import {
 } from "../../bench/lib/frames.ts";
 import { forwardCases } from "../../bench/versus/forward-cases.ts";
 import { leafCases } from "../../bench/versus/leaf-cases.ts";
+import { subjectsCases } from "../../bench/versus/subjects-cases.ts";
 
 const spec = (more: Partial<LoadSpec>): LoadSpec => ({
   direction: "client-to-gateway",
@@ -21,7 +22,7 @@ const spec = (more: Partial<LoadSpec>): LoadSpec => ({
   ...more,
 });
 
-const cases = [...forwardCases(false), ...leafCases(false), ...forwardCases(true), ...leafCases(true)];
+const cases = [forwardCases, leafCases, subjectsCases].flatMap((of) => [...of(false), ...of(true)]);
 
 test("replies and headers are at their positions in the protocol", () => {
   const both = { reply: true, headers: true } as const;
@@ -48,14 +49,14 @@ test("all messages of a case have the same size, and begin with its mark", () =>
 
 test("the cases of a suite have different names", () => {
   for (const quick of [true, false]) {
-    for (const all of [forwardCases(quick), leafCases(quick)]) {
+    for (const all of [forwardCases(quick), leafCases(quick), subjectsCases(quick)]) {
       expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);
     }
   }
 });
 
 test("a quick run has only cases of the full run, with the same targets", () => {
-  for (const of of [forwardCases, leafCases]) {
+  for (const of of [forwardCases, leafCases, subjectsCases]) {
     const full = new Map(of(false).map(({ name, target }) => [name, target]));
     for (const { name, target } of of(true)) expect(full.get(name)).toBe(target);
   }
