@@ -21,18 +21,18 @@ export const LINE_BYTES = 48;
 
 /** @hot Writes MSG or HMSG to the client's output buffer. */
 export function writeClient(frame: Frame, view: MessageView, subscription: Subscription): void {
-  const { session, sidBytes } = subscription;
+  const { session, sidLength } = subscription;
   const { egress } = session;
   const { replyFrom, replyTo } = view;
   const strip = frame.headerBytes > 0 && !session.headers;
   const subjectBytes = view.subjectTo - view.subjectFrom;
-  egress.reserve(LINE_BYTES + subjectBytes + sidBytes.length + (replyTo - replyFrom) + frame.size);
+  egress.reserve(LINE_BYTES + subjectBytes + sidLength + (replyTo - replyFrom) + frame.size);
   const target = egress.buf;
   let at = egress.to;
   at = frame.headerBytes > 0 && !strip ? copyBytes(HMSG, 0, 5, target, at) : copyBytes(MSG, 0, 4, target, at);
   at = copyBytes(view.subjectBuf, view.subjectFrom, view.subjectTo, target, at);
   target[at++] = SP;
-  at = copyBytes(sidBytes, 0, sidBytes.length, target, at);
+  at = subscription.copySid(target, at);
   target[at++] = SP;
   if (replyTo > replyFrom) {
     at = copyBytes(frame.buf, replyFrom, replyTo, target, at);

@@ -47,7 +47,7 @@ export class SidTable {
       if (slots[at] !== hash) continue;
       const found = this.all.get(slots[at + 1]!)!;
       if (found.sidHigh !== high || found.sidLow !== low || found.sidLength !== to - from) continue;
-      if (to - from <= PACKED_BYTES || rangeEquals(buf, from, to, found.sidBytes)) return found;
+      if (found.longSid === null || rangeEquals(buf, from, to, found.longSid)) return found;
     }
     return undefined;
   }

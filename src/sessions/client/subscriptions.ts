@@ -1,7 +1,7 @@
 // A client's subscriptions, and the table of all subscriptions of the server.
 
 import type { InterestStore } from "../../interest/store.ts";
-import { textOf } from "../../lib/bytes.ts";
+import { copyBytes, textOf } from "../../lib/bytes.ts";
 import type { ClientSession } from "./session.ts";
 
 export class Subscription {
@@ -22,24 +22,26 @@ export class Subscription {
     readonly sidLength: number,
     readonly sidHigh: number,
     readonly sidLow: number,
-    /** null: the two words contain the whole sid, and its bytes are made on demand. */
-    private bytes: Uint8Array | null,
+    /** null: the two words contain the whole sid. */
+    readonly longSid: Uint8Array | null,
     /** 0: no queue group. */
     readonly queue: number,
   ) {}
 
-  /** The sid as the client wrote it. */
-  get sidBytes(): Uint8Array {
-    this.bytes ??= this.#unpacked();
-    return this.bytes;
+  /** @hot Writes the sid as the client wrote it, and returns the position after it. */
+  copySid(target: Uint8Array, at: number): number {
+    const { sidLength, sidHigh, sidLow, longSid } = this;
+    if (longSid !== null) return copyBytes(longSid, 0, sidLength, target, at);
+    for (let left = sidLength - 1; left >= 0; left--)
+      target[at++] = (left < 4 ? sidLow : sidHigh) >> (8 * (left & 3));
+    return at;
   }
 
-  #unpacked(): Uint8Array {
-    const { sidLength, sidHigh, sidLow } = this;
-    const words = new DataView(new ArrayBuffer(8));
-    words.setInt32(0, sidHigh);
-    words.setInt32(4, sidLow);
-    return new Uint8Array(words.buffer, 8 - sidLength);
+  /** The sid in a new array. */
+  get sidBytes(): Uint8Array {
+    const bytes = new Uint8Array(this.sidLength);
+    this.copySid(bytes, 0);
+    return bytes;
   }
 
   /** The sid as text. */
