@@ -18,7 +18,7 @@ const WILDCARDS = ["*.eu.*.>", "ord.>", "ord.*.00000000.0000"] as const;
 
 export function cache(): Work[] {
   return [1, 10_000].map((subjects) => {
-    const found = new InterestCache<number>(SLOTS, new Generations(), () => {});
+    const found = new InterestCache<number>(SLOTS, new Generations());
     const start = hashStart(SEED, ACCOUNT);
     const { bytes } = subjectsFrom(0, subjects);
     const hashes = Int32Array.from({ length: subjects }, (_, at) =>

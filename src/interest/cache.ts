@@ -29,11 +29,10 @@ export class InterestCache<T> {
   /** Which way of a set is overwritten next. */
   #turn = 0;
 
-  /** `slots` is a power of two. `dropped` is called for each replaced value. */
+  /** `slots` is a power of two. */
   constructor(
     slots: number,
     private readonly generations: Generations,
-    private readonly dropped: (value: T) => void,
   ) {
     this.#meta = new Int32Array(slots * FIELDS);
     this.#subjects = new Uint8Array(slots * INLINE_BYTES);
@@ -76,8 +75,6 @@ export class InterestCache<T> {
   ): void {
     const key = (account << SOURCE_BITS) | source;
     const slot = this.#victim(this.#first(hash, to - from));
-    const old = this.#values[slot];
-    if (old !== undefined) this.dropped(old);
     const meta = this.#meta;
     const at = slot * FIELDS;
     meta[at + HASH] = hash;
@@ -93,11 +90,6 @@ export class InterestCache<T> {
   /** The number of values, including outdated ones. */
   get count(): number {
     return this.#values.reduce((count, value) => count + (value === undefined ? 0 : 1), 0);
-  }
-
-  /** Visits every value, including outdated ones, so that their counts can be added. */
-  each(visit: (value: T) => void): void {
-    for (const value of this.#values) if (value !== undefined) visit(value);
   }
 
   /** @hot Returns the first way of the set for a subject with this hash and length. */

@@ -15,9 +15,6 @@ const TOPOLOGY = 0;
 /** Counters for accounts, for subjects, and one for the topology: which gateways exist, and their order.
  *  A cached result depends on one of each. */
 export class Generations {
-  /** Number of changes to all literal subjects. */
-  #literals = 0;
-
   /** Both arrays are zeroed. `accounts` is replaced by a larger array when needed. */
   constructor(
     public accounts: Int32Array = new Int32Array(FIRST_CAPACITY),
@@ -35,9 +32,9 @@ export class Generations {
     return (this.of(account) + this.topology + this.subjects[this.counterOf(hash)]!) | 0;
   }
 
-  /** Returns the version of results for many subjects of an account. */
-  ofAllSubjects(account: number): number {
-    return (this.of(account) + this.topology + this.#literals) | 0;
+  /** Returns the version of results that depend on no literal subject. */
+  ofAccount(account: number): number {
+    return (this.of(account) + this.topology) | 0;
   }
 
   /** Invalidates all results that contain a gateway. */
@@ -59,7 +56,6 @@ export class Generations {
   /** Invalidates results for one literal subject, whose interest changed. The hash includes the account. */
   bumpSubject(hash: number): void {
     this.subjects[this.counterOf(hash)]!++;
-    this.#literals++;
   }
 
   /** Returns the index of the counter for a hash. */

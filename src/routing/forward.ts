@@ -24,7 +24,7 @@ import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-recei
 import { isNamed } from "./queue-list.ts";
 import { Resolver } from "./resolve.ts";
 import { plainTarget, type ReplyDestination, ReplyRouter } from "./routed-replies/reply-router.ts";
-import { isUnreachable, type Sender, TargetSet } from "./targets.ts";
+import { countOmitted, isUnreachable, type Sender, TargetSet } from "./targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { Tracer } from "./trace/tracer.ts";
 
@@ -54,7 +54,7 @@ export class Forwarder {
     serverId: string,
     cacheSlots: number,
   ) {
-    this.cache = new InterestCache(cacheSlots, host.generations, (set) => set.flushCounters());
+    this.cache = new InterestCache(cacheSlots, host.generations);
     this.#resolver = new Resolver(host);
     this.#tracer = new Tracer(host);
     this.#mapper = new SubjectMapper(host);
@@ -70,10 +70,9 @@ export class Forwarder {
     this.replyRouter = new ReplyRouter(host, cluster, serverId);
   }
 
-  /** Updates all suppressed counts. Call it before they are read. */
+  /** Adds the counts of the fast path. Call it before counters are read. */
   flushCounters(): void {
     this.fastPath?.flushCounters();
-    this.cache.each((set) => set.flushCounters());
   }
 
   // ---- the message in the frame, by its sender ----
@@ -133,7 +132,7 @@ export class Forwarder {
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
     const set = this.#targets(from, Source.Local, frame);
-    set.messages++;
+    countOmitted(set, 1);
     const gateways = set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from);
     // A request does not wait for links that are away: it would arrive after the client has given up.
     const wantsStatus = from.noResponders && frame.replyTo > frame.replyFrom;
@@ -161,7 +160,7 @@ export class Forwarder {
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host.seed, now);
     const set = this.#targets(from, source, frame);
-    set.messages++;
+    countOmitted(set, 1);
     const gateways =
       isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from) : set.gateways;
     this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
@@ -289,16 +288,17 @@ export class Forwarder {
 
   // ---- cached receivers ----
 
-  /** @hot Returns the receivers of the message in the frame. From the second message on, it also gives them
-   *  to the fast path. That must happen before the delivery, which may change the interest. */
+  /** @hot Returns the receivers of the message in the frame. It also offers them to the fast path, which
+   *  must happen before the delivery: that may change the interest. */
   #targets(from: Sender, source: Source, frame: Frame): TargetSet {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     // A mapping of the account drops the message.
     if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
-    if (known === undefined) return this.#resolve(account, source, hash, buf, subjectFrom, subjectTo);
-    this.fastPath?.insert(from, source, frame, known);
-    return known;
+    const set = known ?? this.#resolver.resolve(account, source, buf, subjectFrom, subjectTo);
+    if (this.fastPath?.offer(from, source, frame, set) !== true && known === undefined)
+      this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set);
+    return set;
   }
 
   /** @hot Returns the receivers of the subject buf[from, to), which has this hash. */
@@ -311,17 +311,7 @@ export class Forwarder {
     to: number,
   ): TargetSet {
     const found = this.cache.find(account, source, hash, buf, from, to);
-    return found ?? this.#resolve(account, source, hash, buf, from, to);
-  }
-
-  #resolve(
-    account: number,
-    source: Source,
-    hash: number,
-    buf: Uint8Array,
-    from: number,
-    to: number,
-  ): TargetSet {
+    if (found !== undefined) return found;
     const made = this.#resolver.resolve(account, source, buf, from, to);
     this.cache.put(account, source, hash, buf, from, to, made);
     return made;

@@ -18,7 +18,7 @@ export class SubjectMapper {
   readonly #frame = new Frame();
 
   constructor(private readonly host: RoutingHost) {
-    this.#known = new InterestCache(CACHE_SLOTS, host.generations, () => undefined);
+    this.#known = new InterestCache(CACHE_SLOTS, host.generations);
   }
 
   /** @hot Returns the frame itself, or the same message under the subject that the mapping chooses, valid

@@ -3,7 +3,7 @@
 import { bytesOf, textOf } from "../lib/bytes.ts";
 import type { OutboundAccount } from "../sessions/gateway/outbound-account.ts";
 import type { RoutingHost } from "./host.ts";
-import type { QueueTarget, TargetSet } from "./targets.ts";
+import type { GatewayTarget, QueueTarget, Refusal, TargetSet } from "./targets.ts";
 
 /** The subject buf[from, to), and the interest that matches it. */
 export interface SubjectMatch {
@@ -24,25 +24,31 @@ export function addRegions(host: RoutingHost, set: TargetSet, match: SubjectMatc
   const { account, groups, plainRegions, regionGroups, buf, from, to } = match;
   const served = new Set(groups.keys());
   const subject = (): string => textOf(buf, from, to);
+  const gateways: GatewayTarget[] = [];
+  const suppressed: OutboundAccount[] = [];
+  const refused: Refusal[] = [];
   let dependsOnSubject = false;
   for (const session of host.outbounds) {
     if (session.isPartner) continue;
     const state = session.state(account);
     dependsOnSubject ||= !state.out.isOpen || isOptimistic(state);
     if (!state.out.isOpen && !state.out.passes(buf, from, to)) {
-      set.refused.push({ state, rule: state.out.denyingRule(buf, from, to) });
+      refused.push({ state, rule: state.out.denyingRule(buf, from, to) });
       continue;
     }
     const own = [...(regionGroups.get(session.id) ?? [])].filter((queue) => !served.has(queue));
     const plain = session.wants(account, subject, plainRegions.has(session.id));
     if (!plain && own.length === 0) {
-      set.suppressed.push(state);
+      suppressed.push(state);
       continue;
     }
     for (const queue of own) served.add(queue);
     const queues = own.length === 0 ? null : bytesOf(own.map((queue) => host.queues.text(queue)).join(" "));
-    set.gateways.push({ session, state, account: bytesOf(`${host.accounts.text(account)} `), plain, queues });
+    gateways.push({ session, state, account: bytesOf(`${host.accounts.text(account)} `), plain, queues });
   }
+  set.gateways = gateways;
+  set.suppressed = suppressed;
+  set.refused = refused;
   return dependsOnSubject;
 }
 

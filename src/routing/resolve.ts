@@ -47,11 +47,19 @@ interface Work extends SubjectMatch {
 export class Resolver {
   readonly #matched = new MatchList();
   readonly #shared: SharedSets;
+  /** Parts of each Work, which would take longer to make than to clear. */
+  readonly #tables: Pick<Work, "groups" | "leafs" | "routes" | "plainRegions" | "regionGroups"> = {
+    groups: new Map(),
+    leafs: new Map(),
+    routes: new Map(),
+    plainRegions: new Set(),
+    regionGroups: new Map(),
+  };
   /** True if the result depends on the subject itself, not only on the interest that it matches. */
   #dependsOnSubject = false;
 
   constructor(private readonly host: RoutingHost) {
-    this.#shared = new SharedSets(host.generations);
+    this.#shared = new SharedSets(host.store, host.generations);
   }
 
   /** `except` and connections of its origin are excluded from all queue groups. */
@@ -75,7 +83,7 @@ export class Resolver {
     return set;
   }
 
-  /** @hot Returns the cached set of another subject that matches the same interest; undefined if the subject
+  /** @hot Returns the cached set of another subject with the same receivers; undefined if the subject
    *  must be resolved itself. Not for subjects that may be reserved for servers. */
   shared(account: number, source: Source, buf: Uint8Array, from: number, to: number): TargetSet | undefined {
     this.host.store.match(account, buf, from, to, this.#matched);
@@ -133,14 +141,17 @@ export class Resolver {
     omitted: Holders = 0,
   ): TargetSet {
     const set = new TargetSet();
+    const { groups, leafs, routes, plainRegions, regionGroups } = this.#tables;
+    for (const table of [groups, leafs, routes, plainRegions, regionGroups])
+      if (table.size > 0) table.clear();
     const work: Work = {
       account,
       set,
-      groups: new Map(),
-      leafs: new Map(),
-      routes: new Map(),
-      plainRegions: new Set(),
-      regionGroups: new Map(),
+      groups,
+      leafs,
+      routes,
+      plainRegions,
+      regionGroups,
       receivers: receiversOf(source, bridgingOf(this.host, account, buf, from, to)).messages & ~omitted,
       buf,
       from,
@@ -148,9 +159,9 @@ export class Resolver {
       except,
     };
     for (let i = 0; i < this.#matched.length; i++) this.#addRows(this.#matched.ids[i]!, work);
-    set.queues.push(...work.groups.values());
-    for (const target of work.leafs.values()) if (target !== null) set.leafs.push(target);
-    set.routes.push(...work.routes.values());
+    if (groups.size > 0) set.queues = [...groups.values()];
+    if (leafs.size > 0) set.leafs = [...leafs.values()].filter((target) => target !== null);
+    if (routes.size > 0) set.routes = [...routes.values()];
     // Regions in optimistic mode get messages without any matching row.
     if (hasHolder(work.receivers, InterestKind.Gateway) && addRegions(this.host, set, work))
       this.#dependsOnSubject = true;

@@ -138,34 +138,43 @@ export class ImportTargets {
   withoutStreams: TargetSet | null = null;
 }
 
+/** A region to which a rule denies a subject, with the index of the rule. */
+export interface Refusal {
+  readonly state: OutboundAccount;
+  readonly rule: number;
+}
+
+/** The regions that do not get a message. */
+export type Omitted = Pick<TargetSet, "suppressed" | "refused">;
+
+/** @hot Counts messages for the regions that did not get them. */
+export function countOmitted({ suppressed, refused }: Omitted, messages: number): void {
+  for (let i = 0; i < suppressed.length; i++) suppressed[i]!.suppressed += messages;
+  for (let i = 0; i < refused.length; i++) {
+    const { state, rule } = refused[i]!;
+    state.ruleHits = state.ruleHits.with(rule, messages);
+  }
+}
+
+/** Stands for each empty list: a subject that is not cached needs a new set for each message. */
+export const NONE = [] as const;
+
 /** Valid until a generation changes. */
 export class TargetSet {
   readonly plain: Subscription[] = [];
-  readonly queues: QueueTarget[] = [];
-  readonly leafs: LeafTarget[] = [];
-  readonly routes: RouteTarget[] = [];
-  readonly gateways: GatewayTarget[] = [];
+  queues: readonly QueueTarget[] = NONE;
+  leafs: readonly LeafTarget[] = NONE;
+  routes: readonly RouteTarget[] = NONE;
+  gateways: readonly GatewayTarget[] = NONE;
   /** null for nearly all subjects. */
   imports: ImportTargets | null = null;
-  /** Gateways without interest. `flushCounters` adds `messages` to their counts when the set is read or
-   *  replaced. */
-  readonly suppressed: OutboundAccount[] = [];
-  /** Gateways to which a rule denies the subject, with the index of the rule. */
-  readonly refused: { readonly state: OutboundAccount; readonly rule: number }[] = [];
+  /** Gateways without interest. */
+  suppressed: readonly OutboundAccount[] = NONE;
+  /** Gateways to which a rule denies the subject. */
+  refused: readonly Refusal[] = NONE;
   /** Regions have received plain interest that matches, so they must not get "no interest" for the subject.
    *  Also true if the subscriber may not get this message. */
   isAnnounced = false;
-  messages = 0;
-  /** The fast path has asked for this set: next time, it gets a shared entry. */
-  wasRequested = false;
-
-  /** Adds the message count to the gateways that did not get the messages. */
-  flushCounters(): void {
-    if (this.messages === 0) return;
-    for (const state of this.suppressed) state.suppressed += this.messages;
-    for (const { state, rule } of this.refused) {
-      state.ruleHits = state.ruleHits.with(rule, this.messages);
-    }
-    this.messages = 0;
-  }
+  /** Other subjects may have the same set; see shared-sets.ts. */
+  isShared = false;
 }

@@ -21,15 +21,15 @@ const DELIVERY = "test/interop/delivery.test.ts";
 export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     what: "a wrong counter: the line to a gateway is longer where it names groups",
-    file: "src/routing/fast-path/cache-table.ts",
+    file: "src/routing/fast-path/plan-record.ts",
     from: "names.length + MARK_BYTES : 0",
     to: "names.length : 0",
   },
   {
     what: "a wrong counter: deliveries by the fast path are not counted for the subscription",
-    file: "src/routing/fast-path/cache-table.ts",
-    from: "subscription.delivered += hits;\n      if (sent",
-    to: "subscription.delivered += 0;\n      if (sent",
+    file: "src/routing/fast-path/plan-record.ts",
+    from: "subscription.delivered += hits;\n    if (sent",
+    to: "subscription.delivered += 0;\n    if (sent",
   },
   {
     what: "a stale cached answer: the first change of interest is overlooked",
@@ -54,7 +54,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     what: "a member of a queue group is chosen after it left",
     file: "src/routing/fast-path/cache-table.as",
     from: "if (!isCurrent(entry)) return false;",
-    to: "if (load<u16>(entry, 34) == 0 && !isCurrent(entry)) return false;",
+    to: "if (load<u16>(load<u32>(entry, ENTRY_PLAN), 2) == 0 && !isCurrent(entry)) return false;",
     scenario: "steady",
   },
   {

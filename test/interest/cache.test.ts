@@ -9,7 +9,6 @@ const SEED = 11;
 
 class Desk {
   readonly generations = new Generations();
-  readonly dropped: string[] = [];
   readonly cache: InterestCache<string>;
 
   constructor(
@@ -17,7 +16,7 @@ class Desk {
     readonly hashOf = (account: number, subject: Uint8Array): number =>
       hashBytes(hashStart(SEED, account), subject, 0, subject.length),
   ) {
-    this.cache = new InterestCache(slots, this.generations, (answer) => this.dropped.push(answer));
+    this.cache = new InterestCache(slots, this.generations);
   }
 
   find(subject: string, account = 1, source = 0): string | undefined {
@@ -104,17 +103,10 @@ test("accounts with ids above a thousand are cached and invalidated too", () => 
   ]);
 });
 
-test("each replaced entry is reported once, and each remaining one is visited", () => {
+test("new entries replace old ones", () => {
   const desk = new Desk(4);
-  const put = new Set<string>();
-  for (let n = 0; n < 100; n++) {
-    desk.put(`s${n}`, `a${n}`);
-    put.add(`a${n}`);
-  }
-  const held: string[] = [];
-  desk.cache.each((answer) => held.push(answer));
-  expect(held.length).toBeLessThanOrEqual(4);
-  expect([...desk.dropped, ...held].sort()).toEqual([...put].sort());
+  for (let n = 0; n < 100; n++) desk.put(`s${n}`, `a${n}`);
+  expect([desk.cache.count, desk.find("s99")]).toEqual([4, "a99"]);
 });
 
 test("invalid entries are replaced before valid ones", () => {
@@ -141,8 +133,7 @@ test("entries from before a change of the topology are replaced first", () => {
 test("long subjects use a limited number of slots", () => {
   const desk = new Desk(4_096);
   for (let n = 0; n < 3_000; n++) desk.put(`${n}.${"x".repeat(2_000)}`, `long${n}`);
-  let held = 0;
-  desk.cache.each(() => held++);
+  const held = desk.cache.count;
   expect(held).toBeGreaterThan(100);
   expect(held).toBeLessThanOrEqual(256);
   const last = `2999.${"x".repeat(2_000)}`;

@@ -24,8 +24,9 @@ test("the memory regions of the fast path do not overlap, and the arena is the l
   expect(layout.OUTPUTS + layout.OUTPUT_COUNT * layout.OUTPUT_BYTES).toBe(layout.TABLE);
   expect(layout.TABLE + layout.TABLE_SLOTS * layout.SLOT_BYTES).toBe(layout.GENERATIONS);
   expect(layout.GENERATIONS + layout.GENERATION_COUNT * 4).toBe(layout.SUBJECT_GENERATIONS);
-  expect(layout.SUBJECT_GENERATIONS + layout.SUBJECT_GENERATION_COUNT * 4).toBe(layout.SEEN_ONCE);
-  expect(layout.SEEN_ONCE + layout.SEEN_ONCE_COUNT * 16).toBe(layout.HEAP);
+  expect(layout.SUBJECT_GENERATIONS + layout.SUBJECT_GENERATION_COUNT * 4).toBeLessThan(layout.HEAP);
+  // Buckets, entries and plans begin a cache line of the processor.
+  expect([layout.TABLE % 64, layout.HEAP % 64]).toEqual([0, 0]);
   expect(layout.HEAP + layout.HEAP_BYTES).toBe(layout.ARENA);
   expect(bytes.length).toBeGreaterThanOrEqual(layout.ARENA + 1_000_000);
 });

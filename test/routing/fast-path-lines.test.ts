@@ -36,6 +36,18 @@ class Scene {
     return { heard: this.#subscriber.receivedRaw(), ended };
   }
 
+  /** Caches so many subjects that the fast path looks ahead. */
+  fillCache(): this {
+    const publisher = this.#server.client();
+    for (let i = 0; i < 2_000; i++) publisher.send(`PUB fill.${i} 0\r\n`, `PUB fill.${i} 0\r\n`);
+    return this;
+  }
+
+  get hasLookedAhead(): boolean {
+    const { words, layout } = this.#server.core.fastPathMemory!;
+    return words[layout.TOUCHED >> 2] !== 0;
+  }
+
   /** Number of messages that the fast path took. */
   get taken(): number {
     return this.#server.core.forwarder.fastPath?.messages ?? 0;
@@ -99,8 +111,33 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     }
   });
 
+  test("the look-ahead changes nothing, whatever follows the messages that it is for", () => {
+    const [fast, slow] = [new Scene(protocol).fillCache(), new Scene(protocol, false)];
+    const usual = vectors.find(isUsual)!.text;
+    const head = usual.slice(0, usual.lastIndexOf(" ", usual.indexOf("\r")));
+    const odd = [
+      ...[
+        " 99999999",
+        " 4294967295",
+        ` ${"9".repeat(40)}`,
+        " ",
+        " | ",
+        " + ",
+        " | 1",
+        ` | ${"q ".repeat(200)}1`,
+      ],
+      ...[`${"x".repeat(300)} 1`, `${"x".repeat(3_000)} 1`, `${" ".repeat(600)}1`],
+    ].flatMap((rest) => [head + rest, `${head}${rest}\r\nx\r\n`]);
+    for (const text of [...vectors.map((vector) => vector.text), ...odd, "PING\r\n", "\r\n".repeat(50)]) {
+      for (const chunk of [usual.repeat(4) + text, usual.repeat(4) + text + usual.repeat(4)])
+        expect([text, fast.send(chunk)]).toEqual([text, slow.send(chunk)]);
+    }
+    expect(fast.hasLookedAhead).toBe(true);
+  });
+
   test("corrupted lines have the same effect with and without the fast path", () => {
-    const fast = new Scene(protocol);
+    const fast = new Scene(protocol).fillCache();
+    const before = fast.taken;
     const slow = new Scene(protocol, false);
     const byte = fc.oneof(fc.constantFrom(...bytes("HPUBRLMSGAC+-|0129 \t\r\n\0")), fc.nat(255));
     fc.assert(
@@ -116,6 +153,6 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
       ),
       { numRuns: 1_000 },
     );
-    expect(fast.taken).toBeGreaterThan(1_000);
+    expect(fast.taken - before).toBeGreaterThan(1_000);
   });
 });

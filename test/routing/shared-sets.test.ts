@@ -1,4 +1,4 @@
-// Subjects that match the same interest share a cache entry, but only if nothing else affects their delivery.
+// Subjects with the same receivers share a target set and a plan, if nothing else affects their delivery.
 
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../src/lib/bytes.ts";
@@ -79,3 +79,55 @@ test("a million subjects under one wildcard share one result", () => {
   );
   expect(sets.size).toBe(1);
 });
+
+test("subjects that a region wants one by one share one plan, while other subjects come and go", () => {
+  const server = new TestServer({ fastPath: true });
+  const subjects = Array.from({ length: 2_000 }, (_, i) => `orders.${i}`);
+  const east = server.outbound("B");
+  east.send(start("B", "$G"), ...subjects.map((subject) => `RS+ $G ${subject}`), complete("B", "$G"));
+  east.received();
+  const [publisher, other] = [server.client(), server.client()];
+  for (const subject of subjects) {
+    other.send(`SUB other.${subject} 1`, "UNSUB 1");
+    publisher.send(...Array<string>(3).fill(`PUB ${subject} 1\r\nx`));
+  }
+  const lines = subjects.map((subject) => `RMSG $G ${subject} 1\r\nx\r\n`.repeat(3));
+  expect(east.receivedRaw()).toBe(lines.join(""));
+  expect(server.core.forwarder.fastPath?.size).toBe(1);
+});
+
+for (let seed = 1; seed <= 10; seed++) {
+  test(`a change of one subject affects no other that shared its receivers: ${seed}`, () => {
+    const random = new SeededRandom(seed);
+    const draw = <T>(list: readonly T[]): T => list[random.uint32() % list.length]!;
+    const subjects = Array.from({ length: 12 }, (_, i) => `orders.${i}`);
+    const server = new TestServer({ fastPath: true, leaf: { remotes: [] }, route: {} });
+    const region = (name: string) => {
+      const peer = server.outbound(name);
+      peer.send(start(name, "$G"), complete(name, "$G"));
+      return { peer, add: "RS+ $G *", remove: "RS- $G *" };
+    };
+    const receivers = [
+      region("B"),
+      region("C"),
+      { peer: server.spoke("s1"), add: "LS+ *", remove: "LS- *" },
+      { peer: server.route("r1"), add: "RS+ $G *", remove: "RS- $G *" },
+      { peer: server.client(), add: "SUB * *", remove: "UNSUB *" },
+    ].map((receiver) => ({ ...receiver, wanted: new Set<string>() }));
+    const publisher = server.client();
+    for (let step = 0; step < 150; step++) {
+      const { peer, add, remove, wanted } = draw(receivers);
+      const changed = draw(subjects);
+      const had = wanted.delete(changed);
+      if (!had) wanted.add(changed);
+      peer.send((had ? remove : add).replaceAll("*", changed));
+      const sent = Array.from({ length: 30 }, () => draw(subjects));
+      publisher.send(...sent.map((subject) => `PUB ${subject} 1\r\nx`));
+      for (const [at, { peer, wanted }] of receivers.entries()) {
+        const got = peer.received().flatMap((line) => /MSG .*?(orders\.\d+)/.exec(line)?.[1] ?? []);
+        expect([step, at, got]).toEqual([step, at, sent.filter((subject) => wanted.has(subject))]);
+      }
+    }
+    expect(server.core.forwarder.fastPath?.messages).toBeGreaterThan(3_000);
+  });
+}

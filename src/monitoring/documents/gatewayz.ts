@@ -67,7 +67,7 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
   if (gateway === null || core.remotes === null || core.options.gateway === null) {
     return { ...head(source), outbound_gateways: {}, inbound_gateways: {} };
   }
-  core.forwarder.flushCounters(); // Adds the counts of suppressed messages that cache entries still hold.
+  core.forwarder.flushCounters(); // Adds the counts that the fast path still holds.
   core.gateways?.countUsage();
   const view = new GatewayView(source, options);
   return {

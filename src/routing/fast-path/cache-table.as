@@ -1,27 +1,33 @@
-// Finds the cached receivers of a subject. An entry has the receivers of one subject, or of many subjects
-// that match the same subscriptions. src/routing/fast-path/cache-table.ts adds the entries.
+// Finds the cached receivers of a subject: its entry points to a plan, which many subjects may share. The
+// first message to a subject only leaves its tag in a slot without an entry, so subjects that never repeat
+// displace no others. src/routing/fast-path/cache-table.ts adds the entries.
 
 import {
+  CACHED,
   ENTRY_ACCOUNT_COUNTER,
   ENTRY_KEY,
   ENTRY_LENGTH,
+  ENTRY_PLAN,
   ENTRY_SCOPE,
   ENTRY_SUBJECT_COUNTER,
   ENTRY_VERSION,
   GENERATIONS,
-  FOUND_SLOTS,
-  FOUND_TAG,
-  SEEN_ONCE,
-  SEEN_ONCE_COUNT,
+  SEED,
   SLOT_BYTES,
+  SLOT_ENTRY,
   TABLE,
   TABLE_SLOTS,
+  UNSEEN,
   WAYS,
 } from "./layout";
 
-/** Returns the entry shared by all subjects with the same receivers; 0 when the slow path is needed. */
+/** Returns the plan of other subjects with the same receivers; 0 when the slow path is needed. `slot` is that
+ *  of the subject; 0 if it is new. */
 @external("host", "share")
-declare function share(subject: u32, length: u32): u32;
+declare function share(subject: u32, length: u32, slot: u32): u32;
+
+/** The way of a bucket at which the search for a slot to replace begins. */
+let turn: u32 = 0;
 
 const MIX: u64 = 0x9e3779b97f4a7c15;
 
@@ -41,7 +47,7 @@ export function tailOf(at: u32, left: u32): u64 {
 // @ts-ignore: decorator
 @inline
 export function hash(scope: u32, from: u32, length: u32): u64 {
-  let sum: u64 = (<u64>scope + 1) * MIX;
+  let sum: u64 = (<u64>scope + load<u64>(SEED)) * MIX;
   let left = length;
   let at = from;
   while (left >= 8) {
@@ -50,28 +56,36 @@ export function hash(scope: u32, from: u32, length: u32): u64 {
     left -= 8;
   }
   if (left > 0) sum = mixed(sum, tailOf(at, left));
+  // Without this product, the last two bytes of a word would change only three bits of the bucket's number.
+  sum *= MIX;
   return sum ^ (sum >> 32);
 }
 
 /** Returns the first slot for a hash. */
 // @ts-ignore: decorator
 @inline
-function slotsOf(sum: u64): u32 {
+export function slotsOf(sum: u64): u32 {
   return TABLE + (<u32>sum & (TABLE_SLOTS / WAYS - 1)) * (WAYS * SLOT_BYTES);
 }
 
-/** Stores the position of the first slot for a subject at FOUND_SLOTS, and its tag at FOUND_TAG. */
-export function findSlots(scope: u32, from: u32, length: u32): void {
-  const sum = hash(scope, from, length);
-  store<u32>(FOUND_SLOTS, slotsOf(sum));
-  store<u32>(FOUND_TAG, <u32>(sum >> 32));
+/** Returns the slot with the tag of a hash, or 0. A bucket has each tag at most once. */
+// @ts-ignore: decorator
+@inline
+export function slotOf(sum: u64): u32 {
+  let slot = slotsOf(sum);
+  const end = slot + WAYS * SLOT_BYTES;
+  do {
+    if (load<u32>(slot) == <u32>(sum >> 32)) return slot;
+    slot += SLOT_BYTES;
+  } while (slot < end);
+  return 0;
 }
 
 /** Reports whether the receivers in the entry are up to date. src/interest/generation.ts has the same rule
  *  and explains it. */
 // @ts-ignore: decorator
 @inline
-export function isCurrent(entry: u32): bool {
+function isCurrent(entry: u32): bool {
   const version =
     load<u32>(GENERATIONS) +
     load<u32>(load<u32>(entry, ENTRY_ACCOUNT_COUNTER)) +
@@ -86,7 +100,7 @@ function isFor(entry: u32, scope: u32, from: u32, length: u32): bool {
   if (load<u32>(entry, ENTRY_SCOPE) != scope) return false;
   if (load<u32>(entry, ENTRY_LENGTH) != length) return false;
   if (!isCurrent(entry)) return false;
-  let at = load<u32>(entry, ENTRY_KEY);
+  let at = entry + ENTRY_KEY;
   let left = length;
   while (left >= 8) {
     if (load<u64>(at) != load<u64>(from)) return false;
@@ -97,36 +111,49 @@ function isFor(entry: u32, scope: u32, from: u32, length: u32): bool {
   return left == 0 || tailOf(at, left) == tailOf(from, left);
 }
 
+/** Returns the plan of a subject whose entry is up to date, or 0. */
 // @ts-ignore: decorator
 @inline
 export function find(sum: u64, scope: u32, from: u32, length: u32): u32 {
-  const tag = <u32>(sum >> 32);
-  let slot = slotsOf(sum);
-  const end = slot + WAYS * SLOT_BYTES;
-  do {
-    if (load<u32>(slot) == tag) {
-      const entry = load<u32>(slot, 4);
-      if (entry != 0 && isFor(entry, scope, from, length)) return entry;
+  const slot = slotOf(sum);
+  if (slot == 0) return 0;
+  const entry = load<u32>(slot, SLOT_ENTRY);
+  return entry != 0 && isFor(entry, scope, from, length) ? load<u32>(entry, ENTRY_PLAN) : 0;
+}
+
+/** Returns the plan for a subject that `find` does not know, if other subjects have the same receivers: a
+ *  subscriber to `orders.>` may receive a million subjects, and each response to a request has its own. */
+export function findShared(sum: u64, subject: u32, length: u32): u32 {
+  const slot = slotOf(sum);
+  const plan = share(subject, length, slot);
+  if (plan != 0 && slot == 0) mark(sum);
+  return plan;
+}
+
+/** Notes a message of the slow path. Returns UNSEEN for the first one with this key, CACHED if its entry is
+ *  up to date, else the slot for its entry. */
+export function sight(scope: u32, from: u32, length: u32): u32 {
+  const sum = hash(scope, from, length);
+  const slot = slotOf(sum);
+  if (slot != 0) return find(sum, scope, from, length) == 0 ? slot : CACHED;
+  mark(sum);
+  return UNSEEN;
+}
+
+/** Stores the tag of a new subject: in the first empty slot, else in one without an entry. If all have
+ *  entries, one gives way, and further new subjects take that slot from each other. */
+function mark(sum: u64): void {
+  const first = slotsOf(sum);
+  let slot = first;
+  // Slots are filled in order and never emptied one by one.
+  if (load<u64>(first + (WAYS - 1) * SLOT_BYTES) == 0) {
+    while (load<u64>(slot) != 0) slot += SLOT_BYTES;
+  } else {
+    turn++;
+    for (let i: u32 = 0; i < WAYS; i++) {
+      slot = first + ((turn + i) & (WAYS - 1)) * SLOT_BYTES;
+      if (load<u32>(slot, SLOT_ENTRY) == 0) break;
     }
-    slot += SLOT_BYTES;
-  } while (slot < end);
-  return 0;
-}
-
-/** Reports whether the cache has an entry for this subject that is up to date. */
-export function has(scope: u32, from: u32, length: u32): u32 {
-  return find(hash(scope, from, length), scope, from, length) == 0 ? 0 : 1;
-}
-
-/** Returns the shared entry for a subject that appears for the first time: a subscriber to `orders.>` may
- *  receive a million subjects, and each response to a request has its own. When the subject appears again,
- *  returns 0: the slow path then adds an entry for this subject alone. */
-export function findShared(scope: u32, subject: u32, length: u32): u32 {
-  const sum = hash(scope, subject, length);
-  const at = SEEN_ONCE + (<u32>sum & (SEEN_ONCE_COUNT - 1)) * 16;
-  const tag = <i32>(sum >> 32);
-  const seen = v128.load(at);
-  if (v128.any_true(i32x4.eq(seen, i32x4.splat(tag)))) return 0;
-  v128.store(at, i32x4.replace_lane(v128.shuffle<i32>(seen, seen, 0, 0, 1, 2), 0, tag));
-  return share(subject, length);
+  }
+  store<u64>(slot, sum >> 32);
 }

@@ -1,20 +1,19 @@
-// Writes one message to the output buffers of all its receivers: `deliver` is the only loop over receivers in
-// compiled code. src/routing/delivery.ts has the one of the slow path, and explains who gets a message.
+// Writes one message to the output buffers of all receivers in its plan. src/routing/delivery.ts does the
+// same for the slow path, and explains who gets a message.
 
 import {
-  ENTRY_BYTES,
-  ENTRY_GROUPS,
-  ENTRY_MESSAGES,
-  ENTRY_PAYLOAD_BYTES,
-  ENTRY_TAIL_BYTES,
-  ENTRY_TARGETS,
   GROUP_BYTES,
   GROUP_CHOSEN,
   GROUP_TARGETS,
-  HAS_GROUPS,
   OUTPUT_LIMIT,
   OUTPUT_MESSAGES,
   OUTPUT_PAYLOAD_BYTES,
+  PLAN_BYTES,
+  PLAN_GROUPS,
+  PLAN_LINE_BYTES,
+  PLAN_MESSAGES,
+  PLAN_PAYLOAD_BYTES,
+  PLAN_TARGETS,
   RANDOM_STATE,
   TARGET_FIRST,
   TARGET_LINES,
@@ -60,142 +59,184 @@ export function copy(to: u32, from: u32, length: u32): void {
   } while (from < end);
 }
 
-/** Delivers a message to the receivers in an entry with queue groups, or in one that many subjects share. */
-export function deliver(
-  entry: u32,
-  flags: u32,
-  insert: u32,
-  insertBytes: u32,
-  rest: u32,
-  tail: u32,
-  size: u32,
-  hasHeader: u32,
-  except: u32,
-): bool {
-  return deliverLines(entry, flags, insert, insertBytes, rest, tail, size, hasHeader, except);
-}
-
-/** The same for all other entries: their lines have nothing between prefix and `rest`. */
-export function deliverWhole(entry: u32, rest: u32, tail: u32, size: u32, hasHeader: u32, except: u32): bool {
-  return deliverLines(entry, 0, 0, 0, rest, tail, size, hasHeader, except);
-}
-
-/** The same for an entry with one target. Most messages are like this, and take a tenth less time without the
- *  loops. */
-// @ts-ignore: decorator
-@inline
-export function deliverToOne(
-  entry: u32,
-  rest: u32,
-  tail: u32,
-  size: u32,
-  hasHeader: u32,
-  except: u32,
-): bool {
-  const target = entry + ENTRY_BYTES;
-  if (!hasRoom(target, tail, size, except)) return false;
-  countMessage(entry, size, tail);
-  writeLine(target, 0, 0, 0, rest, tail, size, hasHeader);
-  return true;
-}
-
 /**
- * Delivers a message to all targets of an entry and to one target of each of its queue groups. Returns
- * false, without having delivered anything, when one of them cannot receive it now. Each line has the
- * prefix of its target, `insertBytes` bytes from `insert`, the names of its target, and `tail` bytes from
- * `rest`. `flags` are those of the entry. `except` is the output buffer of a session that must not get the
- * message, or 0.
+ * Delivers a message to all targets of a plan and to one target of each of its queue groups. Returns false,
+ * without having delivered anything, when one of them cannot receive it now. Each line has the prefix of its
+ * target, the subject with its space, the reply with its space, the names of its target, and the bytes from
+ * `tail` to `end`. `except` is the output buffer of a session that must not get the message, or 0.
  */
-// @ts-ignore: decorator
-@inline
-function deliverLines(
-  entry: u32,
-  flags: u32,
-  insert: u32,
-  insertBytes: u32,
-  rest: u32,
+export function deliver(
+  plan: u32,
+  subject: u32,
+  subjectBytes: u32,
+  reply: u32,
+  replyBytes: u32,
   tail: u32,
+  end: u32,
   size: u32,
   hasHeader: u32,
   except: u32,
 ): bool {
-  const targets = <u32>load<u16>(entry, ENTRY_TARGETS);
-  const marks = flags & HAS_GROUPS;
-  const groups: u32 = marks == 0 ? 0 : <u32>load<u16>(entry, ENTRY_GROUPS);
-  const all = insertBytes + tail;
-  let at = entry + ENTRY_BYTES;
-  for (let i = targets; i > 0; i--, at += TARGET_SIZE) if (!hasRoom(at, all, size, except)) return false;
+  const targets = <u32>load<u16>(plan, PLAN_TARGETS);
+  const groups = <u32>load<u16>(plan, PLAN_GROUPS);
+  const bytes = subjectBytes + replyBytes + end - tail;
+  let at = plan + PLAN_BYTES;
+  for (let i = targets; i > 0; i--, at += TARGET_SIZE) if (!hasRoom(at, bytes, size, except)) return false;
   if (groups != 0) {
     const random = chooseMembers(at, groups);
     let group = at;
     for (let i = groups; i > 0; i--, group = nextGroup(group)) {
-      if (!hasRoom(load<u32>(group, GROUP_CHOSEN), all, size, except)) return false;
+      if (!hasRoom(load<u32>(group, GROUP_CHOSEN), bytes, size, except)) return false;
     }
     store<u32>(RANDOM_STATE, random);
   }
-  countMessage(entry, size, all);
-  at = entry + ENTRY_BYTES;
+  countMessage(plan, size, bytes);
+  at = plan + PLAN_BYTES;
   for (let i = targets; i > 0; i--, at += TARGET_SIZE) {
-    writeLine(at, marks, insert, insertBytes, rest, tail, size, hasHeader);
+    writeParts(at, subject, subjectBytes, reply, replyBytes, tail, end, size, hasHeader);
   }
   for (let i = groups; i > 0; i--, at = nextGroup(at)) {
     const chosen = load<u32>(at, GROUP_CHOSEN);
     store<f64>(chosen, load<f64>(chosen, TARGET_MESSAGES) + 1, TARGET_MESSAGES);
-    writeLine(chosen, marks, insert, insertBytes, rest, tail, size, hasHeader);
+    writeParts(chosen, subject, subjectBytes, reply, replyBytes, tail, end, size, hasHeader);
   }
   return true;
 }
 
-/** Reports whether the target can receive a message of `size` bytes, and makes room in its output buffer for
- *  `tail` bytes after the prefix. */
+/** The same for a plan without groups, whose lines have all bytes from the subject to `end` unchanged. */
+export function deliverWhole(
+  plan: u32,
+  subject: u32,
+  rest: u32,
+  end: u32,
+  size: u32,
+  hasHeader: u32,
+  except: u32,
+): bool {
+  const first = plan + PLAN_BYTES;
+  const last = first + <u32>load<u16>(plan, PLAN_TARGETS) * TARGET_SIZE;
+  const bytes = end - subject;
+  for (let at = first; at < last; at += TARGET_SIZE) if (!hasRoom(at, bytes, size, except)) return false;
+  countMessage(plan, size, bytes);
+  for (let at = first; at < last; at += TARGET_SIZE) writeWhole(at, subject, rest, end, size, hasHeader);
+  return true;
+}
+
+/** The same for a plan with one target. Most messages are like this, and take a tenth less time without the
+ *  loops. */
 // @ts-ignore: decorator
 @inline
-function hasRoom(target: u32, tail: u32, size: u32, except: u32): bool {
+export function deliverToOne(
+  plan: u32,
+  subject: u32,
+  rest: u32,
+  end: u32,
+  size: u32,
+  hasHeader: u32,
+  except: u32,
+): bool {
+  const target = plan + PLAN_BYTES;
+  if (!hasRoom(target, end - subject, size, except)) return false;
+  countMessage(plan, size, end - subject);
+  writeWhole(target, subject, rest, end, size, hasHeader);
+  return true;
+}
+
+/** Reports whether the target can receive a message of `size` bytes, and makes room in its output buffer for
+ *  `bytes` bytes besides its prefix and names. */
+// @ts-ignore: decorator
+@inline
+function hasRoom(target: u32, bytes: u32, size: u32, except: u32): bool {
   const output = load<u32>(target, TARGET_OUTPUT);
   if (output == except || size > load<u32>(target, TARGET_SIZE_MAX)) return false;
   const lines = <u32>load<u16>(target, TARGET_LINES);
-  const need = load<u32>(target, TARGET_PREFIXES_BYTES) + tail * lines + SLACK_BYTES;
+  const need = load<u32>(target, TARGET_PREFIXES_BYTES) + bytes * lines + SLACK_BYTES;
   return load<u32>(output) + need <= load<u32>(output, OUTPUT_LIMIT) || acquire(output, need) != 0;
 }
 
-/** Writes a line; see deliver. With `marks`, a mark precedes the names, as in the lines of servers. */
+/** Writes a line of deliverWhole. A client's sid goes between the subject and `rest`. */
 // @ts-ignore: decorator
 @inline
-function writeLine(
+function writeWhole(target: u32, subject: u32, rest: u32, end: u32, size: u32, hasHeader: u32): void {
+  let to = writePrefix(target, hasHeader);
+  let from = subject;
+  if (isClient(target)) {
+    to = writeNames(target, append(to, subject, rest - subject));
+    from = rest;
+  }
+  endLine(target, append(to, from, end - from), size);
+}
+
+/** Writes a line of deliver. A client's sid precedes the reply. The queue groups for a server follow it, and
+ *  a mark precedes it. */
+// @ts-ignore: decorator
+@inline
+function writeParts(
   target: u32,
-  marks: u32,
-  insert: u32,
-  insertBytes: u32,
-  rest: u32,
+  subject: u32,
+  subjectBytes: u32,
+  reply: u32,
+  replyBytes: u32,
   tail: u32,
+  end: u32,
   size: u32,
   hasHeader: u32,
 ): void {
-  const output = load<u32>(target, TARGET_OUTPUT);
-  const first = <u32>load<u8>(target, TARGET_FIRST);
-  const skip: u32 = first == 0 ? 1 - hasHeader : 0;
-  const length = <u32>load<u16>(target, TARGET_PREFIX_BYTES) - skip;
-  let to = load<u32>(output);
-  copy(to, load<u32>(target, TARGET_PREFIX) + skip, length);
-  if (first != 0 && hasHeader == 0) store<u8>(to, <u8>first);
-  to += length;
-  if ((marks | insertBytes) != 0) {
-    const names = <u32>load<u16>(target, TARGET_NAMES_BYTES);
-    if (marks != 0 && names != 0) {
-      store<u16>(to, <u16>(insertBytes == 0 ? PIPE : PLUS));
+  let to = append(writePrefix(target, hasHeader), subject, subjectBytes);
+  if (isClient(target)) to = append(writeNames(target, to), reply, replyBytes);
+  else {
+    if (load<u16>(target, TARGET_NAMES_BYTES) != 0) {
+      store<u16>(to, <u16>(replyBytes == 0 ? PIPE : PLUS));
       to += MARK_BYTES;
     }
-    copy(to, insert, insertBytes);
-    to += insertBytes;
-    copy(to, load<u32>(target, TARGET_PREFIX) + skip + length, names);
-    to += names;
+    to = writeNames(target, append(to, reply, replyBytes));
     if (hasHeader == 0 && load<u8>(target, TARGET_SIZES_HEADERS) != 0) {
       store<u16>(to, <u16>ZERO);
       to += ZERO_BYTES;
     }
   }
-  copy(to, rest, tail);
-  store<u32>(output, to + tail);
+  endLine(target, append(to, tail, end - tail), size);
+}
+
+// @ts-ignore: decorator
+@inline
+function isClient(target: u32): bool {
+  return load<u8>(target, TARGET_FIRST) == 0;
+}
+
+/** Begins a line in the target's output buffer. Returns the position after the prefix. */
+// @ts-ignore: decorator
+@inline
+function writePrefix(target: u32, hasHeader: u32): u32 {
+  const first = <u32>load<u8>(target, TARGET_FIRST);
+  const skip: u32 = first == 0 ? 1 - hasHeader : 0;
+  const length = <u32>load<u16>(target, TARGET_PREFIX_BYTES) - skip;
+  const to = load<u32>(load<u32>(target, TARGET_OUTPUT));
+  copy(to, load<u32>(target, TARGET_PREFIX) + skip, length);
+  if (first != 0 && hasHeader == 0) store<u8>(to, <u8>first);
+  return to + length;
+}
+
+// @ts-ignore: decorator
+@inline
+function writeNames(target: u32, to: u32): u32 {
+  const names = load<u32>(target, TARGET_PREFIX) + <u32>load<u16>(target, TARGET_PREFIX_BYTES);
+  return append(to, names, <u32>load<u16>(target, TARGET_NAMES_BYTES));
+}
+
+// @ts-ignore: decorator
+@inline
+function append(to: u32, from: u32, length: u32): u32 {
+  copy(to, from, length);
+  return to + length;
+}
+
+/** Ends the line at `to`, and counts it for the output buffer. */
+// @ts-ignore: decorator
+@inline
+function endLine(target: u32, to: u32, size: u32): void {
+  const output = load<u32>(target, TARGET_OUTPUT);
+  store<u32>(output, to);
   store<u32>(output, load<u32>(output, OUTPUT_MESSAGES) + 1, OUTPUT_MESSAGES);
   store<u32>(output, load<u32>(output, OUTPUT_PAYLOAD_BYTES) + size, OUTPUT_PAYLOAD_BYTES);
 }
@@ -228,11 +269,11 @@ function nextGroup(group: u32): u32 {
   return group + GROUP_BYTES + load<u32>(group, GROUP_TARGETS) * TARGET_SIZE;
 }
 
-/** Adds a message to the counters of its entry. */
+/** Adds a message to the counters of its plan. */
 // @ts-ignore: decorator
 @inline
-function countMessage(entry: u32, size: u32, tail: u32): void {
-  store<f64>(entry, load<f64>(entry, ENTRY_MESSAGES) + 1, ENTRY_MESSAGES);
-  store<f64>(entry, load<f64>(entry, ENTRY_PAYLOAD_BYTES) + <f64>size, ENTRY_PAYLOAD_BYTES);
-  store<f64>(entry, load<f64>(entry, ENTRY_TAIL_BYTES) + <f64>tail, ENTRY_TAIL_BYTES);
+function countMessage(plan: u32, size: u32, bytes: u32): void {
+  store<f64>(plan, load<f64>(plan, PLAN_MESSAGES) + 1, PLAN_MESSAGES);
+  store<f64>(plan, load<f64>(plan, PLAN_PAYLOAD_BYTES) + <f64>size, PLAN_PAYLOAD_BYTES);
+  store<f64>(plan, load<f64>(plan, PLAN_LINE_BYTES) + <f64>bytes, PLAN_LINE_BYTES);
 }

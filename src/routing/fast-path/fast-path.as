@@ -6,12 +6,11 @@
 import { find, findShared, hash, tailOf } from "./cache-table";
 import { deliver, deliverToOne, deliverWhole, MARK_BYTES, PIPE, PLUS } from "./deliver";
 import {
-  ENTRY_FLAGS,
-  ENTRY_TARGETS,
   HAS_GROUPS,
-  IS_SHARED,
   KEY,
   KEY_BYTES_MAX,
+  PLAN_FLAGS,
+  PLAN_TARGETS,
   PREFIX,
   REFUSES_ECHO,
   REFUSES_HEADERS,
@@ -21,14 +20,16 @@ import {
   RUN_NEEDS_FLUSH,
   RUN_PAYLOAD_BYTES,
 } from "./layout";
-import { keyBytes, readNames, replyBytes, replyEnd } from "./queue-list";
+import { isLarge, lookAhead } from "./look-ahead";
+import { keyBytes, readNames, replyBytes, replyEnd, wordEnd } from "./queue-list";
 
 export * from "./layout";
-export { findSlots, has, isCurrent } from "./cache-table";
+export { sight } from "./cache-table";
 /** Exported only to keep the compiler from inlining them into the main loop, which it does with every
  *  function that has one caller. Few messages need them, and inlined they would slow down all. */
 export { findShared } from "./cache-table";
 export { deliver, deliverWhole } from "./deliver";
+export { lookAhead } from "./look-ahead";
 export { readNames } from "./queue-list";
 
 const SP: u32 = 0x20;
@@ -95,13 +96,15 @@ export function run(
   sizeMax: u32,
   lineMax: u32,
 ): u32 {
-  const blank = i8x16.splat(0x20);
   const prefixFirst = <u32>load<u8>(PREFIX);
   const start = at;
   let messages: u32 = 0;
   let bytes: f64 = 0;
   let copied: u32 = 0;
+  // Not for the first line: many runs end there.
+  let looked = isLarge() ? at : end;
   while (at + prefix + 8 < end) {
+    if (at > looked) looked = lookAhead(at, end, prefix, scope);
     // The verb.
     let p = at;
     let hasHeader: u32 = 0;
@@ -120,12 +123,7 @@ export function run(
     }
     // The subject.
     const subject = p;
-    let mask = i8x16.bitmask(i8x16.le_u(v128.load(p), blank));
-    while (mask == 0 && p < end) {
-      p += 16;
-      mask = i8x16.bitmask(i8x16.le_u(v128.load(p), blank));
-    }
-    p += ctz(mask);
+    p = wordEnd(p, end);
     let key = subject;
     let length = p - subject;
     if (load<u8>(p) != SP || length - 1 >= KEY_BYTES_MAX) break;
@@ -178,38 +176,25 @@ export function run(
     if (size > sizeMax || next > end || load<u16>(next - 2) != CRLF) break;
     if (hasHeader && isTraced(p + 2, p + 2 + header)) break;
     // The receivers.
-    let entry = find(sum, scope, key, length);
-    if (entry == 0) {
-      if (key != KEY) entry = findShared(scope, subject, length);
-      if (entry == 0) break;
+    let plan = find(sum, scope, key, length);
+    if (plan == 0) {
+      if (key != KEY) plan = findShared(sum, subject, length);
+      if (plan == 0) break;
     }
-    const flags = load<u32>(entry, ENTRY_FLAGS);
+    const flags = load<u32>(plan, PLAN_FLAGS);
     if (flags != 0) {
       if (hasHeader && (flags & REFUSES_HEADERS)) break;
       if (keepsReplies == 0 && flags & REFUSES_ECHO) break;
       if (hasReply && (flags & REFUSES_REPLY || (keepsReplies == 0 && flags & REFUSES_RECENT_REPLY))) break;
     }
-    const targets = <u32>load<u16>(entry, ENTRY_TARGETS);
-    if ((flags & (HAS_GROUPS | IS_SHARED)) == 0 && tail == sizes) {
-      if (targets == 1) {
-        if (!deliverToOne(entry, rest, next - rest, size, hasHeader, except)) break;
-      } else if (!deliverWhole(entry, rest, next - rest, size, hasHeader, except)) break;
-    } else {
-      // Each line has the bytes at `insert` between its prefix and `from`: the reply, or the subject.
-      let from = tail;
-      let insert = rest;
-      let insertBytes = sizes - rest;
-      if (flags & IS_SHARED) {
-        if (tail == sizes) from = rest;
-        else if (hasReply) break;
-        insert = subject;
-        insertBytes = rest - subject;
-      } else if (key == KEY) {
-        insert = rest + MARK_BYTES;
-        insertBytes = replyBytes;
-      }
-      if (!deliver(entry, flags, insert, insertBytes, from, next - from, size, hasHeader, except)) break;
-    }
+    const targets = <u32>load<u16>(plan, PLAN_TARGETS);
+    if ((flags & HAS_GROUPS) != 0 || tail != sizes) {
+      const reply = key == KEY ? rest + MARK_BYTES : rest;
+      const replied = key == KEY ? replyBytes : sizes - rest;
+      if (!deliver(plan, subject, rest - subject, reply, replied, tail, next, size, hasHeader, except)) break;
+    } else if (targets == 1) {
+      if (!deliverToOne(plan, subject, rest, next, size, hasHeader, except)) break;
+    } else if (!deliverWhole(plan, subject, rest, next, size, hasHeader, except)) break;
     messages++;
     bytes += <f64>size;
     at = next;

@@ -5,13 +5,13 @@
 import type { Generations } from "../../interest/generation.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import { mayBeServers } from "../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Count } from "../../sessions/common/counters.ts";
-import { FastPathBackoff } from "../../sessions/common/fast-path-backoff.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -19,6 +19,7 @@ import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { RoutingHost } from "../host.ts";
+import type { QueueList } from "../queue-list.ts";
 import type { Resolver } from "../resolve.ts";
 import { isUnreachable, type Sender, type TargetSet } from "../targets.ts";
 import { CacheTable } from "./cache-table.ts";
@@ -36,8 +37,6 @@ interface SourceScope {
 /** The first scope of senders with filters of their own. Smaller numbers are scopes of whole accounts. */
 const SENDER_SCOPE_MIN = 0x4000_0000;
 const SOURCE_BITS = 2;
-/** A message is at least this much longer than its subject. */
-const HEAD_BYTES = 16;
 /** Values of `#prefixOf` besides the accounts that lines of gateways and routes name. */
 const LEAFS = 0;
 const NOBODY = -1;
@@ -52,6 +51,7 @@ const ALL_SIZES = 2;
 const FLUSH_BYTES = 8 * 1024;
 /** The line prefix is read eight bytes at a time. */
 const PREFIX_SLACK_BYTES = 16;
+const NO_QUEUES: QueueList = { buf: new Uint8Array(0), queuesFrom: 0, queuesTo: 0 };
 
 export class FastPath {
   readonly #outputs: OutputBuffers;
@@ -63,8 +63,6 @@ export class FastPath {
   /** The cluster of leaf nodes that the prefix names; "" if it names none. */
   #prefixOrigin = "";
   #prefixBytes = 0;
-  /** Backs off from shared entries when subjects cannot use them. */
-  readonly #backoff = new FastPathBackoff();
   /** The source of the current messages, their account and scope. */
   #from: Sender | null = null;
   #account = 0;
@@ -80,9 +78,10 @@ export class FastPath {
     private readonly generations: Generations,
     private readonly resolver: Resolver,
   ) {
-    memory.share = (subject, length) => this.#share(subject - memory.layout.ARENA, length);
+    memory.share = (subject, length, slot) => this.#share(subject, length, slot);
+    memory.words[memory.layout.SEED >> 2] = host.seed;
     this.#outputs = new OutputBuffers(memory);
-    this.#table = new CacheTable(memory, this.#outputs, generations);
+    this.#table = new CacheTable(memory, this.#outputs, generations, () => host.now());
   }
 
   /** @hot Forwards messages from the front of a client's input. Returns how many. */
@@ -141,16 +140,27 @@ export class FastPath {
     return this.#run(from, window, this.#prefixBytes, scope, 0, this.#isReplyWindowEmpty(account, now));
   }
 
-  /** Caches the target set of the frame's subject, so that the fast path can take the next message. Call it
-   *  only for sets that were cached before. */
-  insert(from: Session, source: Source, frame: Frame, set: TargetSet): void {
+  /** Reports a message of the slow path with its receivers. From the second one on, a subject is cached, so
+   *  that the fast path can take the next. Returns false if the subject should be cached for the slow path:
+   *  it is not new, and its messages cannot take the fast path. */
+  offer(from: Session, source: Source, frame: Frame, set: TargetSet): boolean {
+    const scope = this.#scopeFor(from, source, frame);
+    if (scope === 0) return false;
+    const table = this.#table;
+    const { KEY, UNSEEN, CACHED } = this.memory.layout;
+    const keyBytes = table.writeKey(frame);
+    if (keyBytes === 0) return false;
+    table.clearIfDue();
+    const slot = this.memory.code.sight(scope, KEY, keyBytes);
+    if (slot === UNSEEN) return true;
+    if (slot === CACHED || !table.admits(slot)) return false;
     // Messages outside the arena never take the fast path.
     const isUsual = frame.tailCanonical || frame.originTo > frame.originFrom;
-    if (!mayInsert(set) || !isUsual || frame.buf !== this.host.arena.bytes) return;
-    const { account, buf, subjectFrom, subjectTo } = frame;
-    if (this.#isMapped(source, account, buf, subjectFrom, subjectTo)) return;
-    const scope = this.#scopeFor(from, source, frame);
-    if (scope !== 0) this.#table.insert(scope, source, frame, set, from);
+    if (!mayInsert(set) || !isUsual || frame.buf !== this.host.arena.bytes) return false;
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    if (this.#isMapped(source, account, buf, subjectFrom, subjectTo)) return false;
+    const plan = table.planFor(scope, account, source, frame, set, from);
+    return plan !== 0 && table.insert(slot, scope, account, hash, KEY, keyBytes, plan);
   }
 
   /** A response was sent to a region, and may come back until then. */
@@ -158,7 +168,7 @@ export class FastPath {
     this.#echoesUntil = Math.max(this.#echoesUntil, until);
   }
 
-  /** The number of cache entries. */
+  /** The number of plans that are kept. */
   get size(): number {
     return this.#table.size;
   }
@@ -180,7 +190,7 @@ export class FastPath {
   /** The session is closed. */
   sessionEnded(session: Session): void {
     this.#outputs.close(session);
-    if (this.#outputs.isWorn) this.#table.forget();
+    if (this.#outputs.isWorn) this.#table.clear();
   }
 
   #run(
@@ -212,18 +222,15 @@ export class FastPath {
     return messages;
   }
 
-  /** @hot Returns the shared entry for a subject of the current source; 0 if the subject needs its own. */
-  #share(from: number, length: number): number {
+  /** @hot Returns the shared plan for a subject of the current source, and caches a subject that has a slot;
+   *  0 if the message must take the slow path. */
+  #share(subject: number, length: number, slot: number): number {
+    const table = this.#table;
+    if (table.clearIfDue()) return 0;
+    const from = subject - this.memory.layout.ARENA;
     const { bytes } = this.host.arena;
     const source = this.#from;
-    if (source === null || mayBeServers(bytes, from) || !this.#backoff.shouldTry(length + HEAD_BYTES))
-      return 0;
-    const entry = this.#entryFor(source, bytes, from, length);
-    this.#backoff.record(entry === 0 ? 0 : 1);
-    return entry;
-  }
-
-  #entryFor(source: Sender, bytes: Uint8Array, from: number, length: number): number {
+    if (source === null || mayBeServers(bytes, from)) return 0;
     // The source's permissions must not depend on the subject.
     if (this.#scope >= SENDER_SCOPE_MIN && !(source.kind === Kind.Leaf && source.in.isOpen)) return 0;
     const as = sourceOf(source);
@@ -231,13 +238,12 @@ export class FastPath {
     if (this.#isMapped(as, account, bytes, from, from + length)) return 0;
     const set = this.resolver.shared(account, as, bytes, from, from + length);
     if (set === undefined || !mayInsert(set)) return 0;
-    // While interest changes often, most sets are not used twice.
-    if (!set.wasRequested) {
-      set.wasRequested = true;
-      return 0;
+    const plan = table.planFor(this.#scope, account, as, NO_QUEUES, set, source);
+    if (plan !== 0 && slot !== 0 && table.admits(slot)) {
+      const hash = hashBytes(hashStart(this.host.seed, account), bytes, from, from + length);
+      table.insert(slot, this.#scope, account, hash, subject, length, plan);
     }
-    const message = { buf: bytes, subjectFrom: from, subjectTo: from + length, queuesFrom: 0, queuesTo: 0 };
-    return this.#table.insertShared(this.#scope, as, message, set, source);
+    return plan;
   }
 
   /** A mapping may choose another subject for each message. */

@@ -13,22 +13,26 @@ export const OUTPUTS: u32 = 1024;
 export const OUTPUT_COUNT: u32 = 16384;
 export const OUTPUT_BYTES: u32 = 16;
 export const TABLE: u32 = OUTPUTS + OUTPUT_COUNT * OUTPUT_BYTES;
-/** A slot contains the tag and the position of an entry; position 0 means empty. Each subject can be in one
- *  of four slots. */
-export const TABLE_SLOTS: u32 = 65536;
+/** A slot contains the tag of a subject and the position of its entry; 0 if the subject was only seen. Each
+ *  subject can be in one of eight slots, which fill one cache line of the processor. */
+export const TABLE_SLOTS: u32 = 524288;
+export const SLOT_ENTRY: u32 = 4;
 export const SLOT_BYTES: u32 = 8;
-export const WAYS: u32 = 4;
+export const WAYS: u32 = 8;
 /** Generation counters of accounts. The first one belongs to the topology. */
 export const GENERATIONS: u32 = TABLE + TABLE_SLOTS * SLOT_BYTES;
 export const GENERATION_COUNT: u32 = 1048576;
 /** Generation counters of subjects. Several subjects share one. */
 export const SUBJECT_GENERATIONS: u32 = GENERATIONS + GENERATION_COUNT * 4;
 export const SUBJECT_GENERATION_COUNT: u32 = 16384;
-/** Tags of subjects seen once, the last four for each hash. */
-export const SEEN_ONCE: u32 = SUBJECT_GENERATIONS + SUBJECT_GENERATION_COUNT * 4;
-export const SEEN_ONCE_COUNT: u32 = 16384;
-export const HEAP: u32 = SEEN_ONCE + SEEN_ONCE_COUNT * 16;
-export const HEAP_BYTES: u32 = 25165824;
+/** For the look-ahead: 16 bits of the hashes of recent subjects, and the hashes of the next lines. */
+export const RECENT: u32 = SUBJECT_GENERATIONS + SUBJECT_GENERATION_COUNT * 4;
+export const RECENT_COUNT: u32 = 4096;
+export const AHEAD: u32 = RECENT + RECENT_COUNT * 2;
+export const AHEAD_COUNT: u32 = 16;
+/** Entries and plans. Each begins a cache line. */
+export const HEAP: u32 = AHEAD + AHEAD_COUNT * 8;
+export const HEAP_BYTES: u32 = 41943040;
 export const ARENA: u32 = HEAP + HEAP_BYTES;
 
 /** Results of run(): messages, bytes of their payloads, and whether it stopped because the output buffers
@@ -37,43 +41,52 @@ export const RUN_MESSAGES: u32 = 0;
 export const RUN_PAYLOAD_BYTES: u32 = 8;
 export const RUN_NEEDS_FLUSH: u32 = 16;
 
-/** Results of findSlots(). */
-export const FOUND_SLOTS: u32 = 24;
-export const FOUND_TAG: u32 = 28;
+/** The number of bytes of the heap that are in use. */
+export const HEAP_USED: u32 = 24;
+/** Receives what the look-ahead has loaded, so that no compiler removes the loads. */
+export const TOUCHED: u32 = 28;
+/** Of the hash, so that a peer cannot choose subjects for the bucket of another one. */
+export const SEED: u32 = 32;
 
-/**
- * Offsets in an entry and in its targets. A message for an entry with one target only needs two cache lines.
- */
-export const ENTRY_BYTES: u32 = 64;
+/** Results of sight(), besides the position of a slot. */
+export const UNSEEN: u32 = 0;
+export const CACHED: u32 = 1;
+
+/** Offsets in the entry of a subject. With a key of up to 40 bytes it is one cache line. */
 export const ENTRY_SCOPE: u32 = 0;
-/** Position and length of the key. */
-export const ENTRY_KEY: u32 = 4;
-export const ENTRY_LENGTH: u32 = 8;
+export const ENTRY_PLAN: u32 = 4;
 /** Positions of the generation counters of the account and of the subject, and the sum of all counters when
  *  the entry was made. */
-export const ENTRY_ACCOUNT_COUNTER: u32 = 12;
-export const ENTRY_SUBJECT_COUNTER: u32 = 16;
-export const ENTRY_VERSION: u32 = 20;
-/** Number of targets, which follow the entry, and of groups, which follow the targets; 16 bits each. */
-export const ENTRY_TARGETS: u32 = 32;
-export const ENTRY_GROUPS: u32 = 34;
-export const ENTRY_FLAGS: u32 = 36;
-/** Number of messages, bytes of their payloads, and bytes of their lines after the subject. */
-export const ENTRY_MESSAGES: u32 = 40;
-export const ENTRY_PAYLOAD_BYTES: u32 = 48;
-export const ENTRY_TAIL_BYTES: u32 = 56;
+export const ENTRY_ACCOUNT_COUNTER: u32 = 8;
+export const ENTRY_SUBJECT_COUNTER: u32 = 12;
+export const ENTRY_VERSION: u32 = 16;
+/** The length of the key, and its bytes. */
+export const ENTRY_LENGTH: u32 = 20;
+export const ENTRY_KEY: u32 = 24;
+
+/** Offsets in a plan: the receivers of any number of subjects. It begins with the number of targets, which
+ *  follow the plan, and of groups, which follow the targets; 16 bits each. */
+export const PLAN_TARGETS: u32 = 0;
+export const PLAN_GROUPS: u32 = 2;
+export const PLAN_FLAGS: u32 = 4;
+/** Number of messages, bytes of their payloads, and bytes of their lines without prefix and names. */
+export const PLAN_MESSAGES: u32 = 8;
+export const PLAN_PAYLOAD_BYTES: u32 = 16;
+export const PLAN_LINE_BYTES: u32 = 24;
+export const PLAN_BYTES: u32 = 32;
+
 export const TARGET_OUTPUT: u32 = 0;
-/** The text with which the target's lines begin. The queue groups that the lines name follow it. The lengths
- *  of both have 16 bits. */
+/** The text before the subject in the target's lines. Its names follow it: the sid of a client, or the queue
+ *  groups for a server. The lengths of both have 16 bits. */
 export const TARGET_PREFIX: u32 = 4;
 export const TARGET_PREFIX_BYTES: u32 = 8;
 export const TARGET_NAMES_BYTES: u32 = 10;
-/** First byte of a line without headers. 0: the line begins with the second byte of the prefix. */
+/** First byte of a line without headers. 0 for a client: it begins with the second byte of the prefix. */
 export const TARGET_FIRST: u32 = 12;
 /** 1: lines have the size of the headers, also if there are none. */
 export const TARGET_SIZES_HEADERS: u32 = 13;
-/** Maximum number of lines that the entry writes to this output buffer for one message, and the total length
- *  of their prefixes and group names. */
+/** Maximum number of lines that the plan writes to this output buffer for one message, and the total length
+ *  of their prefixes and names. */
 export const TARGET_LINES: u32 = 14;
 export const TARGET_PREFIXES_BYTES: u32 = 16;
 export const TARGET_SIZE_MAX: u32 = 20;
@@ -88,18 +101,16 @@ export const GROUP_TARGETS: u32 = 0;
 export const GROUP_CHOSEN: u32 = 4;
 export const GROUP_BYTES: u32 = 8;
 
-/** Messages that an entry cannot handle: with any reply, with a reply that may have to become a routed reply,
+/** Messages that a plan cannot handle: with any reply, with a reply that may have to become a routed reply,
  *  with headers. */
 export const REFUSES_REPLY: u32 = 1;
 export const REFUSES_RECENT_REPLY: u32 = 2;
 export const REFUSES_HEADERS: u32 = 4;
-/** The messages or the lines of the entry name queue groups, a group chooses one of its targets, or some lines
+/** The messages or the lines of the plan name queue groups, a group chooses one of its targets, or some lines
  *  have the size of the headers: lines have something between the reply and the sizes. */
 export const HAS_GROUPS: u32 = 8;
-/** The entry serves many subjects: its lines have a prefix before the subject, and `names` after it. */
-export const IS_SHARED: u32 = 16;
-/** Messages that an entry cannot handle while responses may come back from regions. */
-export const REFUSES_ECHO: u32 = 32;
+/** Messages that a plan cannot handle while responses may come back from regions. */
+export const REFUSES_ECHO: u32 = 16;
 
 export const OUTPUT_LIMIT: u32 = 4;
 export const OUTPUT_MESSAGES: u32 = 8;

@@ -19,34 +19,36 @@ export type Layout = Readonly<
     | "OUTPUT_PAYLOAD_BYTES"
     | "TABLE"
     | "TABLE_SLOTS"
+    | "SLOT_ENTRY"
     | "SLOT_BYTES"
-    | "WAYS"
     | "GENERATIONS"
     | "GENERATION_COUNT"
     | "SUBJECT_GENERATIONS"
     | "SUBJECT_GENERATION_COUNT"
-    | "SEEN_ONCE"
-    | "SEEN_ONCE_COUNT"
     | "HEAP"
     | "HEAP_BYTES"
     | "ARENA"
     | "RUN_MESSAGES"
     | "RUN_PAYLOAD_BYTES"
     | "RUN_NEEDS_FLUSH"
-    | "FOUND_SLOTS"
-    | "FOUND_TAG"
-    | "ENTRY_BYTES"
+    | "HEAP_USED"
+    | "TOUCHED"
+    | "SEED"
+    | "UNSEEN"
+    | "CACHED"
     | "ENTRY_SCOPE"
-    | "ENTRY_KEY"
-    | "ENTRY_LENGTH"
+    | "ENTRY_PLAN"
     | "ENTRY_ACCOUNT_COUNTER"
     | "ENTRY_SUBJECT_COUNTER"
     | "ENTRY_VERSION"
-    | "ENTRY_TARGETS"
-    | "ENTRY_FLAGS"
-    | "ENTRY_MESSAGES"
-    | "ENTRY_PAYLOAD_BYTES"
-    | "ENTRY_TAIL_BYTES"
+    | "ENTRY_LENGTH"
+    | "ENTRY_KEY"
+    | "PLAN_TARGETS"
+    | "PLAN_FLAGS"
+    | "PLAN_MESSAGES"
+    | "PLAN_PAYLOAD_BYTES"
+    | "PLAN_LINE_BYTES"
+    | "PLAN_BYTES"
     | "TARGET_OUTPUT"
     | "TARGET_PREFIX"
     | "TARGET_PREFIX_BYTES"
@@ -61,8 +63,7 @@ export type Layout = Readonly<
     | "REFUSES_RECENT_REPLY"
     | "REFUSES_HEADERS"
     | "REFUSES_ECHO"
-    | "HAS_GROUPS"
-    | "IS_SHARED",
+    | "HAS_GROUPS",
     number
   >
 >;
@@ -80,9 +81,8 @@ interface Code {
     sizeMax: number,
     lineMax: number,
   ): number;
-  findSlots(scope: number, from: number, length: number): void;
-  has(scope: number, from: number, length: number): number;
-  isCurrent(entry: number): number;
+  /** See cache-table.as. */
+  sight(scope: number, from: number, length: number): number;
 }
 
 const PAGE_BYTES = 65_536;
@@ -102,15 +102,15 @@ export class FastPathMemory {
    */
   acquire: (output: number, size: number) => boolean = () => false;
 
-  /** Returns the entry shared by all subjects with the same receivers as this one; 0 for none. */
-  share: (subject: number, length: number) => number = () => 0;
+  /** See cache-table.as. */
+  share: (subject: number, length: number, slot: number) => number = () => 0;
 
   private constructor(module: WebAssembly.Module, arenaBytes: number) {
     // The layout is only known from an instance, and an instance needs its memory first. So the first
     // instance is discarded.
     const host = {
       acquire: (output: number, size: number) => (this.acquire(output, size) ? 1 : 0),
-      share: (subject: number, length: number) => this.share(subject, length),
+      share: (subject: number, length: number, slot: number) => this.share(subject, length, slot),
     };
     const layout = layoutOf(new WebAssembly.Instance(module, { env: { memory: memoryOf(1) }, host }));
     const memory = memoryOf(Math.ceil((layout.ARENA + arenaBytes) / PAGE_BYTES));

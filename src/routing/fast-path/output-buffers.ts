@@ -11,7 +11,7 @@ export class OutputBuffers {
   readonly #sessions: (Session | undefined)[] = [undefined];
   readonly #numbers = new Map<Session, number>();
   readonly #free: number[] = [];
-  /** Numbers of closed sessions, to which cache entries may still refer. */
+  /** Numbers of closed sessions, to which plans may still refer. */
   readonly #retired: number[] = [];
   /** Numbers of the output buffers whose block the fast path holds now. */
   readonly #held: number[] = [];
@@ -49,7 +49,7 @@ export class OutputBuffers {
     return this.#retired.length > this.memory.layout.OUTPUT_COUNT / 4;
   }
 
-  /** No cache entry refers to any record: those of closed sessions can be reused. */
+  /** No plan refers to any record: those of closed sessions can be reused. */
   reuseClosed(): void {
     this.#free.push(...this.#retired.splice(0));
   }

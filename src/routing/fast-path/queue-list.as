@@ -1,5 +1,5 @@
-// Reads the part of a message line between subject and sizes: the reply, and the queue groups that a server
-// names. src/protocol/line-reader.ts does the same for the slow path.
+// Reads the part of a message line before its sizes: the subject, the reply, and the queue groups that a
+// server names. src/protocol/line-reader.ts does the same for the slow path.
 
 import { copy, MARK_BYTES, PLUS } from "./deliver";
 import { KEY, KEY_BYTES_MAX } from "./layout";
@@ -8,6 +8,20 @@ const SP: u32 = 0x20;
 /** ` | ` separates the subject from the names of the groups in the key of an entry. */
 const BAR: u32 = 0x207c20;
 const BAR_BYTES: u32 = 3;
+
+/** Returns the position of the first space or control character from `p` on; at least `end` if there is
+ *  none before. */
+// @ts-ignore: decorator
+@inline
+export function wordEnd(p: u32, end: u32): u32 {
+  const blank = i8x16.splat(<i8>SP);
+  let mask = i8x16.bitmask(i8x16.le_u(v128.load(p), blank));
+  while (mask == 0 && p < end) {
+    p += 16;
+    mask = i8x16.bitmask(i8x16.le_u(v128.load(p), blank));
+  }
+  return p + ctz(mask);
+}
 
 /** Returns the position after the reply at `p` and its space. Returns 0 for a reply that is reserved for
  *  servers or begins with an unusual character. */

@@ -18,7 +18,7 @@ import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "..
 import type { Resolver } from "../resolve.ts";
 import { rewrite } from "../rewrite.ts";
 import type { Handler } from "../system-subscriptions.ts";
-import type { ImportTargets, Sender, ServiceRoute } from "../targets.ts";
+import { countOmitted, type ImportTargets, type Sender, type ServiceRoute } from "../targets.ts";
 import type { ServiceImport } from "./imports.ts";
 import { type Asker, type ServerLocation, withRequestInfo } from "./request-info.ts";
 import { type PendingResponse, ServiceResponses } from "./service-responses.ts";
@@ -219,7 +219,7 @@ export class ImportRouter {
     const view = viewOf(newView(), frame, frame.subjectFrom);
     const { subjectFrom, subjectTo, buf } = frame;
     const all = this.forwarder.lookup(frame.account, Source.Local, frame.hash, buf, subjectFrom, subjectTo);
-    all.messages++;
+    countOmitted(all, 1);
     const set = isOwn
       ? all
       : this.resolver.withoutStreamImports(all, frame.account, buf, subjectFrom, subjectTo);
