@@ -1,4 +1,4 @@
-// Downloads the nats-servers, the nats cli and the browser for the tests into the cache of this repository.
+// Downloads the nats-servers, the browser and other tools for the tests into the cache of this repository.
 // It also builds the last release of Isthmus there. It runs before the tests, because this takes longer than
 // a test's timeout. What is already in the cache stays. Arguments name the tools, such as `2.15 chromium`;
 // without any it provides all.
@@ -19,6 +19,7 @@ import {
   type NatsLine,
   REPO_ROOT,
 } from "./nats-server.ts";
+import { cachedTool, PROMTOOL } from "./promtool.ts";
 
 const STEP_MILLIS = 600_000;
 const WHEEL_VERSION = "2.15.1";
@@ -37,6 +38,7 @@ const TOOLS: Readonly<Record<string, () => Promise<void>>> = {
   "2.9": () => provide("2.9"),
   "2.8": () => provide("2.8"),
   helm: provideHelm,
+  promtool: providePromtool,
   cli: provideCli,
   release: provideLastRelease,
 };
@@ -105,7 +107,7 @@ async function provideLastRelease(): Promise<void> {
   if (problem === undefined) return console.log(`isthmus ${version}: built`);
   const remedy =
     "it is built from the history of this repository; in a shallow clone, run git fetch --unshallow";
-  shout(`isthmus ${version}: NOT THERE, the tests of an upgrade will be skipped`, [problem, remedy]);
+  shout(`isthmus ${version}: NOT THERE, its tests will be skipped`, [problem, remedy]);
 }
 
 async function provideHelm(): Promise<void> {
@@ -126,6 +128,28 @@ async function provideHelm(): Promise<void> {
   });
   if (problem === undefined) console.log(`${HELM_PACKAGE}: fetched`);
   else shout("helm: NOT THERE, the tests of the chart will be skipped", [problem, "set $HELM to its path"]);
+}
+
+/** From the packages of Debian or Ubuntu. It installs nothing, and has a package list of its own, so it needs
+ *  no root. */
+async function providePromtool(): Promise<void> {
+  if (PROMTOOL !== undefined) return console.log(`promtool: ${PROMTOOL}`);
+  const problem = await inScratch(async (scratch) => {
+    if (Bun.which("apt-get") === null) return "there is no apt-get on this machine";
+    const folders = ["-o", `Dir::State::Lists=${scratch}`, "-o", `Dir::Cache=${scratch}`];
+    const apt = (...words: string[]) => run(["apt-get", ...folders, ...words], scratch);
+    // Older distributions have it in the package of the server.
+    const download = async () => (await apt("download", "promtool")) && apt("download", "prometheus");
+    return (
+      (await apt("update")) ??
+      (await download()) ??
+      (await run(["sh", "-c", "dpkg -x *.deb unpacked"], scratch)) ??
+      adopt(join(scratch, "unpacked/usr/bin/promtool"), cachedTool("promtool"))
+    );
+  });
+  if (problem === undefined) return console.log("promtool: fetched");
+  const remedy = "install Prometheus, or set $PROMTOOL to its path";
+  shout("promtool: NOT THERE, the tests of the alerts will be skipped", [problem, remedy]);
 }
 
 /** The package's own font comes first, so that screenshots look alike on every machine; the system's fonts

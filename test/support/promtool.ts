@@ -8,12 +8,17 @@ import { CACHE_DIR, REPO_ROOT } from "./nats-server.ts";
 /** From the environment, PATH or the cache of this repository. */
 export function findTool(name: string): string | undefined {
   const variable = process.env[name.toUpperCase().replaceAll("-", "_")];
-  const candidates = [variable, Bun.which(name) ?? undefined, join(CACHE_DIR, name, name)];
+  const candidates = [variable, Bun.which(name) ?? undefined, cachedTool(name)];
   return candidates.find((path) => path !== undefined && existsSync(path));
 }
 
+export function cachedTool(name: string): string {
+  return join(CACHE_DIR, name, name);
+}
+
 export const PROMTOOL = findTool("promtool");
-export const NO_PROMTOOL = "there is no promtool; install Prometheus, or set PROMTOOL";
+export const NO_PROMTOOL =
+  "no promtool in $PROMTOOL, PATH or .cache; run: bun test/support/fetch.ts promtool";
 
 /** The text of /metrics by server; "" if the server does not answer. */
 export type Scrapes = Readonly<Record<string, string>>;

@@ -3,11 +3,11 @@
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { MonitorServer } from "../../src/monitoring/server.ts";
+import { readPrometheus, type Sample } from "../monitoring/prometheus.ts";
+import { MonitoredInstance } from "../monitoring/support.ts";
 import { freePort } from "../support/ports.ts";
 import { findTool } from "../support/promtool.ts";
 import { until } from "../support/wait.ts";
-import { readPrometheus, type Sample } from "./prometheus.ts";
-import { MonitoredInstance } from "./support.ts";
 
 setDefaultTimeout(30_000);
 
