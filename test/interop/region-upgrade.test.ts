@@ -7,7 +7,7 @@ import { UNNOTICED, YIELD } from "../../examples/pair/steps.ts";
 import { PATIENCE_MILLIS } from "../../src/region/times.ts";
 import { gatewaysLinked, monitor } from "../support/gatewayz.ts";
 import { LAST_RELEASE, whyNoLastRelease } from "../support/last-release.ts";
-import type { Member } from "../support/member.ts";
+import { describeKind, type Kind, type Member } from "../support/member.ts";
 import { whyMissing } from "../support/nats-server.ts";
 import { expectKept, expectKeptUnsettled } from "../support/pair-suite.ts";
 import { guardProcesses } from "../support/process.ts";
@@ -20,11 +20,16 @@ guardProcesses();
 const STOPPED = { stopped: true };
 const WITHIN_MILLIS = 30_000;
 
+/** The first region of an upgrade has the last release at the other end, and the last region this version. */
+const OTHER_REGIONS = (["2.15", "release", "isthmus"] as const).map(
+  (kind) => [describeKind(kind), kind] as const,
+);
+
 const oldName = ({ name }: Member): string => name.replace("/", "-gw-");
 
 describeUnless(whyMissing("2.15") ?? whyNoLastRelease(), `a pair of version ${LAST_RELEASE.version}`, () => {
-  test("gets the new version and new names, and nothing arrives twice", async () => {
-    await using pair = await startClusters();
+  test.each(OTHER_REGIONS)("gets the new version and new names beside a region of %s", async (_, kind) => {
+    await using pair = await startClusters(kind);
     const [first, second] = await startOldServers(pair);
     const upgrade = async (server: Member): Promise<void> => {
       await server.stop();
@@ -43,7 +48,7 @@ describeUnless(whyMissing("2.15") ?? whyNoLastRelease(), `a pair of version ${LA
   });
 
   test("gets the new version and keeps its names: the two never both carry, and say what to write", async () => {
-    await using pair = await startClusters();
+    await using pair = await startClusters("2.15");
     const [first, second] = await startOldServers(pair);
     const upgrade = async (server: Member): Promise<void> => {
       server.command = undefined;
@@ -58,8 +63,11 @@ describeUnless(whyMissing("2.15") ?? whyNoLastRelease(), `a pair of version ${LA
   });
 });
 
-function startClusters(): Promise<Pair> {
-  return Pair.start({ hubs: 2, except: { WEST: STOPPED, "east/1": STOPPED, "east/2": STOPPED } });
+function startClusters(kind: Kind): Promise<Pair> {
+  return Pair.start({
+    hubs: 2,
+    except: { WEST: { ...STOPPED, kind }, "east/1": STOPPED, "east/2": STOPPED },
+  });
 }
 
 /** Returns the active server and its standby. */

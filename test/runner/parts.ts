@@ -31,6 +31,7 @@ const SLOWEST = [
   "test/interop/delivery.test.ts",
   "test/interop/region-hand-over.test.ts",
   "test/interop/password-change.test.ts",
+  "test/interop/last-release.test.ts",
   "test/interop/failure-tour.test.ts",
   "test/interop/slow-link.test.ts",
   "test/interop/region-failures.test.ts",

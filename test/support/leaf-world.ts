@@ -6,7 +6,7 @@ import { regionOf } from "../../src/lib/region-name.ts";
 import { gatewaysLinked } from "./gatewayz.ts";
 import { leafsLinked } from "./leafz.ts";
 import { LinkTap } from "./link-tap.ts";
-import { type JsonObject, type Kind, Member, type MemberPorts } from "./member.ts";
+import { isIsthmus, type JsonObject, type Kind, Member, type MemberPorts } from "./member.ts";
 import { freePort } from "./ports.ts";
 import { accountsOf, ServerWorld } from "./world.ts";
 
@@ -279,7 +279,7 @@ export class LeafWorld extends ServerWorld {
     // A tap can't read compressed data. nats-servers before 2.10 don't know this key.
     const readable = spec.tapped === true && spec.kind !== "2.9" ? { compression: "off" } : {};
     // Tests read lines on the way. A stream between two servers has frames.
-    const isPlain = spec.tapped === true && spec.kind === "isthmus";
+    const isPlain = spec.tapped === true && isIsthmus(spec.kind);
     return {
       listen,
       ...advertise,

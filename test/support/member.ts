@@ -4,14 +4,20 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { LAST_RELEASE, whyNoLastRelease } from "./last-release.ts";
 import { findNatsServer, type NatsLine, REPO_ROOT, versionOf, whyMissing } from "./nats-server.ts";
 import { ServerProcess } from "./process.ts";
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json };
 export type JsonObject = { readonly [key: string]: Json };
 
-/** What runs: a nats-server of a release line, or Isthmus. */
-export type Kind = NatsLine | "isthmus";
+/** What runs: a nats-server of a release line, Isthmus, or the last release of Isthmus. */
+export type Kind = NatsLine | "isthmus" | "release";
+
+/** True for both versions. */
+export function isIsthmus(kind: Kind): boolean {
+  return kind === "isthmus" || kind === "release";
+}
 
 /** A nats-server that runs in place of Isthmus, to check the tests themselves; undefined runs the
  *  appliance. */
@@ -93,7 +99,7 @@ export class Member {
   }
 
   get #file(): string {
-    return join(this.#dir, `${this.name.replace("/", "-")}.${this.kind === "isthmus" ? "yaml" : "conf"}`);
+    return join(this.#dir, `${this.name.replace("/", "-")}.${isIsthmus(this.kind) ? "yaml" : "conf"}`);
   }
 
   async start(): Promise<void> {
@@ -125,6 +131,7 @@ export class Member {
 
 /** Why a server of this kind can't run here; undefined if it can. */
 export function whyAbsent(kind: Kind): string | undefined {
+  if (kind === "release") return whyNoLastRelease();
   if (kind !== "isthmus") return whyMissing(kind);
   if (STAND_IN !== undefined)
     return existsSync(STAND_IN) ? undefined : `ISTHMUS_STAND_IN=${STAND_IN} is not there`;
@@ -133,11 +140,13 @@ export function whyAbsent(kind: Kind): string | undefined {
 
 /** The name of a kind in test results, such as "nats-server 2.15.2". */
 export function describeKind(kind: Kind): string {
+  if (kind === "release") return `isthmus ${LAST_RELEASE.version}`;
   if (kind !== "isthmus") return `nats-server ${findNatsServer(kind)?.version ?? kind}`;
   return STAND_IN === undefined ? "isthmus" : `stand-in ${versionOf(STAND_IN)}`;
 }
 
 export function commandFor(kind: Kind): string[] {
+  if (kind === "release") return [LAST_RELEASE.path];
   if (kind === "isthmus") {
     return STAND_IN === undefined ? [...ISTHMUS_COMMAND] : [STAND_IN];
   }

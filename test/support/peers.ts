@@ -4,7 +4,7 @@
 import { gatewaysLinked } from "./gatewayz.ts";
 import type { Shape } from "./link-direction.ts";
 import { LinkTap } from "./link-tap.ts";
-import { type JsonObject, type Kind, Member, type MemberPorts } from "./member.ts";
+import { isIsthmus, type JsonObject, type Kind, Member, type MemberPorts } from "./member.ts";
 import { freePort } from "./ports.ts";
 import { accountsOf, ServerWorld } from "./world.ts";
 
@@ -14,6 +14,8 @@ export interface ClusterSpec {
   readonly kind: Kind | readonly Kind[];
   /** Number of servers of one kind, connected by routes. */
   readonly servers?: 1 | 3;
+  /** Only the first server is in `cluster.routes`, so that one accepts and the others dial. */
+  readonly hasSeed?: boolean;
   /** The clusters in its configuration; all others if absent. It must learn the rest by gossip. */
   readonly knows?: readonly string[];
   /** Names of its accounts. A client of account X logs in as "X-user". If absent, all clients are in $G. */
@@ -131,7 +133,7 @@ function configOf(
   const cluster = {
     name: spec.name,
     listen: `127.0.0.1:${routes[index]}`,
-    routes: routes.map((port) => `nats-route://127.0.0.1:${port}`),
+    routes: routes.slice(0, spec.hasSeed ? 1 : undefined).map((port) => `nats-route://127.0.0.1:${port}`),
     ...spec.cluster,
   };
   return {
@@ -145,7 +147,7 @@ function configOf(
       ...(advertised === undefined ? {} : { advertise: `127.0.0.1:${advertised}` }),
       gateways: remotes,
       // Tests read lines on the way. A stream between two servers has frames.
-      ...(advertised !== undefined && kindsOf(spec)[index] === "isthmus" ? PLAIN : {}),
+      ...(advertised !== undefined && isIsthmus(kindsOf(spec)[index]!) ? PLAIN : {}),
       ...spec.gateway,
     },
     ...(spec.accounts === undefined ? {} : { accounts: accountsOf(spec.accounts) }),

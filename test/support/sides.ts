@@ -62,7 +62,7 @@ export function describeUnless(why: string | undefined, title: string, cases: ()
   describe.skip(`${title} (${why})`, cases);
 }
 
-function peer(kind: Kind, servers: 1 | 3): PeerSpec {
+export function peer(kind: Kind, servers: 1 | 3): PeerSpec {
   const name = kind === "isthmus" ? `another ${describeKind(kind)}` : describeKind(kind);
   return { title: servers === 1 ? name : `${name} × ${servers}`, kind, servers, optimistic: kind === "2.8" };
 }

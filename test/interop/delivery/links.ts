@@ -14,9 +14,10 @@ import {
 } from "../../support/leaf-paths.ts";
 import { LEAF_PAIRS, type LeafPair, newest, startPair, titleOfPair } from "../../support/leaf-sides.ts";
 import { leafs } from "../../support/leafz.ts";
+import type { LinkTap } from "../../support/link-tap.ts";
 import { describeKind, HAS_STAND_IN, type Kind } from "../../support/member.ts";
 import { SuperCluster } from "../../support/peers.ts";
-import { PEERS, type PeerSpec } from "../../support/sides.ts";
+import { PEERS, type PeerSpec, peer } from "../../support/sides.ts";
 import { until } from "../../support/wait.ts";
 import type { ServerWorld } from "../../support/world.ts";
 
@@ -32,6 +33,8 @@ export interface TestedLink {
   readonly account?: string;
   /** Absent if no tap can read the link. */
   readonly wire?: TappedWire;
+  /** Only for a link that continues after a cut: the taps before all its connections. */
+  taps?(world: ServerWorld): LinkTap[];
   start(): Promise<ServerWorld>;
 }
 
@@ -59,7 +62,24 @@ export const LINKS: readonly TestedLink[] = [
   mesh(["isthmus", "isthmus", "2.9"]),
   ...HUB_PATHS.map(path),
   // A nats-server in place of Isthmus has neither.
-  ...(HAS_STAND_IN ? [] : [...SIDECAR_PATHS.map(path), gatewayStream(), leafStream()]),
+  ...(HAS_STAND_IN ? [] : [...SIDECAR_PATHS.map(path), gatewayStream("isthmus"), leafStream(TWO_ISTHMUS)]),
+];
+
+const TWO_VERSIONS: readonly LeafPair[] = [
+  { hub: "isthmus", spoke: "release" },
+  { hub: "release", spoke: "isthmus" },
+];
+
+/** Each version dials and accepts on each kind of link. A gateway has a connection in each direction. */
+export const LAST_RELEASE_LINKS: readonly TestedLink[] = [
+  gateway(peer("release", 1)),
+  gatewayStream("release"),
+  ...TWO_VERSIONS.flatMap((pair) => [leafNode(pair), leafStream(pair), dialedRoute(pair.spoke, pair.hub)]),
+  path({
+    title: `sidecars: ${describeKind("isthmus")} and ${describeKind("release")}`,
+    left: { outer: { kind: "2.15" }, inner: { kind: "isthmus" }, sidecar: true },
+    right: { outer: { kind: "2.15" }, inner: { kind: "release" }, sidecar: true },
+  }),
 ];
 
 function gateway({ title, kind, servers }: PeerSpec): TestedLink {
@@ -104,15 +124,23 @@ function webSocket(pair: LeafPair): TestedLink {
   };
 }
 
-function route(peer: Kind): TestedLink {
-  const kinds = ["isthmus", peer === "isthmus" ? "2.15" : "isthmus", peer] as const;
+function route(other: Kind): TestedLink {
+  const kinds = ["isthmus", other === "isthmus" ? "2.15" : "isthmus", other] as const;
+  return cluster(`Isthmus and ${describeKind(other)} in a cluster of three`, kinds);
+}
+
+function dialedRoute(from: Kind, to: Kind): TestedLink {
+  return cluster(`${describeKind(from)} dials ${describeKind(to)}`, [to, from], true);
+}
+
+function cluster(title: string, kinds: readonly Kind[], hasSeed = false): TestedLink {
   return {
-    title: `route: Isthmus and ${describeKind(peer)} in a cluster of three`,
+    title: `route: ${title}`,
     kinds,
     places: kinds.map((_, i) => `${ROUTED}${i + 1}`),
     shape: "cluster",
     account: "ACC",
-    start: () => SuperCluster.up({ name: ROUTED, kind: kinds, accounts: ["ACC"] }),
+    start: () => SuperCluster.up({ name: ROUTED, kind: kinds, accounts: ["ACC"], hasSeed }),
   };
 }
 
@@ -143,34 +171,40 @@ function path(spec: Path): TestedLink {
   };
 }
 
-function gatewayStream(): TestedLink {
+function gatewayStream(other: Kind): TestedLink {
   const places = ["EAST", "WEST"];
+  const kinds = ["isthmus", other] as const;
   return {
-    title: "stream: a gateway",
-    kinds: ["isthmus"],
+    title: `stream: a gateway to ${describeKind(other)}`,
+    kinds,
     places,
     shape: "line",
+    taps: (world) => places.map((name) => world.tap(name)),
     async start() {
       const world = await SuperCluster.up(
-        ...places.map((name) => ({ name, kind: "isthmus" as const, gateway: STREAM })),
+        ...places.map((name, i) => ({ name, kind: kinds[i]!, tapped: true, gateway: STREAM })),
       );
-      await until("the gateway compresses, as only a stream does", async () =>
-        /"saved_bytes":[1-9]/.test(JSON.stringify(await gatewayz(world.member("EAST")))),
-      );
+      for (const member of world.members()) {
+        await until("the gateway compresses, as only a stream does", async () =>
+          /"saved_bytes":[1-9]/.test(JSON.stringify(await gatewayz(member))),
+        );
+      }
       return world;
     },
   };
 }
 
-function leafStream(): TestedLink {
+function leafStream(pair: LeafPair): TestedLink {
   return {
-    ...hubAndSpoke("stream", TWO_ISTHMUS),
+    ...hubAndSpoke("stream", pair),
+    taps: (world) => [world.tap("HUB")],
     async start() {
-      const world = await startPair(TWO_ISTHMUS, {
-        hub: { leafnodes: STREAM },
+      const world = await startPair(pair, {
+        hub: { leafnodes: STREAM, tapped: true },
         spoke: { leafnodes: STREAM },
       });
-      expect(await leafs(world.member("SPOKE"))).toMatchObject([{ compression: "zstd_3" }]);
+      for (const member of world.members())
+        expect(await leafs(member)).toMatchObject([{ compression: "zstd_3" }]);
       return world;
     },
   };
