@@ -20,6 +20,8 @@ import {
   CURSOR_AT,
   CURSORS,
   FOUND,
+  GROUP_KEY,
+  GROUP_NEXT,
   HEAD,
   IS_FIRST,
   KEY_COUNT,
@@ -278,6 +280,17 @@ export class Cursor {
     const node = words[this.address + CURSOR_AT]!;
     if (node !== 0) words[this.address + CURSOR_AT] = words[node + NODE_NEXT]!;
     return node;
+  }
+
+  /** Returns the next node with a class of `classMask`; 0 if the next `countMax` nodes have none. */
+  nextOf(classMask: number, countMax: number): number {
+    const { words, code } = this.#memory;
+    for (let i = 0; i < countMax && !this.isDone; i++) {
+      const node = this.next();
+      for (let group = code.firstGroup(node); group !== 0; group = words[group + GROUP_NEXT]!)
+        if ((classMask & (1 << (words[group + GROUP_KEY]! & CLASS_MASK))) !== 0) return node;
+    }
+    return 0;
   }
 
   /** True if there is no next node. */

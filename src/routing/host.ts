@@ -25,7 +25,9 @@ export interface RoutingHost extends SessionCore {
     flushLarge?(leastBytes: number): void;
   };
   /** The active leaf node connections of an account. */
-  leafsOf(account: number): readonly LeafSession[];
+  leafsOf(account: number): ReadonlySet<LeafSession>;
+  /** Those of them that may get the interest of this holder. */
+  leafsFor(account: number, holder: number): ReadonlySet<LeafSession>;
   /** Any leaf node connection that still has rows. */
   leaf(id: number): LeafSession | undefined;
   readonly region: {

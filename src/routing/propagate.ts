@@ -55,7 +55,7 @@ export class Propagator implements SharedInterest {
 
   /** Whether any peer gets the interest of regions in this account. If none does, it only needs storing. */
   #isRegionsInterestSent(account: number): boolean {
-    return this.host.leafsOf(account).length > 0 || this.host.routes.isActiveBridge;
+    return this.host.leafsOf(account).size > 0 || this.host.routes.isActiveBridge;
   }
 
   #added(row: number, interest: Interest): void {
@@ -114,7 +114,7 @@ export class Propagator implements SharedInterest {
       store.nextGroup(group) === 0 &&
       store.nodeFirstGroup(store.groupNode(group)) === group &&
       this.host.routes.ready.length === 0 &&
-      this.host.leafsOf(account).length === 0
+      this.host.leafsOf(account).size === 0
     );
   }
 
@@ -170,10 +170,10 @@ export class Propagator implements SharedInterest {
     const subscribers = this.#subscribers;
     const isForRegions = hasHolder(RECEIVERS.region.interest, kind);
     const isForRoutes = hasHolder(this.#holdersForRoutes(), kind);
-    if (!isForRegions && !isForRoutes && this.host.leafsOf(this.#account).length === 0) return;
+    if (!isForRegions && !isForRoutes && this.host.leafsOf(this.#account).size === 0) return;
     const queue = store.groupQueue(group);
     subscribers.count(store.groupNode(group), queue, this.#isLoopSubject);
-    if (leaving) subscribers.add(kind, owner, change);
+    if (leaving) subscribers.leaveOut(kind, owner, -change);
     const weight = subscribers.sum(RECEIVERS.region.interest);
     if (isForRegions && beginsOrEnds(weight, change))
       this.#sendToGateways(weight > 0, this.#account, this.#pattern, 0, this.#length, queue);
@@ -208,7 +208,7 @@ export class Propagator implements SharedInterest {
   }
 
   #sendToLeafs(queue: number, holder: number, origin: string, change: number): void {
-    for (const session of this.host.leafsOf(this.#account)) {
+    for (const session of this.host.leafsFor(this.#account, holder)) {
       const holders = this.#holdersForLeaf(session);
       if (!hasHolder(holders, holder) || origin === session.originKey) continue;
       const weight = this.#subscribers.sumForLeaf(holders, session.originKey);

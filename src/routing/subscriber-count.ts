@@ -14,48 +14,79 @@ const LEAFS = [InterestKind.Spoke, InterestKind.Hub, ROUTED_LEAF];
 const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
 
 export class SubscriberCount {
-  /** Both by holder. */
+  /** By holder. */
   readonly #weights = new Float64Array(ROUTED_LEAF + 1);
-  readonly #byOrigin = Array.from(this.#weights, () => new Map<string, number>());
+  /** By holder; null until a peer needs it. Thousands of leaf nodes may want one subject, and most peers only
+   *  need their sum. A map that is cleared this often would take gigabytes until a full collection. */
+  readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
   /** The holders that were counted; usually one. */
   #present: Holders = 0;
+  #node = 0;
   #queue = 0;
   #isLoopSubject = false;
+  /** The owner whose row is left out; 0: none. */
+  #leaving = 0;
 
   constructor(private readonly host: RoutingHost) {}
 
-  /** Replaces the count with that of a node of the store. `queue` is 0 for plain subscriptions. */
+  /** Replaces the count with that of a node of the store. `queue` is 0 for plain subscriptions. The sums are
+   *  valid until the store changes. */
   count(node: number, queue: number, isLoopSubject: boolean): void {
     const { store } = this.host;
+    this.#node = node;
     this.#queue = queue;
     this.#isLoopSubject = isLoopSubject;
+    this.#leaving = 0;
     this.#weights.fill(0);
-    if ((this.#present & WITH_ORIGIN) !== 0) for (const holder of LEAFS) this.#byOrigin[holder]!.clear();
+    for (const holder of LEAFS) this.#byOrigin[holder] = null;
     this.#present = 0;
     for (const kind of STORED) {
       const group = store.groupOf(node, queue, kind);
       if (group === 0) continue;
       this.#present |= 1 << kind;
-      // Each client and each region counts once.
+      // Each client and each region counts once, and so does a leaf node outside of queue groups.
       const isRegion = kind === InterestKind.Gateway;
-      if (kind === InterestKind.Client || (isRegion && !isLoopSubject))
+      const isPlainLeaf = queue === 0 && hasHolder(WITH_ORIGIN, kind);
+      if (kind === InterestKind.Client || isPlainLeaf || (isRegion && !isLoopSubject))
         this.#weights[kind] = store.groupCount(group);
       else {
         for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
-          this.add(kind, store.rowOwner(row), isRegion ? 1 : store.rowWeight(row));
+          this.#add(kind, store.rowOwner(row), isRegion ? 1 : store.rowWeight(row));
       }
     }
   }
 
-  /** Counts one row; a negative weight takes it out again. */
-  add(kind: InterestKind, owner: number, weight: number): void {
+  /** Takes a row out of the count that is still in the store. Call it before any sum. */
+  leaveOut(kind: InterestKind, owner: number, weight: number): void {
+    if (kind === InterestKind.Route || hasHolder(WITH_ORIGIN, kind)) this.#leaving = owner;
+    this.#add(kind, owner, -weight);
+  }
+
+  #add(kind: InterestKind, owner: number, weight: number): void {
     if (kind === InterestKind.Gateway && this.#isReflected(owner)) return;
-    const origin = this.originOf(kind, owner);
-    const holder = holderOf(kind, origin);
+    const holder = kind === InterestKind.Route ? holderOf(kind, this.originOf(kind, owner)) : kind;
     this.#present |= 1 << holder;
     this.#weights[holder]! += weight;
-    const origins = this.#byOrigin[holder]!;
-    if (hasHolder(WITH_ORIGIN, holder)) origins.set(origin, (origins.get(origin) ?? 0) + weight);
+  }
+
+  /** Returns the weights by cluster of one of LEAFS that is present. */
+  #originsOf(holder: number): ReadonlyMap<string, number> {
+    this.#byOrigin[holder] ??= this.#countOrigins(holder);
+    return this.#byOrigin[holder];
+  }
+
+  #countOrigins(holder: number): Map<string, number> {
+    const { store } = this.host;
+    const kind = holder === ROUTED_LEAF ? InterestKind.Route : (holder as InterestKind);
+    const group = store.groupOf(this.#node, this.#queue, kind);
+    const origins = new Map<string, number>();
+    for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
+      const owner = store.rowOwner(row);
+      const origin = this.originOf(kind, owner);
+      if (owner !== this.#leaving && holderOf(kind, origin) === holder)
+        origins.set(origin, (origins.get(origin) ?? 0) + store.rowWeight(row));
+    }
+    return origins;
   }
 
   /** Returns the cluster of the leaf nodes that own a row; "" for other owners. */
@@ -74,9 +105,9 @@ export class SubscriberCount {
   /** A leaf node does not get the interest of its own cluster back. */
   sumForLeaf(holders: Holders, origin: string): number {
     let sum = this.sum(holders);
-    if ((this.#present & WITH_ORIGIN) === 0) return sum;
+    if ((holders & this.#present & WITH_ORIGIN) === 0) return sum;
     for (const holder of LEAFS)
-      if (hasHolder(holders, holder)) sum -= this.#byOrigin[holder]!.get(origin) ?? 0;
+      if (hasHolder(holders & this.#present, holder)) sum -= this.#originsOf(holder).get(origin) ?? 0;
     return sum;
   }
 
@@ -86,9 +117,9 @@ export class SubscriberCount {
     let sum = cluster === null ? this.sum(holders & ~(WITH_ORIGIN | COLUMNS.region)) : 0;
     if (route.originOfRegions(this.#queue) === cluster) sum += this.sum(holders & COLUMNS.region);
     for (const holder of LEAFS) {
-      const origins = this.#byOrigin[holder]!;
-      if (origins.size === 0 || !hasHolder(holders, holder)) continue;
-      for (const [origin, weight] of origins) if (route.originFor(origin) === cluster) sum += weight;
+      if (!hasHolder(holders & this.#present, holder)) continue;
+      for (const [origin, weight] of this.#originsOf(holder))
+        if (route.originFor(origin) === cluster) sum += weight;
     }
     return sum;
   }
@@ -97,8 +128,8 @@ export class SubscriberCount {
   clustersFor(holders: Holders, route: RouteSession): ReadonlySet<string | null> {
     const clusters = new Set<string | null>();
     for (const holder of LEAFS) {
-      if (!hasHolder(holders, holder)) continue;
-      for (const origin of this.#byOrigin[holder]!.keys()) clusters.add(route.originFor(origin));
+      if (!hasHolder(holders & this.#present, holder)) continue;
+      for (const origin of this.#originsOf(holder).keys()) clusters.add(route.originFor(origin));
     }
     return clusters.add(null).add(route.originOfRegions(this.#queue));
   }

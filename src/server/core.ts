@@ -108,6 +108,7 @@ export class Core implements SessionCore, RoutingHost {
   /** Empty defaults, used when gateways and leaf nodes are not configured. */
   readonly #noInbounds: ReadonlySet<GatewayInbound> = new Set();
   readonly #none: readonly never[] = [];
+  readonly #noLeafs: ReadonlySet<never> = new Set();
   #lastId = 0;
 
   constructor(
@@ -315,8 +316,12 @@ export class Core implements SessionCore, RoutingHost {
     return this.gateways?.outbounds ?? this.#none;
   }
 
-  leafsOf(account: number): readonly LeafSession[] {
-    return this.leafs?.leafsOf(account) ?? this.#none;
+  leafsOf(account: number): ReadonlySet<LeafSession> {
+    return this.leafs?.leafsOf(account) ?? this.#noLeafs;
+  }
+
+  leafsFor(account: number, holder: number): ReadonlySet<LeafSession> {
+    return this.leafs?.leafsFor(account, holder) ?? this.#noLeafs;
   }
 
   leaf(id: number): LeafSession | undefined {

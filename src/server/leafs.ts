@@ -16,6 +16,7 @@ import { RefusedSizes } from "../sessions/leaf/payload-bound.ts";
 import { type LeafDialRequest, LeafRemotes } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import { LeafSolicited } from "../sessions/leaf/solicited.ts";
+import { AccountLeafs } from "./account-leafs.ts";
 import type { ConnectingPeer } from "./configured-users.ts";
 import type { Core, OpenSocket } from "./core.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
@@ -37,9 +38,8 @@ export class Leafs implements LeafHost {
   readonly duplicates: DuplicateLinks;
   /** Connections by id, until their last interest row is removed. */
   readonly #byId = new Map<number, LeafSession>();
-  /** Connections whose handshake is done, by account. */
-  readonly #ready = new Map<number, readonly LeafSession[]>();
-  readonly #none: readonly LeafSession[] = [];
+  readonly #ready = new Map<number, AccountLeafs>();
+  readonly #none: ReadonlySet<LeafSession> = new Set();
   readonly #refusedSizes = new RefusedSizes();
   /** This server's loop detection subject in each account. Source: leafnode.md §6. */
   readonly #loopSubjects = new Map<number, Uint8Array>();
@@ -60,7 +60,7 @@ export class Leafs implements LeafHost {
   get offersStream(): boolean {
     if (isPlain(this.streamOptions)) return false;
     let count = 0;
-    for (const { length } of this.#ready.values()) count += length;
+    for (const { all } of this.#ready.values()) count += all.size;
     return count <= STREAM_LEAFS_MAX;
   }
 
@@ -144,12 +144,22 @@ export class Leafs implements LeafHost {
 
   // ---- called by forward ----
 
-  leafsOf(account: number): readonly LeafSession[] {
-    return this.#ready.get(account) ?? this.#none;
+  leafsOf(account: number): ReadonlySet<LeafSession> {
+    return this.#ready.get(account)?.all ?? this.#none;
+  }
+
+  leafsFor(account: number, holder: number): ReadonlySet<LeafSession> {
+    return this.#ready.get(account)?.interestedIn(holder) ?? this.#none;
+  }
+
+  /** The number of an account's leaf nodes, without those that are away. */
+  linkedCount(account: number): number {
+    const leafs = this.#ready.get(account);
+    return leafs === undefined ? 0 : leafs.all.size - leafs.away.size;
   }
 
   accountsInUse(): number[] {
-    return [...this.#ready].filter(([, links]) => links.length > 0).map(([account]) => account);
+    return [...this.#ready].filter(([, { all }]) => all.size > 0).map(([account]) => account);
   }
 
   leaf(id: number): LeafSession | undefined {
@@ -180,14 +190,16 @@ export class Leafs implements LeafHost {
   }
 
   replaceDuplicate(session: LeafAccepted): void {
-    closeOlderLeafs(session, this.leafsOf(session.account), this.core.world.log);
+    const namesakes = this.#ready.get(session.account)?.named(session.remoteName) ?? [];
+    closeOlderLeafs(session, namesakes, this.core.world.log);
   }
 
   leafReady(session: LeafSession, now: Millis): void {
     const { account } = session;
     if (this.#closesLoop(session)) return session.closeForLoop();
     this.#refusedSizes.apply(peerOf(session), session.payload, now);
-    this.#ready.set(account, [...this.leafsOf(account), session]);
+    if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
+    this.#ready.get(account)!.add(session);
     this.remotes.ready(session, now);
     const role = session.isHub ? "hub" : "spoke";
     this.core.world.log.info(
@@ -220,15 +232,19 @@ export class Leafs implements LeafHost {
     if (cluster === "") return false;
     if (this.core.gateways?.regions.reaches(gatewayOf(cluster), account) === true) return true;
     if (!solicited) return false;
-    return this.leafsOf(account).some((link) => !link.solicited && link.isHub && link.cluster === cluster);
+    return [...this.leafsOf(account)].some(
+      (link) => !link.solicited && link.isHub && link.cluster === cluster,
+    );
   }
 
   leafPaused(session: LeafSession, why: string, now: Millis): void {
+    this.#ready.get(session.account)?.away.add(session);
     this.duplicates.left(session);
     this.remotes.paused(session, why, now);
   }
 
   leafResumed(session: LeafSession, now: Millis): void {
+    this.#ready.get(session.account)?.away.delete(session);
     this.duplicates.joined(session);
     this.remotes.resumed(session, now);
   }
@@ -242,9 +258,7 @@ export class Leafs implements LeafHost {
   }
 
   scheduleRemoval(session: LeafSession): void {
-    // A new list, because the old one may be iterated at this moment.
-    const links = this.leafsOf(session.account).filter((link) => link !== session);
-    this.#ready.set(session.account, links);
+    this.#ready.get(session.account)?.remove(session);
     this.core.stale(session.account);
     this.core.cleanup.removeRows(
       () => session.rows.pop(),

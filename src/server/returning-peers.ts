@@ -10,15 +10,14 @@ import type { LeafSession } from "../sessions/leaf/session.ts";
 
 const DUPLICATE = "Duplicate Remote LeafNode Connection";
 
-/** Closes the older connections of a leaf node, among the `others` of its account. As in nats-server, the
- *  name is enough for a plain connection. A stream keeps messages, so only the same login ends it. Source:
- *  leafnode.md §7. */
+/** Closes the older connections of a leaf node, among the `others` with its name and account. As in
+ *  nats-server, the name is enough for a plain connection. A stream keeps messages, so only the same login
+ *  ends it. Source: leafnode.md §7. */
 export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSession[], log: Log): void {
   const { remoteName, cluster, remoteAccount } = session;
   if (remoteAccount === "") return;
   for (const other of others) {
-    const isSame = other.remoteName === remoteName && other.cluster === cluster;
-    if (!isSame || other.remoteAccount !== remoteAccount || other.solicited) continue;
+    if (other.cluster !== cluster || other.remoteAccount !== remoteAccount) continue;
     if (other.stream !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
     if (other.awaySince !== NEVER) {
       // The leaf node has restarted, and does not continue the stream that it lost.

@@ -17,7 +17,7 @@ describe("a leaf node that reconnects", () => {
     const again = server.spoke("one");
     expect([old.received(), old.ended]).toEqual([[DUPLICATE], "Duplicate Remote LeafNode Connection"]);
     expect([again.ended, again.session.ready]).toEqual([null, true]);
-    expect(server.core.leafsOf(server.account("$G"))).toEqual([again.session]);
+    expect([...server.core.leafsOf(server.account("$G"))]).toEqual([again.session]);
     expect([server.core.store.rows(), server.core.leafs!.all.size]).toEqual([0, 1]);
     expect(server.logged("Duplicate Remote LeafNode Connection", '"one"')).not.toEqual([]);
   });
@@ -276,7 +276,7 @@ describe("connections", () => {
 
   test("are looked up without an error if there are none", () => {
     const server = new TestServer();
-    expect(server.core.leafsOf(server.account("$G"))).toEqual([]);
+    expect([...server.core.leafsOf(server.account("$G"))]).toEqual([]);
     expect(server.core.leaf(1)).toBeUndefined();
     expect(interest(server.spoke("one").received())).toEqual([]);
   });

@@ -25,7 +25,7 @@ function meddled(meddle: (world: PlannedWorld) => void): string {
 /** One end of the link of account ONE. */
 function linkOf(world: PlannedWorld, place: string): LeafSession {
   const { core } = world.appliances.get(place)!;
-  return core.leafsOf(core.accounts.idOf("ONE"))[0]!;
+  return [...core.leafsOf(core.accounts.idOf("ONE"))][0]!;
 }
 
 test("a simulation with leaf nodes and without planted faults has no findings", () => {

@@ -51,7 +51,7 @@ export function accountDetail(core: Core, account: string): AccountDetail {
     expired: false,
     complete: true,
     jetstream_enabled: false,
-    leafnode_connections: core.leafsOf(id).length,
+    leafnode_connections: core.leafsOf(id).size,
     client_connections: clients,
     subscriptions,
     name_tag: nameTag(core, account),

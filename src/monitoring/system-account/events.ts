@@ -13,7 +13,6 @@ import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { identityFields, nameTag } from "../documents/account-jwt.ts";
 import { accstatz } from "../documents/accstatz.ts";
-import { isLinked } from "../documents/connection.ts";
 import { type Document, omitEmpty } from "../documents/document.ts";
 import { nanosOf, timeText } from "../documents/format.ts";
 import type { Sliced } from "../slices.ts";
@@ -95,7 +94,7 @@ export class ConnectionEvents {
   #connections(account: string) {
     const core = this.#core;
     const conns = core.connections.clientCount(account);
-    const leafnodes = core.leafsOf(core.accounts.idOf(account)).filter(isLinked).length;
+    const leafnodes = core.leafs?.linkedCount(core.accounts.idOf(account)) ?? 0;
     return { conns, leafnodes, total_conns: conns + leafnodes };
   }
 

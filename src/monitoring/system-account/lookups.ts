@@ -69,7 +69,7 @@ export function* countSubscribers(core: Core, payload: Uint8Array): Sliced<numbe
   const bytes = bytesOf(subject);
   if (!core.hasAccount(account) || !isValidSubject(bytes, 0, bytes.length)) return null;
   const hasClients = core.clients.all.values().some((client) => client.account === account);
-  if (!hasClients && core.leafsOf(account).length === 0) return null;
+  if (!hasClients && core.leafsOf(account).size === 0) return null;
   const group = typeof queue === "string" ? Buffer.from(queue, "base64").toString("utf8") : null;
   const fits = isLiteral(bytes, 0, bytes.length)
     ? (pattern: Uint8Array) => matches(pattern, 0, pattern.length, bytes, 0, bytes.length)

@@ -127,7 +127,7 @@ export class FastPath {
   /** The cache ignores origins, so it could send a leaf node the messages of its own cluster. */
   #mayHaveLeafOf(account: number, originKey: string): boolean {
     const leafs = this.host.leafsOf(account);
-    return leafs.length > LEAFS_MAX || leafs.some((leaf) => leaf.originKey === originKey);
+    return leafs.size > LEAFS_MAX || leafs.values().some((leaf) => leaf.originKey === originKey);
   }
 
   /** @hot The same for a leaf node. */

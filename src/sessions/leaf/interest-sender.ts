@@ -4,10 +4,12 @@
 // Normally each subject goes out with its own queue groups. During a hand-over it goes out with the
 // hand-over's queue group, in addition or instead, see src/server/hand-over.ts.
 
+import type { Cursor } from "../../interest/store.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
 import { InterestSender } from "../common/interest-sender.ts";
+import { interestForLeaf } from "../common/receivers.ts";
 import type { LeafHost } from "./host.ts";
 import type { LeafSession } from "./session.ts";
 
@@ -16,6 +18,9 @@ const MAPPED_REPLIES = ["_GR_.>", "$GR.*.>"].map(bytesOf);
 
 /** Whose interest a leaf node gets depends on the leaf node: `weightFor` decides. */
 const ALL_HOLDERS = -1;
+
+/** Skipping this many subjects takes about as long as listing one. */
+const SKIPPED_MAX = 32;
 
 type LineChange = "add" | "remove" | "skip";
 
@@ -92,6 +97,15 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     this.close();
     this.enqueue({ account: this.session.account, own, shared, group });
     this.pump();
+  }
+
+  /** Skips subjects whose holders are all hidden from the peer: for an isolated leaf node, nearly all. */
+  protected override listNext(list: LeafList, cursor: Cursor): boolean {
+    if (list.shared === "remove") return super.listNext(list, cursor);
+    const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
+    const node = cursor.nextOf(holders, SKIPPED_MAX);
+    if (node !== 0) this.listSubject(list, node);
+    return true;
   }
 
   protected listSubject({ own, shared, group }: LeafList, node: number): void {

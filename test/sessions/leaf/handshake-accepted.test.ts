@@ -149,7 +149,7 @@ describe("CONNECT", () => {
     leaf.send(connectOf("two", { cluster: "other", is_hub: true }), "PING");
     expect(leaf.received()).toEqual(["PONG"]);
     const { remoteName, cluster, isHub } = leaf.session;
-    expect([remoteName, cluster, isHub, server.core.leafsOf(server.account("$G")).length]).toEqual([
+    expect([remoteName, cluster, isHub, server.core.leafsOf(server.account("$G")).size]).toEqual([
       "one",
       "one",
       true,
@@ -318,7 +318,7 @@ for (const [what, options, lines, answer, reason] of REFUSALS) {
       answer === null ? [] : [`-ERR '${answer}'`],
     );
     expect(leaf.ended).toBe(reason as never);
-    expect([server.core.leafs!.all.size, server.core.leafsOf(server.account("$G")).length]).toEqual([0, 0]);
+    expect([server.core.leafs!.all.size, server.core.leafsOf(server.account("$G")).size]).toEqual([0, 0]);
     expect(server.logged(leaf.session.name).length).toBeGreaterThan(0);
   });
 }

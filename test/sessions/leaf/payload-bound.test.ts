@@ -35,7 +35,7 @@ test("message sizes that a leaf node refused are not sent on its next connection
   third.session.close("Client Closed");
   server.wait(REFUSED_SIZE_MILLIS);
   expect(joins().ended).toBeNull();
-  expect(server.core.leafs?.leafsOf(server.core.accounts.idOf("$G"))[0]?.payload.max).toBe(
+  expect([...server.core.leafsOf(server.core.accounts.idOf("$G"))][0]?.payload.max).toBe(
     Number.MAX_SAFE_INTEGER,
   );
 });

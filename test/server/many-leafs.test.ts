@@ -1,0 +1,62 @@
+// Thousands of isolated leaf nodes in one account: what one of them does costs no work for each other one.
+
+import { expect, spyOn, test } from "bun:test";
+import { SessionStream } from "../../src/sessions/common/stream.ts";
+import { interest } from "../support/leaf-peer.ts";
+import { connectOf, TestServer } from "../support/test-server.ts";
+
+/** A server with isolated leaf nodes. Each wants a subject of its own, and one that all of them want. */
+function serverWith(count: number) {
+  const server = new TestServer({ leaf: { listen: { isolate: true } } });
+  server.inbound("B");
+  const others = Array.from({ length: count }, (_, i) => server.spoke(`s${i}`));
+  for (const [i, other] of others.entries()) other.send(`LS+ own.${i}`, "LS+ shared");
+  server.client().send("SUB news 1");
+  server.wait(1_000);
+  return { server, others };
+}
+
+function comesAndGoes(server: TestServer): void {
+  const leaf = server.rawLeaf();
+  leaf.send(connectOf("new"));
+  expect(interest(leaf.received())).toEqual(["LS+ news"]);
+  leaf.send("LS+ own.new", "LS+ shared");
+  leaf.disconnect();
+}
+
+test("a leaf node that comes, subscribes and goes reads nothing of another one", () => {
+  const { server, others } = serverWith(3);
+  const { session } = others[0]!;
+  const read = new Set<string>();
+  for (const key of ["remoteName", "ready", "isolated", "originKey"] as const) {
+    const value = session[key];
+    Object.defineProperty(session, key, { get: () => read.add(key) && value });
+  }
+  comesAndGoes(server);
+  expect([...read]).toEqual([]);
+});
+
+test("it copies as many subjects and reads as many rows beside 200 others as beside 2", () => {
+  const workBeside = (count: number): number[] => {
+    const { server } = serverWith(count);
+    const spies = [spyOn(server.core.store, "copySubject"), spyOn(server.core.store, "rowOwner")];
+    comesAndGoes(server);
+    return spies.map(({ mock }) => mock.calls.length);
+  };
+  expect(workBeside(200)).toEqual(workBeside(2));
+});
+
+test("the number of an account's leaf nodes leaves out those that are away or closed", () => {
+  const { server, others } = serverWith(3);
+  const count = () => server.core.leafs!.linkedCount(server.account("$G"));
+  const [back, gone] = others.map(({ session }) => session);
+  for (const session of [back!, gone!]) {
+    session.stream ??= new SessionStream();
+    session.streamPaused("Read Error", server.now);
+  }
+  expect(count()).toBe(1);
+  gone!.close("Not Resumed");
+  expect(count()).toBe(1);
+  back!.streamResumed(server.now);
+  expect(count()).toBe(2);
+});
