@@ -13,6 +13,10 @@ const STORED = Object.values(InterestKind);
 const LEAFS = [InterestKind.Spoke, InterestKind.Hub, ROUTED_LEAF];
 const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
 
+/** Outside of queue groups, a leaf node only learns whether a subject has subscribers. With this many
+ *  clusters, no single change decides that, whichever cluster is its own. Routes need all clusters. */
+const ENOUGH_ORIGINS = 3;
+
 export class SubscriberCount {
   /** By holder. */
   readonly #weights = new Float64Array(ROUTED_LEAF + 1);
@@ -76,11 +80,13 @@ export class SubscriberCount {
   }
 
   #countOrigins(holder: number): Map<string, number> {
-    const { store } = this.host;
+    const { store, routes } = this.host;
     const kind = holder === ROUTED_LEAF ? InterestKind.Route : (holder as InterestKind);
     const group = store.groupOf(this.#node, this.#queue, kind);
     const origins = new Map<string, number>();
+    const isExact = this.#queue !== 0 || routes.ready.length > 0;
     for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
+      if (!isExact && origins.size === ENOUGH_ORIGINS) break;
       const owner = store.rowOwner(row);
       const origin = this.originOf(kind, owner);
       if (owner !== this.#leaving && holderOf(kind, origin) === holder)

@@ -5,9 +5,10 @@ import { SessionStream } from "../../src/sessions/common/stream.ts";
 import { interest } from "../support/leaf-peer.ts";
 import { connectOf, TestServer } from "../support/test-server.ts";
 
-/** A server with isolated leaf nodes. Each wants a subject of its own, and one that all of them want. */
+/** A server with a hub and isolated leaf nodes. Each wants a subject of its own, and one that all want. */
 function serverWith(count: number) {
-  const server = new TestServer({ leaf: { listen: { isolate: true } } });
+  const server = new TestServer({ leaf: { listen: { isolate: true }, remotes: [{}] } });
+  server.hub("hub");
   server.inbound("B");
   const others = Array.from({ length: count }, (_, i) => server.spoke(`s${i}`));
   for (const [i, other] of others.entries()) other.send(`LS+ own.${i}`, "LS+ shared");
@@ -24,9 +25,9 @@ function comesAndGoes(server: TestServer): void {
   leaf.disconnect();
 }
 
-test("a leaf node that comes, subscribes and goes reads nothing of another one", () => {
-  const { server, others } = serverWith(3);
-  const { session } = others[0]!;
+test("a leaf node that comes, subscribes and goes reads nothing of most others", () => {
+  const { server, others } = serverWith(10);
+  const { session } = others[5]!;
   const read = new Set<string>();
   for (const key of ["remoteName", "ready", "isolated", "originKey"] as const) {
     const value = session[key];
@@ -36,14 +37,14 @@ test("a leaf node that comes, subscribes and goes reads nothing of another one",
   expect([...read]).toEqual([]);
 });
 
-test("it copies as many subjects and reads as many rows beside 200 others as beside 2", () => {
+test("it copies as many subjects and reads as many rows beside 200 others as beside 5", () => {
   const workBeside = (count: number): number[] => {
     const { server } = serverWith(count);
     const spies = [spyOn(server.core.store, "copySubject"), spyOn(server.core.store, "rowOwner")];
     comesAndGoes(server);
     return spies.map(({ mock }) => mock.calls.length);
   };
-  expect(workBeside(200)).toEqual(workBeside(2));
+  expect(workBeside(200)).toEqual(workBeside(5));
 });
 
 test("the number of an account's leaf nodes leaves out those that are away or closed", () => {
@@ -54,9 +55,9 @@ test("the number of an account's leaf nodes leaves out those that are away or cl
     session.stream ??= new SessionStream();
     session.streamPaused("Read Error", server.now);
   }
-  expect(count()).toBe(1);
-  gone!.close("Not Resumed");
-  expect(count()).toBe(1);
-  back!.streamResumed(server.now);
   expect(count()).toBe(2);
+  gone!.close("Not Resumed");
+  expect(count()).toBe(2);
+  back!.streamResumed(server.now);
+  expect(count()).toBe(3);
 });
