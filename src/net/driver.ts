@@ -37,6 +37,9 @@ const TICK_MILLIS = 100;
 /** A timer that is later than this is run before any input: the process was stopped, or the machine slept. */
 const LATE_MILLIS = 250;
 
+/** If more connections than this have output in a turn, all of it is slow: each write takes 10 to 30 µs. */
+const QUICK_LINKS_MAX = 1_024;
+
 /** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
  *  write. */
 const LARGE_OUTPUT_BYTES = 256 * 1024;
@@ -267,7 +270,7 @@ export class Driver implements TurnHost {
     for (let i = 0; i < count; i++) {
       const egress = list[i]!;
       egress.dirty = false;
-      this.#links.get(egress)?.flush();
+      this.#links.get(egress)?.flush(count > QUICK_LINKS_MAX);
     }
     if (list.length === count) list.length = 0;
     else list.splice(0, count);

@@ -66,9 +66,10 @@ export class Link extends LinkInput {
   }
 
   /** Writes as much output as the transport takes. Slow output may have to wait for a later turn. */
-  flush(): void {
+  flush(isSlow = false): void {
     const { session, outputBudget } = this;
-    if (session === null || outputBudget === null || !this.#isSlow(session)) return this.#flushNow();
+    if (session === null || outputBudget === null || !(isSlow || this.#isSlow(session)))
+      return this.#flushNow();
     // A flush also ends connections, and finds slow consumers.
     outputBudget.run(this.#flushNow, session.abort || session.egress.refuses);
   }

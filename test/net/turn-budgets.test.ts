@@ -64,6 +64,14 @@ test("compressed WebSockets share the output time of a turn, and get every byte"
     expect(inflated(written) === `MSG big 1 1000000\r\n${PAYLOAD}\r\n`).toBe(true);
 });
 
+test("so does a short message to more than a thousand connections", () => {
+  const hub = new SlowServer();
+  const sockets = Array.from({ length: 1_100 }, () => hub.slowWrites(hub.client("SUB news 1\r\n")));
+  const publisher = hub.client();
+  expect(hub.longestTurn(() => publisher.send("PUB news 2\r\nhi\r\n"))).toBe(4);
+  expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
+});
+
 test("so do streams", () => {
   const hub = new SlowServer();
   const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.stream("LS+ big\r\n"))];
