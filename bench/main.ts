@@ -28,7 +28,8 @@ options
   --self            compares nats-server with itself: the difference from 1 is the error of the method
   --minutes N       duration of soak, and of "subjects --only flood" (default 5)
   --from FILE       uses a saved report (bench/out/report.json) instead of a run
-  --write-docs      writes docs/develop/benchmarks.md and its plots; with SUITE benchmarks-SUITE.md
+  --write-docs      writes docs/develop/benchmarks.md and its plots; with SUITE benchmarks-SUITE.md;
+                    with capacity the table in docs/operate/capacity.md
   --write-baseline  writes bench/baseline.json, which bun run bench:compare uses
   --help            prints this text
 

@@ -1,5 +1,6 @@
 // All suites by name, in the order in which they run.
 
+import { run as capacity, text as capacityText } from "./capacity/capacity.ts";
 import { run as cores, text as coresText } from "./cores/cores.ts";
 import { run as interest, text as interestText } from "./interest/interest.ts";
 import { run as latency, text as latencyText } from "./latency/latency.ts";
@@ -71,6 +72,12 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     "what each process adds, compared with nats-server on as many threads (only if named)",
     cores,
     coresText,
+    false,
+  ),
+  capacity: suite(
+    "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions (only if named)",
+    capacity,
+    capacityText,
     false,
   ),
   link: suite(

@@ -52,3 +52,18 @@ export async function settledBytes(pid: number, millis: number): Promise<number>
   }
   return least;
 }
+
+/** A server is done when it uses less than this share of a core for this long. */
+const QUIET_SHARE = 0.3;
+const QUIET_MILLIS = 100;
+const QUIET_TRIES = 100;
+
+/** Waits for the work that a server does after its last answer. */
+export async function quiet(pid: number): Promise<void> {
+  for (let tries = 0; tries < QUIET_TRIES; tries++) {
+    const before = cpuMicros(pid);
+    await Bun.sleep(QUIET_MILLIS);
+    if (cpuMicros(pid) - before < QUIET_MILLIS * QUIET_SHARE * 1_000) return;
+  }
+  throw new Error("the server stays busy");
+}

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { freePort } from "../../test/support/ports.ts";
 import { machineNotes, machineText } from "../lib/machine.ts";
 import { now } from "../lib/probe.ts";
-import { memoryOf, resetPeak } from "../lib/proc.ts";
+import { memoryOf, quiet, resetPeak } from "../lib/proc.ts";
 import { cpuMicros } from "../lib/process.ts";
 import { type Bound, figureText } from "../lib/ratios.ts";
 import { isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
@@ -19,10 +19,6 @@ import { WORK } from "./work.ts";
 
 /** Goal for the longest wait of another client, beside that at the idle server. */
 const WAIT_MILLIS_MAX = 50;
-/** A server is done when it uses less than this share of a core for this long. */
-const QUIET_SHARE = 0.3;
-const QUIET_MILLIS = 100;
-const QUIET_TRIES = 100;
 
 const WATCHER = { user: "other", pass: "bench" };
 
@@ -123,16 +119,6 @@ async function measure(
     waitMillis: await loaded.watcher.ask(span),
     idleWaitMillis: await idle.watcher.ask(span),
   };
-}
-
-/** Waits for the work that a server does after its last answer. */
-async function quiet(pid: number): Promise<void> {
-  for (let tries = 0; tries < QUIET_TRIES; tries++) {
-    const before = cpuMicros(pid);
-    await Bun.sleep(QUIET_MILLIS);
-    if (cpuMicros(pid) - before < QUIET_MILLIS * QUIET_SHARE * 1_000) return;
-  }
-  throw new Error("the server stays busy");
 }
 
 function boundsOf({ name, seconds, secondsMax, waitMillis, idleWaitMillis }: WorkResult): Bound[] {

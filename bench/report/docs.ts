@@ -1,9 +1,11 @@
 // Generates docs/develop/benchmarks.md from a report: machine, versions, method, tables, targets, plots. A
 // run of single suites has a page of its own. Don't edit these files by hand.
 
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { type CapacityReport, cells } from "../capacity/capacity.ts";
 import { figureText } from "../lib/ratios.ts";
-import type { Report, WholeReport } from "../lib/report.ts";
+import { failuresOf, type Report, type WholeReport } from "../lib/report.ts";
 import { SUITES } from "../suites.ts";
 import { chartsOf } from "./charts.ts";
 import { cellText } from "./escape.ts";
@@ -16,8 +18,25 @@ const FIGURES = "benchmarks";
 
 /** `suites` are the names of the run, none for the whole one. Returns the paths of the written files. */
 export function writeDocs(report: WholeReport, suites: readonly string[]): string[] {
+  if (suites.join() === "capacity") return [writeCapacity(report)];
   const name = ["benchmarks", ...suites].join("-");
   return [written(DOCS, `${name}.md`, docsText(report, suites)), ...svgFiles(report, join(DOCS, FIGURES))];
+}
+
+/** Operators read this table, so it is a part of their page: the lines between two comments. */
+function writeCapacity(report: WholeReport): string {
+  const [dir, name] = [join(DOCS, "../operate"), "capacity.md"];
+  const suite = report.suites[0] as CapacityReport;
+  const [head, ...rows] = cells(suite);
+  const lines = [
+    ...machineLines({ ...report, machine: suite.machine }),
+    "",
+    ...markdown(head!, rows),
+    ...failuresOf([suite]).flatMap((failure) => ["", `Failed: ${cellText(failure)}`]),
+  ];
+  const between = /(?<=--write-docs`\. -->\n).*?(?=<!-- End)/s;
+  const page = readFileSync(join(dir, name), "utf8").replace(between, () => `\n${lines.join("\n")}\n\n`);
+  return written(dir, name, page);
 }
 
 export function docsText(report: WholeReport, suites: readonly string[] = []): string {

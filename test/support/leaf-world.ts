@@ -19,6 +19,8 @@ export interface LeafClusterSpec {
   /** Clusters that it has gateways to; these must list it too. None if absent. `east` stands for all
    *  `east/…` too. */
   readonly gateways?: readonly string[];
+  /** Added to the gateway block. */
+  readonly gateway?: JsonObject;
   /** A server is a member of this cluster by routes, and connects it to its gateways. */
   readonly bridgeOf?: string;
   /** Names of its accounts. A client of account X logs in as "X-user". If absent, all clients are in $G. */
@@ -243,6 +245,7 @@ export class LeafWorld extends ServerWorld {
       listen: `127.0.0.1:${ports.gateway}`,
       ...(spec.cabled === true ? { advertise: `127.0.0.1:${ports.dialedGateway}` } : {}),
       gateways: (spec.gateways ?? []).map((other) => this.gatewayEntry(other)),
+      ...spec.gateway,
     };
     const websocket = { listen: `127.0.0.1:${ports.websocket}`, ...spec.websocket };
     return {
