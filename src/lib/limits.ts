@@ -181,7 +181,7 @@ export const WAITING_LOGINS_MAX = 4_096;
 /** Timeout in milliseconds for fetching an account. */
 export const FETCH_MILLIS_MAX = 5_000;
 
-/** Maximum pause in milliseconds while a hub sends its interest at the start of a connection. */
+/** Maximum pause in milliseconds while a hub makes and sends its list of interest after CONNECT. */
 export const HUB_LIST_MILLIS = 10_000;
 
 /** Maximum bytes of one hub's interest that a standby keeps. Further interest is refused. */
@@ -193,8 +193,8 @@ export const MARKS_MAX = 32;
 /** Maximum number of other servers of our region that are remembered. */
 export const PARTNERS_MAX = 16;
 
-/** Timeout in milliseconds for a hub's answer to CONNECT. Source: leafnode.md §2. */
-export const CONNECT_INFO_MILLIS = 2_000;
+/** Timeout in milliseconds for a hub's answer to the CONNECT of a fence. A take-over waits for it. */
+export const FENCE_LOGIN_MILLIS = 2_000;
 
 /** Maximum number of pending responses to imported requests of one account, about 400 bytes each. Beyond it
  *  the oldest request of the same account is dropped. nats-server has no limit. */

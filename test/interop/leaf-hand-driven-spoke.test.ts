@@ -128,7 +128,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
 
     describe("the spoke disconnects, and dials the hub again", () => {
       const firstOf = async (name: string): Promise<[RawLink, RawLink]> => {
-        await until("it is dialed twice", () => hub(name).links.length >= 2, 12_000);
+        await until("it is dialed twice", () => hub(name).links.length >= 2, 18_000);
         const [first, second] = hub(name).links;
         expect(first!.closed).toBe(true);
         return [first!, second!];
@@ -159,7 +159,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
         expect(second.at.opened - first.at.opened).toBeGreaterThan(700);
       });
 
-      test("two seconds after an unanswered CONNECT, and sends the reason", async () => {
+      test("seconds after an unanswered CONNECT, and sends the reason", async () => {
         const [first] = await firstOf("unanswering");
         expect(first.text).toContain("CONNECT ");
         expect(first.text).not.toContain("LS+");

@@ -287,13 +287,13 @@ describe("timeouts", () => {
     expect(server.core.leafs!.remotes.all[0]!.lastError).toBe("no INFO from the hub");
   });
 
-  test("a hub that does not answer CONNECT within two seconds gets -ERR and is disconnected", () => {
+  test("a hub that does not answer CONNECT within ten seconds gets -ERR and is disconnected", () => {
     const server = serverOf();
     const hub = server.rawHub();
     server.wait(500);
     hub.send(leafInfoOf("east"));
     hub.received();
-    server.wait(1_999);
+    server.wait(9_999);
     expect(hub.ended).toBeNull();
     server.wait(1);
     expect(hub.received()).toEqual(["-ERR 'Stale Leaf Node Connection - Closing'"]);
