@@ -4,6 +4,7 @@
 //   near ── EAST ── east/1, east/2 ══ WEST, … ── far      take over
 
 import { join } from "node:path";
+import { SMALLEST } from "../../examples/pair/layout.ts";
 import { Pair } from "../../examples/pair/pair.ts";
 import { type LeafClusterSpec, LeafWorld } from "../../test/support/leaf-world.ts";
 import type { Kind, Member } from "../../test/support/member.ts";
@@ -38,9 +39,9 @@ const LEAFNODES = { compression: "off", isolate_leafnode_interest: true };
 /** nats-server has no /metrics. prometheus-nats-exporter makes them from these documents. */
 const EXPORTED = ["varz", "connz", "subsz", "routez", "gatewayz?accs=1", "leafz", "accstatz", "healthz"];
 
-/** All regions are single servers of this kind. Adds to `costs` after each step. */
+/** EAST and WEST are single servers of this kind. Adds to `costs` after each step. */
 export async function withGateways(size: Size, kind: Kind, costs: Costs): Promise<void> {
-  const regions = otherRegions(size, kind, "EAST");
+  const regions = otherRegions(size, kind, ["EAST"]);
   const gateways = regions.map(({ name }) => name);
   const accounts = accountsOf(size);
   const own = { name: "EAST", kind, gateways, accounts, leafnodes: LEAFNODES, stopped: true };
@@ -78,7 +79,7 @@ export async function withGateways(size: Size, kind: Kind, costs: Costs): Promis
 
 /** Clients are at the nats-server EAST. Leaf nodes are at the active sidecar, and move to the other one. */
 export async function withSidecars(size: Size, costs: Costs): Promise<void> {
-  const [west, ...others] = otherRegions(size, "isthmus", "east");
+  const [west, ...others] = otherRegions(size, "isthmus", SMALLEST.east);
   const regions = [west!, ...others].map(({ name }) => name);
   const sidecar = { gateways: [...regions, "east"], leafnodes: LEAFNODES, stopped: true };
   const except = { WEST: west!, "east/1": sidecar, "east/2": sidecar };
@@ -174,14 +175,12 @@ class Load {
   }
 }
 
-/** The first one is WEST. They connect only to `east`. For that server it makes no difference, and one
- *  machine cannot run a mesh of fifty. */
-function otherRegions(size: Size, kind: Kind, east: string): LeafClusterSpec[] {
-  const each = { kind, gateways: [east], gateway: { reject_unknown: true }, accounts: accountsOf(size) };
-  return Array.from({ length: size.regions - 1 }, (_, i) => ({
-    name: i === 0 ? "WEST" : `REGION${i}`,
-    ...each,
-  }));
+/** WEST is of this kind. The others are nats-servers, and connect only to `east`: one machine cannot run a
+ *  mesh of fifty. */
+function otherRegions(size: Size, kind: Kind, east: readonly string[]): LeafClusterSpec[] {
+  const each = { gateways: east, gateway: { reject_unknown: true }, accounts: accountsOf(size) };
+  const other = (i: number) => ({ ...each, name: `REGION${i}`, kind: "2.15" as const });
+  return [{ ...each, name: "WEST", kind }, ...Array.from({ length: size.regions - 2 }, (_, i) => other(i))];
 }
 
 function accountsOf({ accounts }: Size): string[] {
