@@ -32,7 +32,7 @@ function writeCapacity(report: WholeReport): string {
     ...machineLines({ ...report, machine: suite.machine }),
     "",
     ...markdown(head!, rows),
-    ...failuresOf([suite]).flatMap((failure) => ["", `Failed: ${cellText(failure)}`]),
+    ...failuresOf([suite]).flatMap((failure) => ["", `Failed: ${cellText(failure.split(/[;\n]/)[0]!)}`]),
   ];
   const between = /(?<=--write-docs`\. -->\n).*?(?=<!-- End)/s;
   const page = readFileSync(join(dir, name), "utf8").replace(between, () => `\n${lines.join("\n")}\n\n`);
