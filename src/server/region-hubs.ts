@@ -24,6 +24,8 @@ interface WatchedHub {
   /** How long we have been awake since then without an answer, and without any input. */
   waitedMillis: Millis;
   quietMillis: Millis;
+  /** That of the session at the last step. It advances when the hub reads. */
+  blockedSince: Millis;
   /** The round of questions that the probe follows; 0 for none. */
   round: number;
   /** The term for which its fence has begun. */
@@ -48,7 +50,7 @@ export class RegionHubs {
   ) {}
 
   add(session: HubSession, now: Millis): void {
-    const probe = { probedAt: now, waitedMillis: 0, quietMillis: 0, round: 0 };
+    const probe = { probedAt: now, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER, round: 0 };
     const fence = { fencedTerm: 0, rivalSince: NEVER, withholdsUntil: 0 };
     this.#hubs.set(session, { session, marks: session.marks!, ...probe, ...fence, standsBy: false });
     this.changed();
@@ -82,6 +84,10 @@ export class RegionHubs {
     for (const hub of this.#all) {
       const { session } = hub;
       if (!session.isProbing) continue;
+      // The PING may wait behind other output, of which the hub has just taken a part.
+      const isRead = session.blockedSince > hub.blockedSince && session.blockedSince !== NEVER;
+      hub.blockedSince = session.blockedSince;
+      if (isRead) hub.waitedMillis = hub.quietMillis = 0;
       hub.waitedMillis += awakeMillis;
       hub.quietMillis = Math.min(hub.quietMillis + awakeMillis, now - session.lastActivity);
       if (!session.ready && hub.waitedMillis >= ABANDON_MILLIS) session.close("Stale Connection", null, true);

@@ -192,6 +192,14 @@ describe("the active server", () => {
     expect([scene.pass(1_400).role, scene.pass(300).role]).toEqual(["active", "listening"]);
   });
 
+  test("stays while a slow cluster reads the interest before its PING, and leaves when that stops", () => {
+    const scene = Scene.active();
+    scene.hub.readableBytes = 0;
+    scene.toRegion.send(...Array.from({ length: 4_000 }, (_, i) => `RS+ $G subject.${i}`));
+    for (let i = 0; i < 50; i++) scene.pass(100).hub.resumeReading(1_000);
+    expect([scene.role, scene.pass(3_000).role]).toEqual(["active", "listening"]);
+  });
+
   test("rule 3: ignores a beat that was on its way for seconds", () => {
     const scene = Scene.active();
     const echo = scene.beat!.time;
