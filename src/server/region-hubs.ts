@@ -4,6 +4,7 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Election } from "../region/election.ts";
 import { type Claim, type HubMarks, isCredible } from "../region/hub-marks.ts";
+import { carries } from "../region/roles.ts";
 import { BEAT_MILLIS, DOUBT_MILLIS, FORGET_MILLIS } from "../region/times.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { FenceTarget, Sidecar } from "./sidecar.ts";
@@ -39,6 +40,8 @@ interface WatchedHub {
 
 export class RegionHubs {
   readonly #hubs = new Map<HubSession, WatchedHub>();
+  /** The same as a list; null after a change. */
+  #list: readonly WatchedHub[] | null = null;
   /** The round of questions that the cluster has not confirmed yet. */
   #round = 1;
   #askedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -53,11 +56,18 @@ export class RegionHubs {
     const probe = { probedAt: now, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER, round: 0 };
     const fence = { fencedTerm: 0, rivalSince: NEVER, withholdsUntil: 0 };
     this.#hubs.set(session, { session, marks: session.marks!, ...probe, ...fence, standsBy: false });
+    this.#list = null;
     this.changed();
   }
 
   remove(session: HubSession): void {
-    if (this.#hubs.delete(session)) this.changed();
+    if (!this.#hubs.delete(session)) return;
+    this.#list = null;
+    this.changed();
+  }
+
+  get count(): number {
+    return this.#hubs.size;
   }
 
   /** The connections on which the cluster answers. */
@@ -176,8 +186,8 @@ export class RegionHubs {
     hub.fencedTerm = term;
     const targets: FenceTarget[] = [...rivals];
     if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {
-      const isOut = this.#hasLeft(replaced.name, now) && hub.marks.removed.has(replaced.name);
-      if (!isOut) targets.push({ mark: { ...replaced.login, hub: "" }, isFenced: false });
+      const target = { gateway: replaced.name, mark: { ...replaced.login, hub: "" }, isFenced: false };
+      if (!this.#isOut(hub, target, now)) targets.push(target);
     }
     this.#fence(hub, rivals, targets, now);
   }
@@ -195,10 +205,17 @@ export class RegionHubs {
     else if (now - hub.marks.askedAt >= DOUBT_MILLIS) hub.marks.ask(now);
   }
 
-  #fence({ session }: WatchedHub, rivals: readonly Claim[], targets: readonly FenceTarget[], now: Millis) {
+  #fence(hub: WatchedHub, rivals: readonly Claim[], targets: readonly FenceTarget[], now: Millis) {
     // A mark that any client can have invented gets one attempt.
     for (const claim of rivals) claim.isFenced = !isCredible(claim);
-    if (targets.length > 0) this.sidecar.fence(session, targets, now);
+    // A login that has waited for its turn must not close a later connection of that server.
+    const isNeeded = (target: FenceTarget, at: Millis): boolean =>
+      carries(this.election.role) && !this.#isOut(hub, target, at);
+    if (targets.length > 0) this.sidecar.fence(hub.session, targets, now, isNeeded);
+  }
+
+  #isOut({ marks }: WatchedHub, { gateway }: FenceTarget, now: Millis): boolean {
+    return this.#hasLeft(gateway, now) && marks.removed.has(gateway) && !marks.shows(gateway);
   }
 
   /** The marks of partners that need a fence, credible ones first. */
@@ -221,8 +238,9 @@ export class RegionHubs {
     for (const { session } of this.#all) if (session.ready) session.close("Standby", null, drops);
   }
 
-  get #all(): WatchedHub[] {
-    return [...this.#hubs.values()];
+  get #all(): readonly WatchedHub[] {
+    this.#list ??= [...this.#hubs.values()];
+    return this.#list;
   }
 }
 

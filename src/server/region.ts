@@ -24,6 +24,9 @@ import { type PartnerSession, RegionLinks } from "./region-links.ts";
 const STEP_MILLIS: Millis = 100;
 const HAND_OVER_STEP_MILLIS: Millis = 10;
 
+/** A step looks at each connection to the cluster, so steps are at least this far apart for each one. */
+const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
+
 const GROUP_CHARACTERS = 22;
 
 /** How late an active server with a standby answers PINGs: more than the distances of the two differ, and
@@ -43,6 +46,7 @@ export class Region {
   /** The current hand-over, or the last one. */
   #handOver: HandOver | null = null;
   #wakesAt: Millis = NEVER;
+  #pausesUntil: Millis = 0;
   #stoodDownAt: Millis = NEVER;
 
   constructor(
@@ -94,6 +98,7 @@ export class Region {
     if (this.deadline === NEVER) return;
     const { election, hubs } = this;
     this.deadline = now + STEP_MILLIS;
+    this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, hubs.count * PAUSE_MILLIS_PER_HUB));
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     hubs.wait(election.awakeMillis(now), now);
     this.#handOver?.tick(election.heir?.heard(now) ?? null, now);
@@ -116,12 +121,13 @@ export class Region {
 
   /** Plans one step for all that happens until then. */
   stepSoon(millis: Millis = 0): void {
-    const at = this.core.now() + millis;
+    const now = this.core.now();
+    const at = Math.max(now + millis, this.#pausesUntil);
     if (this.deadline === NEVER) return;
     this.deadline = Math.min(this.deadline, at);
     if (at >= this.#wakesAt) return;
     this.#wakesAt = at;
-    this.core.world.wakeIn?.(millis);
+    this.core.world.wakeIn?.(at - now);
   }
 
   #roleChanged(before: RegionRole, event: RegionEvent, now: Millis): void {
@@ -237,10 +243,11 @@ export class Region {
       return session.refuse("Protocol Violation", why);
     }
     if (!this.#links.received(session, beat)) return;
-    const key = sidecar.keyOf(gateway);
+    const before = this.election.partners.get(gateway)?.beat;
     this.election.onBeat(gateway, beat, now);
-    if (key !== sidecar.keyOf(gateway)) for (const { marks } of sidecar.sessions) marks?.proveAgain();
-    this.tick(now);
+    if (before?.key !== sidecar.keyOf(gateway)) for (const { marks } of sidecar.sessions) marks?.proveAgain();
+    if (now >= this.#pausesUntil || before?.role !== beat.role) this.tick(now);
+    else this.stepSoon();
   }
 
   onSign(sign: MarkSign, now: Millis): void {

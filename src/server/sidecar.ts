@@ -17,6 +17,8 @@ const KEY_CHARACTERS = 32;
 
 /** A connection to fence. */
 export interface FenceTarget {
+  /** The gateway name of its server. */
+  readonly gateway: string;
   readonly mark: HubSeat;
   isFenced: boolean;
 }
@@ -105,12 +107,19 @@ export class Sidecar implements SidecarHost {
     }
   }
 
-  /** Makes the cluster close these connections, in the account of `session`. */
-  fence(session: HubSession, targets: readonly FenceTarget[], now: Millis): void {
+  /** Makes the cluster close these connections, in the account of `session`. `isNeeded` is asked before each
+   *  login. */
+  fence(
+    session: HubSession,
+    targets: readonly FenceTarget[],
+    now: Millis,
+    isNeeded: (target: FenceTarget, now: Millis) => boolean = () => true,
+  ): void {
     const fences = { at: now, running: targets.length };
     this.#fences.set(session, fences);
     for (const target of targets) {
-      session.host.remotes.fence(session.entry, target.mark, (hasLoggedIn) => {
+      const order = { seat: target.mark, isNeeded: () => isNeeded(target, this.core.now()) };
+      session.host.remotes.fence(session.entry, order, (hasLoggedIn) => {
         target.isFenced ||= hasLoggedIn;
         if (--fences.running === 0) this.core.region?.stepSoon();
       });

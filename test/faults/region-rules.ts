@@ -7,7 +7,7 @@ export const RULE_FAULTS: readonly (PlantedFault & { readonly rule: number })[] 
     rule: 1,
     what: "no fence",
     file: "src/server/region-hubs.ts",
-    from: "if (targets.length > 0) this.sidecar.fence(session, targets, now);",
+    from: "if (targets.length > 0) this.sidecar.fence(hub.session, targets, now, isNeeded);",
     to: "",
   },
   {

@@ -4,16 +4,30 @@
 
 import type { HubSeat } from "../../region/mark.ts";
 
+export interface FenceOrder {
+  /** `hub` is "" to log in at all hubs. */
+  readonly seat: HubSeat;
+  isNeeded(): boolean;
+}
+
 export class Fence {
   #hasLoggedIn = false;
 
-  /** `seat.hub` is "" to log in at all hubs. Only a connection tells which hub a URL leads to, so each URL
-   *  gets an attempt. `done` is called once. */
+  /** Each URL gets an attempt. `done` is called once. */
   constructor(
-    readonly seat: HubSeat,
+    private readonly order: FenceOrder,
     private attempts: number,
     private readonly done: (hasLoggedIn: boolean) => void,
   ) {}
+
+  get seat(): HubSeat {
+    return this.order.seat;
+  }
+
+  /** Whether an attempt that has waited should still begin. */
+  get isNeeded(): boolean {
+    return this.attempts > 0 && this.order.isNeeded();
+  }
 
   isFor(hub: string): boolean {
     return this.seat.hub === "" || this.seat.hub === hub;

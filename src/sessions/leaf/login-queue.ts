@@ -42,8 +42,15 @@ export class LoginQueue {
   }
 
   #start({ running, waiting }: HubLogins, limit: number): void {
-    const started = waiting.splice(0, Math.max(0, limit - running.size));
-    for (const request of started) running.add(request);
+    const started: LeafDialRequest[] = [];
+    while (running.size < limit && waiting.length > 0) {
+      const request = waiting.shift()!;
+      if (request.fence?.isNeeded === false) request.fence.attemptEnded(false);
+      else {
+        running.add(request);
+        started.push(request);
+      }
+    }
     for (const request of started) this.dial(request);
   }
 }

@@ -2,14 +2,13 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Random } from "../../lib/random.ts";
-import type { HubSeat } from "../../region/mark.ts";
 import type { CloseReason } from "../common/close.ts";
 import { pauseFactor } from "../common/outage.ts";
 import type { RemotesContext } from "../common/remotes.ts";
 import type { Session } from "../common/session.ts";
 import { type ReachedServer, StreamRemote, StreamRemotes } from "../common/stream-remotes.ts";
 import { tlsNameOf } from "../common/tls-name.ts";
-import { Fence } from "./fence.ts";
+import { Fence, type FenceOrder } from "./fence.ts";
 import { HubUrls } from "./hub-urls.ts";
 import { leafUrlKey, withCredentials } from "./leaf-url.ts";
 import { LoginQueue } from "./login-queue.ts";
@@ -129,11 +128,20 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
     this.log.info(why === "" ? text : `${text}: ${why}`, fields);
   }
 
-  /** Makes the cluster close the connection of another server, in the account of the remote. */
-  fence(remote: LeafRemote, seat: HubSeat, done: (hasLoggedIn: boolean) => void): void {
-    const { order } = remote.urls;
-    const fence = new Fence(seat, order.length, done);
-    for (const url of order) this.#dial({ ...requestFor(remote, url), fence });
+  /** Makes the cluster close the connection of another server, in the account of the remote. Only a
+   *  connection tells which hub a URL leads to. So the URL of one to the right hub is tried first, and then
+   *  all others at once. */
+  fence(remote: LeafRemote, order: FenceOrder, done: (hasLoggedIn: boolean) => void): void {
+    const attempt = (urls: readonly LeafUrl[], then: typeof done): void => {
+      const fence = new Fence(order, urls.length, then);
+      for (const url of urls) this.#dial({ ...requestFor(remote, url), fence });
+    };
+    const there = this.all.find(({ session }) => session?.remoteServerId === order.seat.hub)?.session;
+    const key = order.seat.hub === "" || there == null ? "" : leafUrlKey(there.url);
+    const known = remote.urls.order.filter((url) => leafUrlKey(url) === key);
+    const others = remote.urls.order.filter((url) => !known.includes(url));
+    if (known.length === 0 || others.length === 0) attempt(remote.urls.order, done);
+    else attempt(known, (hasLoggedIn) => (hasLoggedIn ? done(true) : attempt(others, done)));
   }
 
   override stop(): void {

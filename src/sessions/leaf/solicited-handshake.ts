@@ -92,8 +92,9 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { session } = this;
     const info = this.#info!;
     const { compression, firstInfoTimeoutMillis } = session.options;
-    const mode = session.transport.webSocket || this.#isStream(info) ? "off" : compression.mode;
-    const agreed = session.agreeOn(mode, info.compression ?? "");
+    // A fence sends nothing, and compression would cost the hub more than the login.
+    const isOff = session.transport.webSocket || session.fence !== null || this.#isStream(info);
+    const agreed = session.agreeOn(isOff ? "off" : compression.mode, info.compression ?? "");
     if (agreed === null) return;
     if (agreed === "off") return this.on("Plain", now);
     session.egress.text(leafCompressionInfoLine(info.clientId, agreed, session.identity.maxPayload));

@@ -198,7 +198,8 @@ test("interest that a hub sends before its second INFO is assigned to its cluste
 test("a failed dial of a fence causes no second dial of the hub", () => {
   const server = new TestServer({ leaf: { remotes: [{}] } });
   server.core.start(server.now);
-  const fence = new Fence({ name: "other", cluster: "A/2(x)", hub: "" }, 1, () => {});
+  const seat = { name: "other", cluster: "A/2(x)", hub: "" };
+  const fence = new Fence({ seat, isNeeded: () => true }, 1, () => {});
   server.core.leafDialFailed({ ...server.leafDials[0]!, fence }, "i/o timeout", server.now);
   server.wait(3_000);
   expect(server.leafDials).toHaveLength(1);

@@ -1,6 +1,7 @@
 // How many logins are under way at each hub.
 
 import { expect, test } from "bun:test";
+import { Fence } from "../../../src/sessions/leaf/fence.ts";
 import { parseLeafUrl } from "../../../src/sessions/leaf/leaf-url.ts";
 import { LOGINS_MAX, LoginQueue } from "../../../src/sessions/leaf/login-queue.ts";
 import type { LeafDialRequest } from "../../../src/sessions/leaf/remotes.ts";
@@ -18,4 +19,19 @@ test("a login waits for one at the same hub, unless that hub cannot be dialed", 
   expect(dials).toHaveLength(LOGINS_MAX + 2);
   queue.end(dials[1]!, true);
   expect(new Set(dials).size).toBe(101);
+});
+
+test("a fence that is no longer needed when its turn comes ends without a login", () => {
+  const dials: LeafDialRequest[] = [];
+  const queue = new LoginQueue((request) => dials.push(request));
+  const results: boolean[] = [];
+  let isNeeded = true;
+  for (let i = 0; i < LOGINS_MAX + 2; i++) {
+    const order = { seat: { name: "two", cluster: "A/2(y)", hub: "" }, isNeeded: () => isNeeded };
+    const fence = new Fence(order, 1, (hasLoggedIn) => results.push(hasLoggedIn));
+    queue.add({ ...requestTo("a"), fence });
+  }
+  isNeeded = false;
+  queue.end(dials[0]!);
+  expect([dials.length, results]).toEqual([LOGINS_MAX, [false, false]]);
 });
