@@ -14,7 +14,7 @@ import { type AccountMember, connectionTypeOf } from "./account-connections.ts";
 import { AccountImports } from "./account-imports.ts";
 import type { Core } from "./core.ts";
 import { type AccountFile, AccountResolver, type ResolverOptions } from "./resolver.ts";
-import { answerClaims, SystemPeers } from "./resolver-peers.ts";
+import { answerClaims, SystemHubs, SystemPeers } from "./resolver-peers.ts";
 import { FairShare } from "./source-limits.ts";
 
 export interface OperatorOptions {
@@ -53,6 +53,7 @@ export class Operator {
   /** Keeps account JWTs, and asks other resolvers for missing ones. */
   readonly resolver: AccountResolver;
   readonly #imports: AccountImports;
+  readonly #hubs: SystemHubs;
   /** Accounts that are being fetched, with the logins that wait for them. */
   readonly #fetching = new Map<string, AccountFetch>();
   readonly #fetches = new FairShare(FETCHES_MAX);
@@ -74,6 +75,7 @@ export class Operator {
   ) {
     const { clock, log, accountDisk = null } = core.world;
     this.#trust = new Trust(trust);
+    this.#hubs = new SystemHubs(core);
     this.resolver = new AccountResolver(
       this.#trust,
       directory,
@@ -224,6 +226,7 @@ export class Operator {
 
   tick(now: Millis): void {
     this.#imports.tick();
+    if (this.#hubs.hasNew()) this.resolver.catchUp(now);
     this.resolver.tick(now);
     const date = dateOf(this.core.world.clock);
     for (const [key, at] of this.#ends) {

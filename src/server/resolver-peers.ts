@@ -5,6 +5,8 @@ import { RESOLVER_PACK, RESOLVER_SUBJECTS } from "../accounts/jwt/resolver-messa
 import type { Log } from "../lib/log.ts";
 import { base62, type Random } from "../lib/random.ts";
 import type { InternalMessage } from "../routing/system-subscriptions.ts";
+import type { LeafSession } from "../sessions/leaf/session.ts";
+import type { Core } from "./core.ts";
 import type { AccountResolver, ResolverPeers } from "./resolver.ts";
 import type { System } from "./system.ts";
 
@@ -41,6 +43,26 @@ export class SystemPeers implements ResolverPeers {
 
   #onReply({ subject, payload }: InternalMessage): void {
     this.#open.get(subject)?.(payload);
+  }
+}
+
+/** The connections to hubs in the system account. Updates of their resolvers do not arrive before such a
+ *  connection carries, so a standby gets none. In a hand-over, each one reaches only one of the two servers. */
+export class SystemHubs {
+  readonly #known = new WeakSet<LeafSession>();
+
+  constructor(private readonly core: Core) {}
+
+  /** Whether one has begun to get all updates since the last call, and can carry requests. */
+  hasNew(): boolean {
+    const { core } = this;
+    const account = core.users.system;
+    if (core.handOverGroups.has(account)) return false;
+    const added = [...core.leafsOf(account)].filter(
+      (each) => !each.isHub && each.isListed && !this.#known.has(each),
+    );
+    for (const each of added) this.#known.add(each);
+    return added.length > 0;
   }
 }
 

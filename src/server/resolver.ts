@@ -157,13 +157,18 @@ export class AccountResolver {
     this.#expire(now);
     if (this.peers === null || this.options === null || now < this.#packAt) return;
     this.#packAt = now + this.options.intervalMillis;
-    this.peers.request(RESOLVER_PACK.subject, this.store.digest, (payload) => this.#merge(payload));
+    this.peers.request(RESOLVER_PACK.subject, this.store.digest, (payload) => this.#merge(textOf(payload)));
+  }
+
+  /** Asks the other resolvers for the updates that this one may have missed. They do not tell deletions. */
+  catchUp(now: Millis): void {
+    if (this.isFull) this.#packAt = now;
+    else for (const key of this.store.keys()) this.lookUp(key, (jwt) => this.#merge(`${key}|${jwt}`));
   }
 
   /** An empty message ends a pack. */
-  #merge(payload: Uint8Array): void {
-    if (payload.length > 0)
-      this.#report(merge(textOf(payload), { trust: this.trust, store: this.store }), []);
+  #merge(lines: string): void {
+    if (lines !== "") this.#report(merge(lines, { trust: this.trust, store: this.store }), []);
   }
 
   /** Called when an account from another source was stored. */
