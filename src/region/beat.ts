@@ -26,8 +26,8 @@ export interface Standing extends Reach, HubLogin {
   /** Leaving: the server that takes over, and the queue group as soon as that one may join it. Else "". */
   readonly heir: string;
   readonly group: string;
-  /** Joining: the cluster and the regions know it as a member of the group. */
-  readonly joined: boolean;
+  /** Its step in the last hand-over, see src/server/hand-over.ts; "" before the first one. */
+  readonly step: string;
   /** Proves its marks. Random, and new with each start. */
   readonly key: string;
 }
@@ -49,7 +49,7 @@ const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
   cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
   heir: isText,
   group: (value) => isText(value) && /^\w{0,64}$/.test(value),
-  joined: (value) => typeof value === "boolean",
+  step: isText,
   reaches: isTexts,
   lacks: isTexts,
   accountsUp: isCount,

@@ -21,7 +21,7 @@ import { SubjectMapper } from "./mapper.ts";
 import { type MessageView, type MessageViews, newView, stripReply, viewOf, viewsOf } from "./message-view.ts";
 import { MessageWriter } from "./message-writer.ts";
 import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
-import { isNamed } from "./queue-list.ts";
+import { isForAny, isNamed } from "./queue-list.ts";
 import { Resolver } from "./resolve.ts";
 import { plainTarget, type ReplyDestination, ReplyRouter } from "./routed-replies/reply-router.ts";
 import { countOmitted, isUnreachable, type Sender, TargetSet } from "./targets.ts";
@@ -99,13 +99,14 @@ export class Forwarder {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
     if (prefixBytes > 0) return this.routeByPrefix(frame, Source.Gateway, null, now);
-    if (!this.#isForPartner(frame)) this.#forward(from, Source.Gateway, frame, true, now);
+    if (this.#isForPartner(frame)) this.#deliverRest(from, Source.Gateway, frame, now);
+    else this.#forward(from, Source.Gateway, frame, true, now);
   }
 
   /** @hot Source: leafnode.md §18. */
   fromLeaf(from: LeafSession, now: Millis): void {
     const { frame } = this.host;
-    if (!from.isHub && this.#isForPartner(frame)) return;
+    if (!from.isHub && this.#isForPartner(frame)) return this.#deliverRest(from, Source.Local, frame, now);
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     const mapped = this.#mapper.apply(frame);
@@ -196,6 +197,17 @@ export class Forwarder {
       handOverGroups.get(frame.account)?.isExclusive === true &&
       !this.#namesHandOverGroup(frame)
     );
+  }
+
+  /** Delivers such a message to those that the other server cannot serve: our internal subscriptions, and
+   *  the queue groups that a region has named only to us. A hub gives each message to its plain subscribers
+   *  too, so those groups do not get one that has any. */
+  #deliverRest(from: PeerSender, source: Source, frame: Frame, now: Millis): void {
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    const { imports, leafs, queues } = this.lookup(account, source, hash, buf, subjectFrom, subjectTo);
+    if (imports !== null) this.importRouter.toInternal(frame, imports, from, now);
+    else if (source === Source.Gateway && isForAny(frame, queues) && !leafs.some(({ plain }) => plain))
+      this.#forward(from, source, frame, true, now);
   }
 
   /** Both servers of a hand-over are in one queue group. Returns true if the sender chose this one. */

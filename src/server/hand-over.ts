@@ -1,19 +1,22 @@
 // An orderly hand-over from the active server to its heir, without a gap and without doubled messages.
 //
-// For a moment both carry, and the cluster gets their interest only as that of one queue group. So the server
-// at which a message is published chooses one of them, and names the group in the message line. Each of them
-// carries only what names the group. What one sends into the cluster does not name it, and so does not come
-// back through the other. Neither does interest, because both ignore that of the group.
+// For a moment both carry, as members of one queue group. So the server at which a message is published
+// chooses one of them, and names the group in the message line. Each of them carries only what names the
+// group. What one sends into the cluster does not name it, and so does not come back through the other.
 //
-// The server itself subscribes in the system account, and in accounts that import streams here. These have no
-// group: they change over when the leaving server disconnects, and lose the messages of that moment.
+// The messages of the cluster change over first, and then those of the regions, because of the cover.
+// nats-server sends a message to a leaf node once, for the first matching subscription, and drops it if that
+// one has ended since the match (2.15, client.go: addSubToRouteTargets, and isClosed in deliverMsg). Plain
+// subscriptions come first. So the leaving server covers each subject with one, and removes that only when it
+// has left the group. Until then the heir cannot tell the cluster's interest from the regions', and tells the
+// regions none.
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Beat } from "../region/beat.ts";
 import type { Situation } from "../region/election.ts";
 import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
-import type { GroupChange, HandOverGroup } from "../sessions/common/hand-over-group.ts";
+import { type GroupChange, type HandOverGroup, Lines } from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
@@ -24,33 +27,51 @@ import type { Core } from "./core.ts";
 const SPREAD_MILLIS = 150;
 const SPREAD_MILLIS_MAX = 1_000;
 
-/** The weight of the heir in the group. The leaving server has weight 1 and gets few of the last messages:
- *  a nats-server can lose one that it gives to a member in the moment in which that one leaves. */
+/** The weight of the heir in the group. The leaving server has weight 1, so few messages are on their way to
+ *  it when it leaves. Its nats-server passes those on to the heir's, whose subscribers then get them twice.
+ *  More would slow down nats-server 2.10, which copies a member for each unit of its weight. */
 const WEIGHT = 100;
 
 /** Long lists of interest extend the time limits of a step by this much at most. */
 const LISTS_MILLIS_MAX = 30_000;
 
-type LeavingStep = "shares" | "clears" | "opens" | "withdraws" | "drains" | "left";
-type HandOverStep = LeavingStep | "learns" | "joins" | "waits" | "replaces" | "ends" | "ended";
+type LeavingStep = "shares" | "clears" | "opens" | "leaves" | "lingers" | "uncovers" | "offers";
+type JoiningStep = "learns" | "joins" | "waits" | "reads" | "announces" | "serves";
+type HandOverStep =
+  | LeavingStep
+  | "withdraws"
+  | "drains"
+  | "left"
+  | JoiningStep
+  | "replaces"
+  | "ends"
+  | "ended";
 
-/** known: the cluster and the regions know what the step has changed. joined: the heir's beat says so.
- *  stored: the heir has all interest of the cluster. alone: the election has made this server active. */
-type HandOverEvent = "known" | "stored" | "joined" | "alone";
+/** known: the cluster or the regions know what the step has changed. stored: the heir has all interest of the
+ *  cluster. answered: no response is due that only this server can deliver. alone: the election has made this
+ *  server active. The others are steps of the other server, from its beat. */
+type HandOverEvent = "known" | "stored" | "answered" | "alone" | "waits" | "offers" | "serves";
 
 /** An empty cell waits. `#enter` has what each step does. */
 const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOverStep>>>> = {
   // The leaving server.
-  shares: { known: "clears", alone: "replaces" }, // its interest as that of the group too
-  clears: { known: "opens", alone: "replaces" }, // its normal interest from the cluster
-  opens: { joined: "withdraws", alone: "replaces" }, // the group to the heir
-  withdraws: { known: "drains" }, // all its interest
+  shares: { known: "clears", alone: "replaces" }, // its interest as that of the group too, and covers it
+  clears: { known: "opens", alone: "replaces" }, // the regions' queue groups from the cluster
+  opens: { waits: "leaves", alone: "replaces" }, // the group to the heir
+  leaves: { known: "lingers", alone: "replaces" }, // the group at the cluster
+  lingers: { answered: "uncovers", alone: "replaces" }, // for the responses to its last requests
+  uncovers: { known: "offers", alone: "replaces" }, // its subjects
+  offers: { serves: "withdraws", alone: "replaces" }, // the regions to the heir
+  withdraws: { known: "drains" }, // its groups from the regions
   drains: { known: "left" }, // the messages that wait for regions
   left: {},
   // Its heir, which begins during `opens`.
   learns: { stored: "joins", alone: "replaces" }, // the cluster's interest
-  joins: { known: "waits", alone: "replaces" }, // the group
-  waits: { alone: "replaces" }, // until the other server has left
+  joins: { known: "waits", alone: "replaces" }, // the group at the cluster
+  waits: { offers: "reads", alone: "replaces" }, // until the cover is gone
+  reads: { known: "announces", alone: "replaces" }, // the lines of the cluster that say so
+  announces: { known: "serves", alone: "replaces" }, // the cluster's interest to the regions
+  serves: { alone: "replaces" }, // both directions, until the other server has left
   // The one that carries in the end.
   replaces: { known: "ends" }, // the group's interest with normal interest
   ends: { known: "ended" }, // the group
@@ -64,6 +85,8 @@ export interface HandOverPlan {
   readonly hubs: readonly HubSession[];
   /** For the marks of the heir. */
   readonly term: number;
+  /** Messages that only the heir can carry are being lost, so the leaving server does not linger. */
+  readonly isUrgent: boolean;
 }
 
 export class HandOver {
@@ -71,6 +94,12 @@ export class HandOver {
   readonly group: string;
   readonly #shared: HandOverGroup;
   #hubs: readonly HubSession[];
+  readonly #isUrgent: boolean;
+  /** What the cluster has of our interest. */
+  #lines: number;
+  /** The peers that must answer before the step is `known`. */
+  #asks = { hubs: false, regions: false };
+  #answeredAt: Millis = 0;
   /** When the step began, and when its lists last made progress. */
   #enteredAt: Millis = 0;
   #movedAt: Millis = 0;
@@ -82,37 +111,47 @@ export class HandOver {
 
   constructor(
     private readonly core: Core,
-    { side, group, hubs, term }: HandOverPlan,
+    { side, group, hubs, term, isUrgent }: HandOverPlan,
     now: Millis,
   ) {
     const joins = side === "joining";
     this.group = group;
-    this.#shared = { group: bytesOf(group), id: core.queues.intern(group), isExclusive: joins };
-    const isPlain = (account: number) =>
-      !core.isSystem(account) && core.traffic.streamsOf(account) === undefined;
-    this.#hubs = hubs.filter(({ account }) => isPlain(account));
-    for (const { account, marks } of this.#hubs) {
+    this.#shared = {
+      group: bytesOf(group),
+      id: core.queues.intern(group),
+      isExclusive: joins,
+      isSilent: joins,
+    };
+    this.#hubs = hubs;
+    this.#isUrgent = isUrgent;
+    this.#lines = joins ? 0 : Lines.Normal;
+    for (const { account, marks, interestSender } of hubs) {
+      interestSender.share(this.#shared.id, joins ? WEIGHT : 1, this.#lines);
       core.handOverGroups.set(account, this.#shared);
       core.stale(account);
       if (joins) marks?.show(term);
     }
-    this.#tellRegions("add");
     this.step = joins ? "learns" : "shares";
     this.#enter(now);
   }
 
-  /** `heir`: for the leaving server, the recent beat of its heir. */
-  tick(heir: Beat | null, now: Millis): void {
+  /** `other`: the recent beat of the other server. */
+  tick(other: Beat | null, now: Millis): void {
     if (this.step === "ended") return;
     const isListing = (peer: Session): boolean =>
       !peer.isListed && this.#waitsFor(peer) && now - peer.blockedSince < BEAT_MILLIS;
-    const isHeirListing = heir?.role === "joining" && !heir.joined && heir.accountsUp >= this.#hubs.length;
-    if (isHeirListing || [...this.#hubs, ...this.core.inbounds].some(isListing))
+    const heir = other?.role === "joining" ? other : null;
+    // The beat of a server in another role has a step of an earlier hand-over.
+    const step = heir !== null || other?.role === "leaving" ? other!.step : "";
+    const isWaiting = step === "waits" || step === "serves";
+    const isHeirListing = heir !== null && !isWaiting && heir.accountsUp >= this.#hubs.length;
+    if (isHeirListing || this.#hubs.some(isListing) || this.core.inbounds.values().some(isListing))
       this.#movedAt = Math.min(now, this.#enteredAt + LISTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isListed)) this.#on("stored", now);
-    if (heir?.role === "joining") this.#dropCutRegions(now);
-    if (heir?.joined === true) this.#on("joined", now);
+    if (now >= this.#answeredAt) this.#on("answered", now);
+    if (heir !== null) this.#dropCutRegions(now);
+    if (isWaiting || step === "offers") this.#on(step, now);
   }
 
   carryAlone(now: Millis): void {
@@ -159,43 +198,70 @@ export class HandOver {
   #enter(now: Millis): void {
     this.#enteredAt = this.#movedAt = now;
     this.#askedAt = this.#knownAt = NEVER;
+    this.#asks = { hubs: false, regions: false };
     switch (this.step) {
       case "shares":
-        return this.#tellHubs("both");
+        this.#tellRegions("add");
+        return this.#tellHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
         this.#shared.isExclusive = true;
-        // Else the heir would take the regions' interest for the cluster's, and return it to them.
-        return this.#tellHubs("group");
+        // Else the heir would take them for groups of the cluster, and send their jobs to no region.
+        return this.#tellHubs(Lines.Cover | Lines.Group);
+      case "leaves":
+        return this.#tellHubs(Lines.Cover | Lines.Replies);
+      case "lingers":
+        this.#answeredAt = this.#isUrgent ? now : this.core.forwarder.replyRouter.responsesDueUntil;
+        return;
+      case "uncovers":
+        // It still carries requests of regions, whose interest in the reply the heir may not have yet.
+        return this.#tellHubs(Lines.Replies);
       case "withdraws":
-        this.#tellHubs("none");
         return this.#tellRegions("withdraw");
+      case "drains":
+        this.#asks.regions = true;
+        return this.#tellHubs(0);
       case "learns":
         // It draws no message yet: a job for a group that it has not stored would go to a region as well.
         for (const hub of this.#hubs) {
-          hub.interestSender.startSilent(WEIGHT);
+          // Rule 11, for a region that connects meanwhile and gets a list.
+          hub.withhold(true);
           hub.carry(now);
         }
         return;
       case "joins":
-        return this.#tellHubs("group");
+        return this.#tellHubs(Lines.Group);
+      case "reads":
+        this.#asks.hubs = true;
+        return;
+      case "announces":
+        for (const hub of this.#hubs) hub.withhold(false);
+        return this.#announce();
       case "replaces":
-        return this.#tellHubs("both");
+        this.#announce();
+        this.#asks.regions = true;
+        return this.#tellHubs(this.#lines | Lines.Normal | Lines.Group);
       case "ends":
         // Not before: the input may still have messages that the other server has carried.
         this.#shared.isExclusive = false;
-        this.#tellHubs("normal");
+        this.#tellHubs(Lines.Normal);
         return this.#tellRegions("remove");
       case "ended":
         return this.end();
     }
   }
 
+  #announce(): void {
+    if (this.#shared.isSilent) this.#tellRegions("announce");
+    this.#shared.isSilent = false;
+  }
+
   /** Follows the last change: it is written, then read by all peers, and then spreads in their clusters. */
   #isKnown(now: Millis): boolean {
     if (this.#knownAt !== NEVER) return now >= this.#knownAt;
     const drains = this.step === "drains";
-    const hubs = this.#hubs.filter(({ closing }) => closing === null);
-    const regions = [...(drains ? this.core.outbounds : this.core.inbounds)].filter(
+    const hubs = this.#asks.hubs ? this.#hubs.filter(({ closing }) => closing === null) : [];
+    const links = this.#asks.regions ? [...(drains ? this.core.outbounds : this.core.inbounds)] : [];
+    const regions = links.filter(
       (each) => each.ready && this.#waitsFor(each) && !this.core.sidecar.isPartner(each.gateway),
     );
     const hasAsked = this.#askedAt !== NEVER;
@@ -210,7 +276,7 @@ export class HandOver {
     if (hasAsked) {
       const spread = Math.max(SPREAD_MILLIS, slow.length > 0 ? 0 : 2 * (now - this.#askedAt));
       this.#knownAt = now + Math.min(SPREAD_MILLIS_MAX, spread);
-      return drains;
+      return drains || this.step === "reads";
     }
     for (const peer of [...hubs, ...regions]) peer.sync();
     this.#askedAt = now;
@@ -232,14 +298,14 @@ export class HandOver {
     return region.awaySince === NEVER && !this.#late.has(region);
   }
 
-  /** Sets which lines the cluster has of our interest: the normal ones, those of the group, both or none. */
-  #tellHubs(lines: "normal" | "group" | "both" | "none"): void {
-    const isOwn = lines === "normal" || lines === "both";
-    const group = lines === "group" || lines === "both" ? this.#shared.id : 0;
-    for (const hub of this.#hubs) if (hub.closing === null) hub.interestSender.tellAs(isOwn, group);
+  #tellHubs(lines: number): void {
+    this.#lines = lines;
+    this.#asks.hubs = true;
+    for (const hub of this.#hubs) if (hub.closing === null) hub.interestSender.tellAs(lines);
   }
 
   #tellRegions(what: GroupChange): void {
+    this.#asks.regions = true;
     for (const region of this.core.inbounds)
       for (const { account } of this.#hubs) region.tellAs(account, this.#shared.id, what);
   }

@@ -101,7 +101,7 @@ export class Region {
     this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, hubs.count * PAUSE_MILLIS_PER_HUB));
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     hubs.wait(election.awakeMillis(now), now);
-    this.#handOver?.tick(election.heir?.heard(now) ?? null, now);
+    this.#handOver?.tick((election.heir ?? election.leader)?.heard(now) ?? null, now);
     const before = election.role;
     const leading = before === "standby" ? election.leader?.heard(now) : null;
     this.gateways.regions.review(leading?.lacks ?? [], now);
@@ -167,7 +167,8 @@ export class Region {
   #beginHandOver(side: "leaving" | "joining", group: string, now: Millis): void {
     this.#handOver?.release();
     const hubs = this.hubs.answering.filter(({ ready }) => ready === (side === "leaving"));
-    this.#handOver = new HandOver(this.core, { side, group, hubs, term: this.election.term }, now);
+    const { term, cause } = this.election;
+    this.#handOver = new HandOver(this.core, { side, group, hubs, term, isUrgent: cause === "lacks" }, now);
   }
 
   /** Random, so that no client of the cluster can join the group. */
@@ -213,7 +214,7 @@ export class Region {
     const { serverName = "", cluster = "", loginCluster = cluster } = this.core.options.leaf?.identity ?? {};
     const handOver = this.#handOver;
     const group = handOver?.step === "opens" ? handOver.group : "";
-    const steps = { heir: heir?.name ?? "", group, joined: handOver?.step === "waits" };
+    const steps = { heir: heir?.name ?? "", group, step: handOver?.step ?? "" };
     const login = { name: serverName, cluster: loginCluster };
     return { role, term, cause, ...reach, ...steps, ...login, key: this.core.sidecar.key };
   }

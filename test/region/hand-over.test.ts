@@ -9,11 +9,18 @@ function leaving(scene = Scene.active()) {
   return { scene, group: scene.pass(500).beat!.group };
 }
 
-test("the leaving server carries only what names the group, and leaves when its heir has joined", () => {
+/** Plays the heir until the server has left. */
+function takeOver(scene: Scene, millis = 500): Scene {
+  scene.says = { role: "joining", term: 1, step: "waits" };
+  scene.pass(500).says = { role: "joining", term: 1, step: "serves" };
+  return scene.pass(millis);
+}
+
+test("the leaving server carries only what names the group, and leaves the cluster before the regions", () => {
   const { scene, group } = leaving();
   const { hub, fromRegion, toRegion } = scene;
-  const shared = [`LS+ jobs ${group} 1`, `LS+ there ${group} 1`];
-  expect(interestIn(hub.received())).toEqual([...shared, "LS- jobs q", "LS- there"]);
+  const shared = ["LS+ jobs", `LS+ jobs ${group} 1`, `LS+ there ${group} 1`];
+  expect(interestIn(hub.received())).toEqual([...shared, "LS- jobs q"]);
   expect(interestIn(fromRegion.received())).toEqual([`RS+ $G here ${group} 1`]);
   fromRegion.send("RMSG $G here 1", "b", `RMSG $G here | ${group} 1`, "c");
   expect(hub.received()).toEqual(["LMSG here 1", "c"]);
@@ -22,32 +29,78 @@ test("the leaving server carries only what names the group, and leaves when its 
   hub.send(`LS+ there ${group} 100`);
   expect(fromRegion.received()).toEqual([]);
 
-  scene.says = { role: "joining", term: 1, joined: true };
-  expect(interestIn(scene.pass(100).hub.received())).toContain(`LS- there ${group}`);
+  scene.says = { role: "joining", term: 1, step: "waits" };
+  expect(interestIn(scene.pass(100).hub.received())).toEqual([`LS- jobs ${group}`, `LS- there ${group}`]);
+  expect(interestIn(scene.pass(500).hub.received())).toEqual(["LS- jobs", "LS- there"]);
+  expect([scene.beat?.step, interestIn(fromRegion.received())]).toEqual(["offers", []]);
+  scene.says = { role: "joining", term: 1, step: "serves" };
+  expect(interestIn(scene.pass(100).fromRegion.received())).toEqual([`RS- $G here ${group}`]);
   expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", "Standby", null]);
   expect([scene.server.core.handOverGroups.size, scene.region.isHandingOver]).toEqual([0, true]);
   scene.says = { role: "active", term: 2, cause: "yield" };
   expect([scene.pass(100).region.isHandingOver, scene.region.status.changes]).toEqual([false, { yield: 1 }]);
 });
 
+test("a job that a region names only to this server is carried, unless subscribers would get it twice", () => {
+  const scene = Scene.active();
+  scene.hub.send("LS+ work w 1", "LS+ here w 1");
+  leaving(scene).scene.forget().fromRegion.send("RMSG $G work | w 1", "a", "RMSG $G here | w 1", "b");
+  expect(scene.hub.received()).toEqual(["LMSG work | w 1", "a"]);
+});
+
 test("the heir joins the group, and carries everything when the other server has left", () => {
-  const scene = Scene.standby([markOf(), "there G 1"]).forget();
+  const scene = Scene.standby([markOf(), "there", "there G 1"]).forget();
   const { hub, fromRegion } = scene;
-  scene.says = { role: "leaving", term: 1, cause: "stop", heir: "A/1", group: "G" };
-  expect(scene.pass(400).beat).toMatchObject({ role: "joining", joined: true });
-  expect(interestIn(hub.received())).toEqual(["LS+ jobs G 100", "LS+ there G 100"]);
+  const leaver = { role: "leaving", term: 1, cause: "stop", heir: "A/1" } as const;
+  scene.says = { ...leaver, step: "opens", group: "G" };
+  expect(scene.pass(400).beat).toMatchObject({ role: "joining", step: "waits" });
+  expect(interestIn(hub.received())).toEqual([
+    "LS+ jobs G 1",
+    "LS+ jobs G 100",
+    "LS+ there G 1",
+    "LS+ there G 100",
+  ]);
+  expect(interestIn(fromRegion.received())).toEqual([]);
+  hub.send("LS- there G", "LS- there");
+  scene.forget().says = { ...leaver, step: "offers" };
+  expect(scene.pass(400).beat?.step).toBe("serves");
   expect(interestIn(fromRegion.received())).toEqual(["RS+ $G here", "RS+ $G here G 1"]);
   scene.says = { role: "standby", term: 1, cause: "stop" };
   hub.send(`LS- ${markOf()}`);
   expect(scene.pass(600).beat).toMatchObject({ role: "active", term: 2, cause: "stop" });
   expect(interestIn(hub.received())).toEqual(expect.arrayContaining(["LS+ there", "LS- there G"]));
   expect([scene.server.core.handOverGroups.size, scene.logins()]).toEqual([0, []]);
+
+  const { group } = leaving(scene);
+  expect(interestIn(hub.received()).filter((line) => line.includes("there"))).toEqual([
+    `LS+ there ${group} 1`,
+  ]);
+});
+
+test("an heir whose partner fails before the regions were offered tells them all interest", () => {
+  const scene = Scene.standby().forget();
+  scene.says = { role: "leaving", term: 1, cause: "stop", heir: "A/1", step: "opens", group: "G" };
+  scene.pass(400).says = null;
+  expect(scene.pass(4_000).role).toBe("active");
+  expect(interestIn(scene.fromRegion.received())).toEqual([
+    "RS+ $G here",
+    "RS+ $G here G 1",
+    "RS- $G here G",
+  ]);
+});
+
+test("the leaving server wants the replies of the regions' requests until it has carried the last one", () => {
+  const { scene, group } = leaving();
+  scene.says = { role: "joining", term: 1, step: "waits" };
+  scene.pass(600).forget().fromRegion.send(`RMSG $G here + _GR_.abcdef.abcdef.reply ${group} 1`, "?");
+  expect(interestIn(scene.hub.received())).toEqual([`LS+ reply ${group} 1`]);
+  expect(interestIn(takeOver(scene).hub.received())).toEqual([`LS- reply ${group}`]);
 });
 
 test("the heir does not carry what the other server has carried, although it reads that after the last beat", () => {
   const scene = Scene.standby([markOf(), "there G 1"]);
-  scene.says = { role: "leaving", term: 1, cause: "yield", heir: "A/1", group: "G" };
-  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
+  scene.says = { role: "leaving", term: 1, cause: "yield", heir: "A/1", group: "G", step: "offers" };
+  scene.pass(600).says = { role: "standby", term: 1, cause: "yield" };
   expect(scene.pass(50).forget().role).toBe("active");
   scene.fromRegion.send("RMSG $G here 1", "a", "RMSG $G here | G 1", "b");
   expect(scene.hub.received()).toEqual(["LMSG here 1", "b"]);
@@ -56,9 +109,8 @@ test("the heir does not carry what the other server has carried, although it rea
 test("without its heir, the server is active again in a later term, and the next group has another name", () => {
   const { scene, group } = leaving();
   expect(scene.forget().pass(5_500).beat).toMatchObject({ role: "active", term: 2 });
-  expect(interestIn(scene.hub.received())).toEqual(
-    expect.arrayContaining(["LS+ there", `LS- there ${group}`]),
-  );
+  const lines = ["LS+ jobs q 1", "LS- jobs", `LS- jobs ${group}`, `LS- there ${group}`];
+  expect(interestIn(scene.hub.received())).toEqual(lines);
   expect(scene.logins()).toEqual(["two A/2(y)"]);
   expect([group, ""]).not.toContain(leaving(scene).group);
 });
@@ -84,20 +136,19 @@ test("what a region has not read at the end is dropped", () => {
   const { scene, group } = leaving();
   scene.toRegion.readableBytes = 0;
   scene.hub.send(`LMSG there | ${group} 1`, "e");
-  scene.says = { role: "joining", term: 1, joined: true };
-  expect([scene.pass(3_000).role, scene.toRegion.ended, scene.server.dropped]).toEqual([
+  expect([takeOver(scene, 3_000).role, scene.toRegion.ended, scene.server.dropped]).toEqual([
     "standby",
     "Standby",
     1,
   ]);
 });
 
-test("a response that comes back to the old server after the hand-over still reaches the cluster", () => {
+test("the leaving server waits for responses, and a later one still reaches the cluster", () => {
   const scene = Scene.active().forget();
   scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
   const reply = scene.toRegion.received()[0]!.split(" ")[3]!;
-  leaving(scene).scene.says = { role: "joining", term: 1, joined: true };
-  scene.hub = scene.pass(500).accept();
+  expect(takeOver(leaving(scene).scene, 2_500).beat?.step).toBe("lingers");
+  scene.hub = scene.pass(1_100).accept();
   scene.forget().fromRegion.send(`RMSG $G ${reply} 1`, "!");
   expect([scene.role, scene.hub.received()]).toEqual(["standby", ["LMSG _INBOX.1 1", "!"]]);
 });
@@ -105,8 +156,7 @@ test("a response that comes back to the old server after the hand-over still rea
 test("a server that hands over in order to stop does not dial the cluster again", () => {
   const scene = Scene.active();
   scene.region.yield("stop", scene.server.now);
-  scene.pass(500).says = { role: "joining", term: 1, joined: true };
-  expect([scene.pass(500).role, scene.logins()]).toEqual(["standby", []]);
+  expect([takeOver(scene.pass(500)).role, scene.logins()]).toEqual(["standby", []]);
 });
 
 test("a server says why it cannot yield", () => {

@@ -16,7 +16,7 @@ const STANDBY: Standing = {
   cause: "start",
   heir: "",
   group: "",
-  joined: false,
+  step: "",
   reaches: ["B"],
   lacks: [],
   accountsUp: 1,

@@ -71,6 +71,13 @@ export class ImportRouter {
     return reached + toHandlers(frame, own, set.handlers, from);
   }
 
+  /** The same for internal subscriptions alone. */
+  toInternal(frame: Frame, set: ImportTargets, from: Sender, now: Millis): void {
+    const view = viewOf(newView(), frame, frame.subjectFrom);
+    if (set.answers) this.#answer(frame, view, now);
+    toHandlers(frame, view, set.handlers, from);
+  }
+
   /** Publishes a message of this server. Its own internal subscriptions do not get it. */
   publish(account: number, subject: Uint8Array, reply: Uint8Array, payload: Uint8Array, now: Millis): void {
     const own = this.#own;
@@ -226,7 +233,7 @@ export class ImportRouter {
     const { delivery, replyRouter } = this.forwarder;
     const views = { forServers: view, forClients: view, wayBack: null };
     let reached = delivery.fanOut(frame, set, views, except, false, now);
-    const prefixes = maps ? replyRouter.prefixes : replyRouter.prefixesFor(frame, now);
+    const prefixes = maps ? replyRouter.usePrefixes(now) : replyRouter.prefixesFor(frame, now);
     reached += delivery.toGateways(frame, view, set.gateways, prefixes, false);
     const { imports } = set;
     if (imports === null) return reached;

@@ -5,6 +5,7 @@
 import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash4, hash6 } from "../../lib/digest.ts";
+import { REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { behindPrefixes, ROUTING_PREFIX_BYTES, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { Source } from "../../sessions/common/kind.ts";
@@ -49,6 +50,8 @@ const NO_QUEUE = new Uint8Array(0);
 export class ReplyRouter {
   /** Those of this server. */
   readonly prefixes: ReplyPrefixes;
+  /** Until then, responses may come that only this server can deliver. */
+  responsesDueUntil: Millis = 0;
   /** Those of regions, kept because they take SHA-256. */
   readonly #regionPrefixes = new WeakMap<GatewayOutbound, ReplyPrefixes>();
 
@@ -64,7 +67,13 @@ export class ReplyRouter {
   prefixesFor({ buf, account, replyFrom, replyTo }: Frame, now: Millis): ReplyPrefixes | null {
     if (replyTo === replyFrom || routingPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
     const isRecent = this.host.replyWindow(account)?.covers(buf, replyFrom, replyTo, now) === true;
-    return isRecent ? this.prefixes : null;
+    return isRecent ? this.usePrefixes(now) : null;
+  }
+
+  /** @hot Returns the prefixes for a request whose responses must return to this server. */
+  usePrefixes(now: Millis): ReplyPrefixes {
+    this.responsesDueUntil = now + REPLY_MAPPING_MILLIS;
+    return this.prefixes;
   }
 
   /** Returns where the response to a remembered request goes: to the region that the prefix names, or to the

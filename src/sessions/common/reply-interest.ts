@@ -47,6 +47,10 @@ export class ReplyInterest {
     }
   }
 
+  *replies(): Iterable<Uint8Array> {
+    for (const [, { reply }] of this.#expected) yield reply;
+  }
+
   /** When the next entry expires. */
   get deadline(): Millis {
     for (const [, { until }] of this.#expected) return until;

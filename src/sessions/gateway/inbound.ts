@@ -127,6 +127,8 @@ export class GatewayInbound extends ProtocolSession {
     queue: number,
   ): void {
     if (!this.ready || this.closing !== null) return;
+    const { handOverGroups } = this.core;
+    if (added && handOverGroups.size > 0 && handOverGroups.get(account)?.isSilent === true) return;
     const state = this.accounts.state(account);
     if (!state.in.isOpen && !state.in.allowsInterest(subject, from, to)) return;
     // An interest-only account receives every change.
@@ -171,7 +173,7 @@ export class GatewayInbound extends ProtocolSession {
   tellAs(account: number, group: number, what: GroupChange): void {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);
-    const isAdded = what === "add";
+    const isAdded = what === "add" || what === "announce";
     if (state.in.isClosed || (!isAdded && (state.group === 0 || state.leavesGroup))) return;
     state.group = group;
     state.leavesGroup = !isAdded;

@@ -25,6 +25,10 @@ interface GatewayList {
   readonly rules: SubjectRules;
   /** The queue group of a hand-over. */
   readonly group: number;
+  /** Only the subjects with queue groups, or only the others; null: all. */
+  readonly hasQueues: boolean | null;
+  /** Another list with the same content follows. */
+  readonly isPart: boolean;
 }
 
 /** Whose interest a region gets, as bits. */
@@ -49,7 +53,7 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
   /** Adds a list behind the others. Call pump() afterwards. */
   add(account: number, content: ListContent, rules: SubjectRules, group = 0): void {
     if (content === "plain" && this.#writeWhole(account, rules)) this.onListed(account, content);
-    else this.enqueue({ account, content, rules, group });
+    else for (const part of partsOf(content)) this.enqueue({ account, content, rules, group, ...part });
   }
 
   /** Writes a small account at once, without a list object and a cursor: a region that connects may get
@@ -85,23 +89,23 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
     }
   }
 
-  protected listSubject({ account, rules, content, group }: GatewayList, node: number): void {
+  protected listSubject({ account, rules, content, group, hasQueues }: GatewayList, node: number): void {
     const queues = this.queuesAt(node, HOLDERS);
-    if (queues.length === 0) return;
+    if (queues.length === 0 || (hasQueues !== null && hasQueues !== queues.some(Boolean))) return;
     const length = this.copySubject(node);
     const { subject } = this;
     if (isPrefixedSpace(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
-    if (content === "queues") {
-      for (const queue of queues) if (queue !== 0) this.write(true, account, subject, 0, length, queue);
-      return;
+    if (content === "announce" && queues.includes(0)) this.write(true, account, subject, 0, length, 0);
+    if (content !== "add" && content !== "remove") {
+      for (const queue of queues)
+        if (queue !== 0) this.write(content !== "withdraw", account, subject, 0, length, queue);
     }
-    this.write(content === "add", account, subject, 0, length, group);
-    if (content === "withdraw")
-      for (const queue of queues) this.write(false, account, subject, 0, length, queue);
+    if (content !== "queues")
+      this.write(content === "add" || content === "announce", account, subject, 0, length, group);
   }
 
-  protected override listed({ account, content }: GatewayList): void {
-    this.onListed(account, content);
+  protected override listed({ account, content, isPart }: GatewayList): void {
+    if (!isPart) this.onListed(account, content);
   }
 
   /** Writes the start or complete command of an account. */
@@ -135,4 +139,15 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
     line.weight = added ? 1 : 0;
     this.line(line, subject, from, to);
   }
+}
+
+/** A region chooses a server for each queue group separately. A message must name a group of the cluster and
+ *  that of the hand-over to the same one. So a server has the first whenever it has the second for a matching
+ *  subject, such as `jobs.*` beside a group on `jobs.a`. */
+function partsOf(content: ListContent): readonly Pick<GatewayList, "hasQueues" | "isPart">[] {
+  if (content !== "announce" && content !== "withdraw") return [{ hasQueues: null, isPart: false }];
+  return [
+    { hasQueues: content === "announce", isPart: true },
+    { hasQueues: content !== "announce", isPart: false },
+  ];
 }

@@ -1,15 +1,16 @@
 // The interest that a leaf node or hub gets: LS+ and LS- in the account of its connection. Source:
 // leafnode.md §3.
 //
-// Normally each subject goes out with its own queue groups. During a hand-over it goes out with the
-// hand-over's queue group, in addition or instead, see src/server/hand-over.ts.
+// Normally each subject goes out with its own queue groups. A hand-over has other lines, in addition or
+// instead, see src/server/hand-over.ts.
 
 import type { Cursor } from "../../interest/store.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
+import { Lines } from "../common/hand-over-group.ts";
 import { InterestSender } from "../common/interest-sender.ts";
-import { interestForLeaf } from "../common/receivers.ts";
+import { interestForLeaf, RECEIVERS } from "../common/receivers.ts";
 import type { LeafHost } from "./host.ts";
 import type { LeafSession } from "./session.ts";
 
@@ -22,22 +23,17 @@ const ALL_HOLDERS = -1;
 /** Skipping this many subjects takes about as long as listing one. */
 const SKIPPED_MAX = 32;
 
-type LineChange = "add" | "remove" | "skip";
-
+/** A list changes the peer's lines from one set of `Lines` to another. */
 interface LeafList {
   readonly account: number;
-  /** What the list does with the normal lines. */
-  readonly own: LineChange;
-  /** What it does with the lines of the hand-over's `group`. */
-  readonly shared: LineChange;
-  readonly group: number;
+  readonly before: number;
+  readonly after: number;
 }
 
 export class LeafInterestSender extends InterestSender<LeafList> {
   /** The peer may have interest from before its permissions changed. */
   #removesDenied = false;
-  /** The peer gets the normal lines. */
-  #isOwn = true;
+  #lines: number = Lines.Normal;
   /** The queue group of a hand-over; 0: none. */
   #group = 0;
   /** The number of members that we count for in this group. */
@@ -67,71 +63,100 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     this.#listAll();
   }
 
-  /** Call it before start(): the peer then gets no lines until tellAs(), and a group with this weight. */
-  startSilent(weight: number): void {
-    this.#isOwn = false;
+  /** Begins a hand-over. Before start(), `lines` may be 0: the peer then gets none until tellAs(). */
+  share(group: number, weight: number, lines: number): void {
+    this.#group = group;
     this.#groupWeight = weight;
+    this.#lines = lines;
   }
 
-  /** Turns the normal lines on or off, and those of a hand-over's group (0: off). Sends the difference. Wait
-   *  for `isIdle` first. */
-  tellAs(isOwn: boolean, group: number): void {
-    const changed = group === 0 ? this.#group : group;
-    const own = changeOf(this.#isOwn, isOwn);
-    const shared = changeOf(this.#group !== 0, group !== 0);
-    this.#isOwn = isOwn;
-    this.#group = group;
-    for (const subject of MAPPED_REPLIES) {
-      if (own !== "skip") this.write(subject, 0, subject.length, 0, own === "add" ? 1 : 0);
-      if (shared !== "skip")
-        this.write(subject, 0, subject.length, changed, shared === "add" ? this.#groupWeight : 0);
-    }
-    this.#replaceList(own, shared, changed);
+  /** Sets the `Lines` of the hand-over, and sends the difference. Wait for `isIdle` first. */
+  tellAs(after: number): void {
+    const before = this.#lines;
+    this.#lines = after;
+    for (const subject of MAPPED_REPLIES) this.#changeShared(subject, subject.length, before, after, true);
+    for (const reply of this.session.expectedReplies)
+      this.#changeShared(reply, reply.length, forReplies(before), forReplies(after), true);
+    if (has(before ^ after, ~Lines.Replies)) this.#replaceList(before);
   }
 
   #listAll(): void {
-    this.#replaceList(changeOf(false, this.#isOwn), changeOf(false, this.#group !== 0), this.#group);
+    this.#replaceList(0);
   }
 
-  #replaceList(own: LineChange, shared: LineChange, group: number): void {
+  #replaceList(before: number): void {
     this.close();
-    this.enqueue({ account: this.session.account, own, shared, group });
+    this.enqueue({ account: this.session.account, before, after: this.#lines });
     this.pump();
   }
 
   /** Skips subjects whose holders are all hidden from the peer: for an isolated leaf node, nearly all. */
   protected override listNext(list: LeafList, cursor: Cursor): boolean {
-    if (list.shared === "remove") return super.listNext(list, cursor);
     const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
     const node = cursor.nextOf(holders, SKIPPED_MAX);
     if (node !== 0) this.listSubject(list, node);
     return true;
   }
 
-  protected listSubject({ own, shared, group }: LeafList, node: number): void {
+  protected listSubject({ before, after }: LeafList, node: number): void {
     const length = this.copySubject(node);
     const { session, subject } = this;
     const isAllowed = session.maySendInterest(subject, 0, length);
     if (!isAllowed && !this.#removesDenied) return;
+    const now = isAllowed ? after : 0;
+    const was = isAllowed ? before : before | after;
     let isWanted = false;
+    let isPlain = false;
     for (const queue of this.queuesAt(node, ALL_HOLDERS)) {
       const weight = this.core.interest.weightFor(session, node, queue);
       if (weight === 0) continue;
       isWanted = true;
-      if (own !== "skip") this.write(subject, 0, length, queue, isAllowed && own === "add" ? weight : 0);
+      if (queue === 0) isPlain = true;
+      else if (has(was ^ now, Lines.Normal))
+        this.write(subject, 0, length, queue, has(now, Lines.Normal) ? weight : 0);
     }
-    // A removal covers unwanted subjects too: tell() keeps the group's line for holders of any kind.
-    if (shared === "skip" || (shared === "add" && !isWanted) || isLoopSubject(subject, 0, length)) return;
-    this.write(subject, 0, length, group, isAllowed && shared === "add" ? this.#groupWeight : 0);
+    if (isWanted) this.#changeShared(subject, length, was, now, isPlain);
   }
 
-  /** Sends a change of our interest. A hand-over's group keeps the subject until all interest ends. */
-  tell(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
-    if (this.#isOwn) this.write(subject, from, to, queue, weight);
-    if (this.#group === 0 || isLoopSubject(subject, from, to)) return;
-    if (weight > 0) return this.write(subject, from, to, this.#group, this.#groupWeight);
+  /** Changes the two lines that all interest in a subject shares: the plain one, and that of the group. */
+  #changeShared(subject: Uint8Array, length: number, before: number, after: number, isPlain: boolean): void {
+    const plain = isPlain ? Lines.Normal | Lines.Cover : Lines.Cover;
+    if (has(before, plain) !== has(after, plain))
+      this.write(subject, 0, length, 0, Number(has(after, plain)));
+    if (has(before ^ after, Lines.Group)) this.#writeGroup(subject, 0, length, has(after, Lines.Group));
+  }
+
+  /** nats-server up to 2.15.1 ignores the weight of a new member for the subjects in its cache, but not a
+   *  change of it (sublist.go: addSubToResult, UpdateRemoteQSub). */
+  #writeGroup(subject: Uint8Array, from: number, to: number, isThere: boolean): void {
+    if (isLoopSubject(subject, from, to)) return;
+    this.write(subject, from, to, this.#group, Number(isThere));
+    if (isThere && this.#groupWeight > 1) this.write(subject, from, to, this.#group, this.#groupWeight);
+  }
+
+  protected override listed({ after }: LeafList): void {
+    if (after === Lines.Normal) this.#group = 0;
+  }
+
+  /** Sends a change of our interest. In a hand-over, a removal covers lines that a list has yet to remove. */
+  tell(subject: Uint8Array, from: number, to: number, queue: number, weight: number, lines = this.#lines) {
+    if (this.#group === 0) return this.write(subject, from, to, queue, weight);
+    if (weight > 0) {
+      const normal = queue === 0 ? Lines.Normal | Lines.Cover : Lines.Normal;
+      if (has(lines, normal)) this.write(subject, from, to, queue, weight);
+      if (has(lines, Lines.Group)) this.#writeGroup(subject, from, to, true);
+      return;
+    }
     const node = this.core.store.node(this.session.account, subject, from, to);
-    if (!this.outlasts(node, queue, ALL_HOLDERS)) this.write(subject, from, to, this.#group, 0);
+    const isLast = !this.outlasts(node, queue, RECEIVERS.hub.interest);
+    if (queue !== 0) this.write(subject, from, to, queue, 0);
+    if (isLast) this.#writeGroup(subject, from, to, false);
+    if (isLast || (queue === 0 && !has(lines, Lines.Cover))) this.write(subject, from, to, 0, 0);
+  }
+
+  /** The same for the reply of a request that we have given to the hub. */
+  tellReply(reply: Uint8Array, weight: number): void {
+    this.tell(reply, 0, reply.length, 0, weight, forReplies(this.#lines));
   }
 
   /** Writes one LS+, or LS- if the weight is 0. */
@@ -141,7 +166,10 @@ export class LeafInterestSender extends InterestSender<LeafList> {
   }
 }
 
-function changeOf(before: boolean, after: boolean): LineChange {
-  if (before === after) return "skip";
-  return after ? "add" : "remove";
+function forReplies(lines: number): number {
+  return has(lines, Lines.Replies) ? lines | Lines.Group : lines;
+}
+
+function has(lines: number, anyOf: number): boolean {
+  return (lines & anyOf) !== 0;
 }

@@ -76,7 +76,7 @@ export abstract class LeafSession extends CompressibleSession {
     this.#replyInterest = new ReplyInterest(
       core,
       (node) => core.interest.weightFor(this, node, 0),
-      (_account, subject, weight) => this.interestSender.tell(subject, 0, subject.length, 0, weight),
+      (_account, subject, weight) => this.interestSender.tellReply(subject, weight),
     );
     this.#awayQueues = new AwayQueues(core, this.rows);
   }
@@ -211,6 +211,10 @@ export abstract class LeafSession extends CompressibleSession {
     this.prefixed.remember(hash, buf, from, to, prefixBytes, leaf, now);
     if (this.maySendInterest(buf, from + prefixBytes, to))
       this.#replyInterest.add(this.account, buf, from + prefixBytes, to, now);
+  }
+
+  get expectedReplies(): Iterable<Uint8Array> {
+    return this.#replyInterest.replies();
   }
 
   override get deadline(): Millis {
