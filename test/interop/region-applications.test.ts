@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { headers, type NatsConnection, nanos } from "@nats-io/transport-node";
-import { outbound, rttMillis } from "../support/gatewayz.ts";
+import { monitor, outbound, rttMillis } from "../support/gatewayz.ts";
 import type { JsonObject, Member } from "../support/member.ts";
-import { allReach, collect, unique } from "../support/messages.ts";
+import { allReach, collect, serve, unique } from "../support/messages.ts";
 import { usePair } from "../support/pair-suite.ts";
 import { guardProcesses } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
@@ -149,6 +149,28 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
     stop();
     await allReach(home, away);
     expect(members.flatMap(({ texts }) => texts).sort()).toEqual(jobs.sort());
+  });
+});
+
+describeWith("a sidecar beside two nats-servers", ["2.15"], () => {
+  const pair = usePair({ hubs: 2 });
+
+  test("leaves no interest in the cluster after requests with a subscription for each reply", async () => {
+    const { world } = pair();
+    const [home, away] = [
+      await world.client("EAST", { account: "APP" }),
+      await world.client("WEST", { account: "APP" }),
+    ];
+    await serve(home, "service");
+    await allReach(home, away);
+    for (let i = 0; i < ENOUGH; i++)
+      await away.request("service", "", { noMux: true, reply: `response.${i}`, timeout: 5_000 });
+    await until("the routes have no reply subject", async () => {
+      const pages = await Promise.all(
+        world.members("EAST").map((hub) => monitor<object>(hub, "routez?subs=1")),
+      );
+      return !JSON.stringify(pages).includes("response.");
+    });
   });
 });
 

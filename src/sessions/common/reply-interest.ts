@@ -29,7 +29,7 @@ export class ReplyInterest {
 
   /** Sends interest in the reply subject buf[from, to). */
   add(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void {
-    const key = `${account} ${latin1TextOf(buf, from, to)}`;
+    const key = keyOf(account, buf, from, to);
     const isNew = !this.#expected.delete(key);
     if (isNew && !this.#expected.hasRoom(to - from)) return;
     const reply = buf.slice(from, to);
@@ -42,13 +42,28 @@ export class ReplyInterest {
     for (const [key, { account, reply, until }] of this.#expected) {
       if (until > now) return;
       this.#expected.delete(key);
-      const node = this.core.store.node(account, reply, 0, reply.length);
-      if (node === 0 || this.weightAt(node) === 0) this.tell(account, reply, 0);
+      if (!this.isSubscribed(account, reply)) this.tell(account, reply, 0);
     }
   }
 
+  /** Whether the peer has the reply as interest of the store. */
+  isSubscribed(account: number, reply: Uint8Array): boolean {
+    const node = this.core.store.node(account, reply, 0, reply.length);
+    return node !== 0 && this.weightAt(node) > 0;
+  }
+
+  /** Call it when plain interest in buf[from, to) begins or ends. Returns false if the peer has that line
+   *  already: nats-server counts a repeated one, and its other peers then keep the subject for ever. */
+  isNews(account: number, buf: Uint8Array, from: number, to: number, isAdded: boolean): boolean {
+    if (this.#expected.size === 0) return true;
+    const key = keyOf(account, buf, from, to);
+    if (!isAdded) this.#expected.delete(key);
+    return this.#expected.get(key) === undefined;
+  }
+
+  /** Those that the peer has only from here. */
   *replies(): Iterable<Uint8Array> {
-    for (const [, { reply }] of this.#expected) yield reply;
+    for (const [, { account, reply }] of this.#expected) if (!this.isSubscribed(account, reply)) yield reply;
   }
 
   /** When the next entry expires. */
@@ -56,4 +71,8 @@ export class ReplyInterest {
     for (const [, { until }] of this.#expected) return until;
     return NEVER;
   }
+}
+
+function keyOf(account: number, buf: Uint8Array, from: number, to: number): string {
+  return `${account} ${latin1TextOf(buf, from, to)}`;
 }

@@ -154,9 +154,11 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     if (isLast || (queue === 0 && !has(lines, Lines.Cover))) this.write(subject, from, to, 0, 0);
   }
 
-  /** The same for the reply of a request that we have given to the hub. */
-  tellReply(reply: Uint8Array, weight: number): void {
-    this.tell(reply, 0, reply.length, 0, weight, forReplies(this.#lines));
+  /** The same for the reply of a request that we have given to the hub. `isSubscribed`: it has the lines of
+   *  a subscription to that subject. */
+  tellReply(reply: Uint8Array, weight: number, isSubscribed: boolean): void {
+    const lines = forReplies(this.#lines) & (isSubscribed ? ~this.#lines : ~0);
+    if (lines !== 0) this.tell(reply, 0, reply.length, 0, weight, lines);
   }
 
   /** Writes one LS+, or LS- if the weight is 0. */

@@ -76,7 +76,8 @@ export abstract class LeafSession extends CompressibleSession {
     this.#replyInterest = new ReplyInterest(
       core,
       (node) => core.interest.weightFor(this, node, 0),
-      (_account, subject, weight) => this.interestSender.tellReply(subject, weight),
+      (account, reply, weight) =>
+        this.interestSender.tellReply(reply, weight, this.#replyInterest.isSubscribed(account, reply)),
     );
     this.#awayQueues = new AwayQueues(core, this.rows);
   }
@@ -177,6 +178,7 @@ export abstract class LeafSession extends CompressibleSession {
   /** The number of members for a subject changed, as this peer may see it; 0: the last one left. */
   interestChanged(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
     if (!this.ready || this.closing !== null || !this.maySendInterest(subject, from, to)) return;
+    if (queue === 0 && !this.#replyInterest.isNews(this.account, subject, from, to, weight > 0)) return;
     this.interestSender.tell(subject, from, to, queue, weight);
     this.enforcePendingMax();
   }
