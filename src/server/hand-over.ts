@@ -19,6 +19,7 @@ import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
 import { type GroupChange, type HandOverGroup, Lines } from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
+import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
 
@@ -49,15 +50,16 @@ type HandOverStep =
 
 /** known: the cluster or the regions know what the step has changed. stored: the heir has all interest of the
  *  cluster. answered: no response is due that only this server can deliver. alone: the election has made this
- *  server active. The others are steps of the other server, from its beat. */
-type HandOverEvent = "known" | "stored" | "answered" | "alone" | "waits" | "offers" | "serves";
+ *  server active. urgent: the heir waits, and messages that only it can carry are being lost. The others are
+ *  steps of the other server, from its beat. */
+type HandOverEvent = "known" | "stored" | "answered" | "alone" | "urgent" | "waits" | "offers" | "serves";
 
 /** An empty cell waits. `#enter` has what each step does. */
 const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOverStep>>>> = {
   // The leaving server.
   shares: { known: "clears", alone: "replaces" }, // its interest as that of the group too, and covers it
   clears: { known: "opens", alone: "replaces" }, // the regions' queue groups from the cluster
-  opens: { waits: "leaves", alone: "replaces" }, // the group to the heir
+  opens: { waits: "leaves", urgent: "uncovers", alone: "replaces" }, // the group to the heir
   leaves: { known: "lingers", alone: "replaces" }, // the group at the cluster
   lingers: { answered: "uncovers", alone: "replaces" }, // for the responses to its last requests
   uncovers: { known: "offers", alone: "replaces" }, // its subjects
@@ -85,7 +87,7 @@ export interface HandOverPlan {
   readonly hubs: readonly HubSession[];
   /** For the marks of the heir. */
   readonly term: number;
-  /** Messages that only the heir can carry are being lost, so the leaving server does not linger. */
+  /** The leaving server lacks a region or an account. */
   readonly isUrgent: boolean;
 }
 
@@ -108,6 +110,8 @@ export class HandOver {
   #knownAt: Millis = NEVER;
   /** Connections to regions that did not answer in time. Later steps do not wait for them. */
   readonly #late = new WeakSet<Session>();
+  /** Those that know this server as a member of the group; null while none must. */
+  #members: WeakSet<Session> | null = null;
 
   constructor(
     private readonly core: Core,
@@ -138,6 +142,9 @@ export class HandOver {
   /** `other`: the recent beat of the other server. */
   tick(other: Beat | null, now: Millis): void {
     if (this.step === "ended") return;
+    // A region that has connected since would not name the group.
+    for (const region of this.core.inbounds)
+      if (this.#members?.has(region) === false) this.#tellRegion(region, "add");
     const isListing = (peer: Session): boolean =>
       !peer.isListed && this.#waitsFor(peer) && now - peer.blockedSince < BEAT_MILLIS;
     const heir = other?.role === "joining" ? other : null;
@@ -151,6 +158,7 @@ export class HandOver {
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isListed)) this.#on("stored", now);
     if (now >= this.#answeredAt) this.#on("answered", now);
     if (heir !== null) this.#dropCutRegions(now);
+    if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
     if (isWaiting || step === "offers") this.#on(step, now);
   }
 
@@ -210,7 +218,7 @@ export class HandOver {
       case "leaves":
         return this.#tellHubs(Lines.Cover | Lines.Replies);
       case "lingers":
-        this.#answeredAt = this.#isUrgent ? now : this.core.forwarder.replyRouter.responsesDueUntil;
+        this.#answeredAt = this.core.forwarder.replyRouter.responsesDueUntil;
         return;
       case "uncovers":
         // It still carries requests of regions, whose interest in the reply the heir may not have yet.
@@ -306,7 +314,13 @@ export class HandOver {
 
   #tellRegions(what: GroupChange): void {
     this.#asks.regions = true;
-    for (const region of this.core.inbounds)
-      for (const { account } of this.#hubs) region.tellAs(account, this.#shared.id, what);
+    this.#members = what === "add" || what === "announce" ? new WeakSet() : null;
+    for (const region of this.core.inbounds) this.#tellRegion(region, what);
+  }
+
+  #tellRegion(region: GatewayInbound, what: GroupChange): void {
+    if (!region.ready) return;
+    this.#members?.add(region);
+    for (const { account } of this.#hubs) region.tellAs(account, this.#shared.id, what);
   }
 }

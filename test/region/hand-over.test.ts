@@ -48,6 +48,13 @@ test("a job that a region names only to this server is carried, unless subscribe
   expect(scene.hub.received()).toEqual(["LMSG work | w 1", "a"]);
 });
 
+test("a region that connects during the hand-over gets the lines of the group", () => {
+  const { scene, group } = leaving();
+  const late = scene.server.inbound("B", { server_id: "Nlater" });
+  scene.pass(50);
+  expect(interestIn(late.received())).toContain(`RS+ $G here ${group} 1`);
+});
+
 test("the heir joins the group, and carries everything when the other server has left", () => {
   const scene = Scene.standby([markOf(), "there", "there G 1"]).forget();
   const { hub, fromRegion } = scene;
