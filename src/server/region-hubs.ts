@@ -104,13 +104,18 @@ export class RegionHubs {
     }
   }
 
-  /** Sends the questions and probes that are due: at most a thousand probes a second. */
+  /** Sends the questions and probes that are due. One connection to each hub shows soon that it is lost. The
+   *  others get a hundred probes a second, or a thousand while any does not answer. */
   probe(now: Millis): void {
     const idle = this.#all.filter(({ session }) => !session.isProbing);
     const witnesses = this.#witnesses(idle, now);
+    const othersMillis = Math.max(BEAT_MILLIS, this.count * (this.#all.every(answers) ? 10 : 1));
+    const watched = new Set<string>();
     for (const hub of idle) {
       const asks = witnesses.includes(hub);
-      if (!asks && now - hub.probedAt < Math.max(BEAT_MILLIS, this.#hubs.size)) continue;
+      const millis = watched.has(hub.session.remoteServerId) ? othersMillis : BEAT_MILLIS;
+      watched.add(hub.session.remoteServerId);
+      if (!asks && now - hub.probedAt < millis) continue;
       if (asks) hub.marks.ask(now);
       hub.round = asks ? this.#round : 0;
       hub.probedAt = now;
