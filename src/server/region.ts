@@ -136,15 +136,17 @@ export class Region {
     if (role === "active") this.#handOver?.carryAlone(now);
     if (carries(before) && !carries(role)) this.#standDown(event === "left");
     if (role === "standby" || role === "leaving") this.#closeOwnPeers();
-    if (carries(before) !== carries(role)) this.#dropStaleInbounds(now);
+    if (carries(before) !== carries(role)) this.#dropStaleInbounds(before, now);
     this.stepSoon();
   }
 
   /** What a region has kept for us is older than what it has sent to another server meanwhile. It keeps
    *  messages for a stream that is away, and on a cut link, where it never read that we stood down. */
-  #dropStaleInbounds(now: Millis): void {
-    const isBack = carries(this.election.role);
-    const isAnswerDue = isBack && now - this.#stoodDownAt >= DOUBT_MILLIS;
+  #dropStaleInbounds(before: RegionRole, now: Millis): void {
+    const { role } = this.election;
+    const isBack = carries(role);
+    const replacesOther = before === "standby" && role === "active";
+    const isAnswerDue = replacesOther || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
     if (!isBack) this.#stoodDownAt = now;
     for (const session of [...this.core.inbounds]) {
       if (session.awaySince !== NEVER || (isAnswerDue && !session.isSynced)) drop(session);
