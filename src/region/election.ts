@@ -4,15 +4,15 @@
 // Comments here and in src/server name these rules:
 //   1. Fence a server that may still be connected to the cluster before carrying in its place.
 //   2. When beats stop, ask at the cluster.
-//   3. A beat is as old as the time of ours that it echoes.
+//   3. A beat echoes our last timestamp, and its age counts from that.
 //   4. Time in which this process slept is not silence of others.
 //   5. Neither is time in which the cluster did not read our questions.
 //   6. After losing all connections to the cluster, carry again only if no partner can have taken over.
-//   7. Patience is 2 s, always.
+//   7. A silent server is replaced after 2 s, whatever the load.
 //   8. A mark without a proof never makes an active server leave.
 //   9. Compare only the regions and accounts that both servers have configured.
 //  10. Partners exchange beats, and neither interest nor messages.
-//  11. Do not return to regions what the cluster still has of their interest from the old server.
+//  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
 
 import type { Millis } from "../lib/clock.ts";
 import { PARTNERS_MAX } from "../lib/limits.ts";
@@ -46,9 +46,9 @@ export interface Situation {
   readonly isCarrying: boolean;
   /** For a leaving server. withdrawing: it can no longer go back. */
   readonly handOver: "running" | "withdrawing" | "over" | "stuck";
-  /** Whether the cluster has removed all marks of this server. */
+  /** Whether the cluster has removed all marks of the named server. */
   isMarkGone(name: string): boolean;
-  /** Whether it has one, proved or not: the key changes with a restart. */
+  /** Whether it has a mark of that server, proved or not: the key changes with a restart. */
   hasMark(name: string): boolean;
   /** The same for any other server of the region, also one that this server has not met. */
   hasPartnerMark(): boolean;
@@ -58,7 +58,7 @@ export class Election {
   role: RegionRole = "listening";
   /** When this server took its role. */
   since: Millis;
-  /** What happened then to the server that was to carry, as its partners see it. That may be this one. */
+  /** Why the role last changed. It describes the server that was active, which may be this one. */
   cause: ChangeCause = "start";
   /** Counts take-overs: a server that becomes active takes the highest term that it knows, plus one. */
   term = 0;
@@ -70,9 +70,11 @@ export class Election {
   /** Rule 1: the server to fence, on each connection to the cluster before it carries. */
   replaced: Partner | null = null;
   #steppedAt: Millis;
-  /** Time for which the leader was silent, this server lacked something, and it left a vacancy to others. */
+  /** How long the leader has been silent. */
   #silentMillis = 0;
+  /** How long a standby has been better than this server, or this one has had no cluster. */
   #lackMillis = 0;
+  /** How long no server has been active. */
   #vacantMillis = 0;
   /** Questions that the cluster has read: since the last answer, and since this process last paused or
    *  lost the cluster. */
@@ -279,7 +281,7 @@ export class Election {
     if (this.#hasSlept(now) || isCutOff) return "silent";
     const hasNothingToCarry = reach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#hasLacked && hasNothingToCarry) return "lacks";
-    // Else a hand-over that fails would make it active in a new term, without a question.
+    // Without this, `stuck` would make a server active that has lost the cluster, and has not asked who is.
     if (this.role === "leaving" && !isCarrying) return this.cause;
     // Rule 6: our connections had ended, and a new one waits.
     const isBack = !isCarrying && reach.accountsUp > 0 && this.#carriedAt >= this.since;
@@ -294,7 +296,7 @@ export class Election {
     );
   }
 
-  /** Returns why the leader hands over to this server; null if it does not, or must wait for our logins. */
+  /** Returns why the leader hands over to this server; null if it does not, or we lack more than it does. */
   #whyNamed({ now, reach }: Situation): ChangeCause | null {
     const beat = this.leader?.heard(now) ?? null;
     if (beat?.role !== "leaving" || beat.heir !== this.name || beat.group === "") return null;
@@ -310,7 +312,7 @@ export class Election {
     return this.#lackMillis >= LACK_MILLIS;
   }
 
-  /** After LACK_MILLIS, only a beat counts whose author has read what we lack, and has checked it. */
+  /** Whether the best standby lacks less. Its beat must be recent, so that it has checked what we lack. */
   #isOutdone({ now, reach }: Situation): boolean {
     const beat = this.#candidates(now)[0]?.heard(now, LACK_MILLIS) ?? null;
     return beat !== null && compareReach(reach, beat) > 0;

@@ -1,15 +1,15 @@
-// An orderly hand-over from the active server to its heir, without a gap and without doubled messages.
+// An orderly hand-over from the active server to its heir. It avoids a gap and doubled messages, except for
+// the races in docs/develop/decisions/0016-one-active-server.md.
 //
 // For a moment both carry, as members of one queue group. So the server at which a message is published
 // chooses one of them, and names the group in the message line. Each of them carries only what names the
 // group. What one sends into the cluster does not name it, and so does not come back through the other.
 //
-// The messages of the cluster change over first, and then those of the regions, because of the cover.
 // nats-server sends a message to a leaf node once, for the first matching subscription, and drops it if that
 // one has ended since the match (2.15, client.go: addSubToRouteTargets, and isClosed in deliverMsg). Plain
-// subscriptions come first. So the leaving server covers each subject with one, and removes that only when it
-// has left the group. Until then the heir cannot tell the cluster's interest from the regions', and tells the
-// regions none.
+// subscriptions come first. So the leaving server keeps a plain one for each subject until it has left the
+// group: the cover. While the cover is there, the heir cannot tell the cluster's interest from the regions'.
+// So the messages of the cluster change over first, and then those of the regions.
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -54,29 +54,29 @@ type HandOverStep =
  *  steps of the other server, from its beat. */
 type HandOverEvent = "known" | "stored" | "answered" | "alone" | "urgent" | "waits" | "offers" | "serves";
 
-/** An empty cell waits. `#enter` has what each step does. */
+/** A step ignores the events that its row does not list. `#enter` has what each step does. */
 const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOverStep>>>> = {
   // The leaving server.
-  shares: { known: "clears", alone: "replaces" }, // its interest as that of the group too, and covers it
-  clears: { known: "opens", alone: "replaces" }, // the regions' queue groups from the cluster
-  opens: { waits: "leaves", urgent: "uncovers", alone: "replaces" }, // the group to the heir
-  leaves: { known: "lingers", alone: "replaces" }, // the group at the cluster
-  lingers: { answered: "uncovers", alone: "replaces" }, // for the responses to its last requests
-  uncovers: { known: "offers", alone: "replaces" }, // its subjects
-  offers: { serves: "withdraws", alone: "replaces" }, // the regions to the heir
-  withdraws: { known: "drains" }, // its groups from the regions
-  drains: { known: "left" }, // the messages that wait for regions
+  shares: { known: "clears", alone: "replaces" }, // joins the group, and adds the cover
+  clears: { known: "opens", alone: "replaces" }, // removes the regions' queue groups from the cluster
+  opens: { waits: "leaves", urgent: "uncovers", alone: "replaces" }, // invites the heir
+  leaves: { known: "lingers", alone: "replaces" }, // leaves the group at the cluster
+  lingers: { answered: "uncovers", alone: "replaces" }, // waits for responses to its last requests
+  uncovers: { known: "offers", alone: "replaces" }, // removes the cover
+  offers: { serves: "withdraws", alone: "replaces" }, // lets the heir announce itself to the regions
+  withdraws: { known: "drains" }, // removes its groups from the regions
+  drains: { known: "left" }, // sends the messages that wait for regions
   left: {},
   // Its heir, which begins during `opens`.
-  learns: { stored: "joins", alone: "replaces" }, // the cluster's interest
-  joins: { known: "waits", alone: "replaces" }, // the group at the cluster
-  waits: { offers: "reads", alone: "replaces" }, // until the cover is gone
-  reads: { known: "announces", alone: "replaces" }, // the lines of the cluster that say so
-  announces: { known: "serves", alone: "replaces" }, // the cluster's interest to the regions
-  serves: { alone: "replaces" }, // both directions, until the other server has left
+  learns: { stored: "joins", alone: "replaces" }, // stores the cluster's interest
+  joins: { known: "waits", alone: "replaces" }, // joins the group at the cluster
+  waits: { offers: "reads", alone: "replaces" }, // waits until the cover is gone
+  reads: { known: "announces", alone: "replaces" }, // reads the lines that remove the cover
+  announces: { known: "serves", alone: "replaces" }, // sends the cluster's interest to the regions
+  serves: { alone: "replaces" }, // carries both directions until the other server has left
   // The one that carries in the end.
-  replaces: { known: "ends" }, // the group's interest with normal interest
-  ends: { known: "ended" }, // the group
+  replaces: { known: "ends" }, // adds its normal interest
+  ends: { known: "ended" }, // leaves the group
   ended: {},
 };
 
@@ -213,7 +213,7 @@ export class HandOver {
         return this.#tellHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
         this.#shared.isExclusive = true;
-        // Else the heir would take them for groups of the cluster, and send their jobs to no region.
+        // The heir would take the regions' groups for those of the cluster, and send their jobs to no region.
         return this.#tellHubs(Lines.Cover | Lines.Group);
       case "leaves":
         return this.#tellHubs(Lines.Cover | Lines.Replies);

@@ -1,5 +1,5 @@
 // Which regions exchange messages with this cluster, and through which of their servers. A server of another
-// region opens one connection to this cluster, at any of its servers, so these tell each other of them.
+// region opens one connection to this cluster, at any of its servers, so those share their lists.
 
 import type { Millis } from "../lib/clock.ts";
 import { hash6 } from "../lib/digest.ts";
@@ -73,7 +73,8 @@ export class ReachedRegions {
     this.#doubted = doubted;
   }
 
-  /** The other configured regions. One that is in doubt is in neither list. */
+  /** The other configured regions. A connected one that the active server lacks is in neither list until it
+   *  has answered, and has been back for RETURN_MILLIS. */
   get configured(): Pick<Reach, "reaches" | "lacks"> {
     const { options, outbounds, inbounds } = this.gateways;
     const since = this.core.now() - UNREACHABLE_MILLIS;
@@ -106,7 +107,7 @@ export class ReachedRegions {
       .map(({ gateway }) => regionOf(gateway));
   }
 
-  /** A standby has interest only in the system account. */
+  /** A standby of that region has sent interest only in the system account. */
   #wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
     const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.users.system) ?? {};
     return interestCount > plainRows + queueRows;

@@ -20,7 +20,7 @@ import { HandOver } from "./hand-over.ts";
 import { RegionHubs } from "./region-hubs.ts";
 import { type PartnerSession, RegionLinks } from "./region-links.ts";
 
-/** Longest time between two steps, and the same during a hand-over. */
+/** Longest time between two steps: normally, and during a hand-over. */
 const STEP_MILLIS: Millis = 100;
 const HAND_OVER_STEP_MILLIS: Millis = 10;
 
@@ -29,8 +29,8 @@ const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
 
 const GROUP_CHARACTERS = 22;
 
-/** How late an active server with a standby answers PINGs: more than the distances of the two differ, and
- *  less than those of most regions. */
+/** How late an active server with a standby answers PINGs: more than the round trips to the two differ,
+ *  and less than the round trip to most regions. */
 const LATE_PONG_MILLIS: Millis = 20;
 
 /** By then, nats-servers have closed their connections to a silent server. */
@@ -140,8 +140,8 @@ export class Region {
     this.stepSoon();
   }
 
-  /** What a region has kept for us is older than what it has sent to another server meanwhile. It keeps
-   *  messages for a stream that is away, and on a cut link, where it never read that we stood down. */
+  /** Drops the connections on which a region may hold messages from before we stood down: those that are
+   *  away, or have not answered since. The messages would arrive behind those that a partner has carried. */
   #dropStaleInbounds(before: RegionRole, now: Millis): void {
     const { role } = this.election;
     const isBack = carries(role);
@@ -260,7 +260,8 @@ export class Region {
 
   // ---- other peers ----
 
-  /** For responses to requests that this server has carried. In the system account they are its own. */
+  /** The connection on which a standby delivers responses to requests that it has carried. There is none in
+   *  the system account, where responses are for this server. */
   standbyHub(account: number): HubSession | undefined {
     if (this.election.role !== "standby" || this.core.isSystem(account)) return undefined;
     return this.core.sidecar.sessions.values().find((session) => session.account === account);
