@@ -5,7 +5,7 @@
 import { MatchList } from "../interest/store.ts";
 import { rangeEquals } from "../lib/bytes.ts";
 import type { Frame } from "../protocol/frame.ts";
-import { isAnsweredInAccount, isSystemSubject } from "../protocol/subject/reserved.ts";
+import { behindPrefixes, isAnsweredInAccount, isSystemSubject } from "../protocol/subject/reserved.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription } from "../sessions/client/subscriptions.ts";
 import { InterestKind, Kind, Source } from "../sessions/common/kind.ts";
@@ -72,8 +72,8 @@ export class Resolver {
     except: Session | null = null,
   ): TargetSet {
     this.host.store.match(account, buf, from, to, this.#matched);
-    // Reserved subjects begin with $, and have rules that depend on the subject itself.
-    const mayShare = except === null && buf[from] !== DOLLAR;
+    // Reserved subjects begin with $, also behind prefixes, and have rules that depend on the subject itself.
+    const mayShare = except === null && buf[behindPrefixes(buf, from, to)] !== DOLLAR;
     const known = mayShare ? this.#shared.find(account, source, this.#matched) : undefined;
     if (known !== undefined) return known;
     this.#dependsOnSubject = false;

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { matches } from "../../src/protocol/subject/match.ts";
-import { complete, start, TestServer } from "../support/test-server.ts";
+import { complete, MAPPED, start, TestServer } from "../support/test-server.ts";
 
 const PATTERNS = ["orders.>", "orders.*", "orders.eu.*", "*.eu.1", ">", "orders.eu.1"];
 const DENIED = [[], [], ["orders.eu.*"], ["orders.eu.1"], ["*.eu.>"]];
@@ -131,3 +131,13 @@ for (let seed = 1; seed <= 10; seed++) {
     expect(server.core.forwarder.fastPath?.messages).toBeGreaterThan(3_000);
   });
 }
+
+test("a reserved subject behind a routing prefix shares its receivers with no other", () => {
+  const server = new TestServer();
+  const [leaf, region] = [server.spoke("s1"), server.inbound("B")];
+  leaf.send("LS+ >");
+  const reserved = "_GR_.aaaaaa.bbbbbb.$KV";
+  for (const subject of [`${reserved}.1`, "_INBOX.1", `${reserved}.2`])
+    region.send(`RMSG $G ${MAPPED}cccccc.${subject} 1`, "x");
+  expect(leaf.received()).toEqual(["LMSG _INBOX.1 1", "x"]);
+});
