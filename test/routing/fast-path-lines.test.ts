@@ -48,6 +48,12 @@ class Scene {
     return words[layout.TOUCHED >> 2] !== 0;
   }
 
+  /** The last key that was written for a message with queue groups, or for one of the slow path. */
+  get key(): string {
+    const { bytes, layout } = this.#server.core.fastPathMemory!;
+    return Buffer.from(bytes.subarray(layout.KEY, layout.KEY + layout.KEY_BYTES_MAX)).toString();
+  }
+
   /** Number of messages that the fast path took. */
   get taken(): number {
     return this.#server.core.forwarder.fastPath?.messages ?? 0;
@@ -155,4 +161,10 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     );
     expect(fast.taken - before).toBeGreaterThan(1_000);
   });
+});
+
+test("the look-ahead reads no queue groups behind the end of a line, where nothing limits their length", () => {
+  const scene = new Scene("client").fillCache();
+  scene.send(`${"PUB fill.1 0\r\n\r\n".repeat(4)}PUB a\r| behind 1\r\nx\r\n`);
+  expect([scene.hasLookedAhead, scene.key.includes("behind")]).toEqual([true, false]);
 });

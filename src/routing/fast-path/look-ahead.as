@@ -53,7 +53,8 @@ export function lookAhead(at: u32, end: u32, prefix: u32, scope: u32): u32 {
     let lineEnd = after;
     while (lineEnd < limit && load<u8>(lineEnd) == SP) lineEnd = wordEnd(lineEnd + 1, limit);
     if (lineEnd >= limit) break;
-    const mark = <u32>load<u16>(after + 1);
+    // Only within the line: readNames has no limit of its own.
+    const mark = after < lineEnd ? <u32>load<u16>(after + 1) : 0;
     const isNamed = (mark == PIPE || mark == PLUS) && readNames(subject, after - subject, after + 1) != 0;
     const sum = isNamed ? hash(scope, KEY, keyBytes) : hash(scope, subject, after - subject);
     store<u64>(last, sum);
