@@ -67,3 +67,17 @@ test("a gossip line has as many gateway URLs as fit", () => {
   expect(said.length).toBeLessThanOrEqual(SERVER_LINE_BYTES);
   expect(JSON.parse(said.slice(5)).gateway_urls.length).toBeGreaterThan(100);
 });
+
+test("the fast path sends no line that is too long for a server", () => {
+  const server = new TestServer({ fastPath: true });
+  const region = server.outbound("B");
+  region.send(start("B", "$G"), "RS+ $G a", complete("B", "$G"));
+  const leaf = server.spoke("s1");
+  // From then on, replies need no routing prefix.
+  server.wait(20_000);
+  leaf.send(...Array<string>(4).fill("LMSG a r 1\r\nx"));
+  expect(server.core.fastPath?.messages).toBeGreaterThan(0);
+  region.received();
+  leaf.send(`LMSG a ${"r".repeat(65_525)} 1`, "x");
+  expect([region.receivedRaw().length, server.dropped, leaf.ended]).toEqual([0, 1, null]);
+});

@@ -25,6 +25,7 @@ import { isUnreachable, type Sender, type TargetSet } from "../targets.ts";
 import { CacheTable } from "./cache-table.ts";
 import type { FastPathMemory } from "./memory.ts";
 import { OutputBuffers } from "./output-buffers.ts";
+import { LINE_BYTES_MAX } from "./plan.ts";
 
 /** What decides, besides subject and account, who receives a message. Sources whose messages are treated
  *  alike share one number, the source scope. */
@@ -205,7 +206,8 @@ export class FastPath {
     const { code, layout } = this.memory;
     const at = window.from + layout.ARENA;
     const end = window.to + layout.ARENA;
-    const { payloadMax, lineMax } = window;
+    const { payloadMax } = window;
+    const lineMax = Math.min(window.lineMax, LINE_BYTES_MAX);
     this.#from = from;
     this.#scope = scope;
     const to = code.run(at, end, prefix, scope, self, quiet ? 1 : 0, headers, payloadMax, lineMax);

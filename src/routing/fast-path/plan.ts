@@ -12,6 +12,7 @@ import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import { LINE_BYTES } from "../encode.ts";
 import { isFrom, isOfOrigin, isWanted } from "../origin.ts";
 import { isListed, longListOf, type QueueList } from "../queue-list.ts";
 import {
@@ -64,9 +65,10 @@ const L = 0x4c;
 const ANY_SIZE = Number.MAX_SAFE_INTEGER;
 /** Sets with more targets take the slow path, which is as fast for them. */
 const TARGETS_MAX = 256;
-/** Maximum length of prefix and names. The rest of a line that servers accept is left for subject and
- *  reply. */
+/** Maximum lengths of prefix and names, and of a received line. Together they fit in a line that servers
+ *  accept. */
 const HEAD_BYTES_MAX = SERVER_LINE_BYTES / 2;
+export const LINE_BYTES_MAX = SERVER_LINE_BYTES - HEAD_BYTES_MAX - LINE_BYTES;
 const PLAIN = {
   sizesHeaders: false,
   names: new Uint8Array(0),
