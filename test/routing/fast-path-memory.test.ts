@@ -123,3 +123,19 @@ test.each([7, 8, 9, 16])("subjects of %i bytes that differ at their end are all 
   scene.subscriber.send(...subjects.map((subject) => `SUB ${subject} ${subject}`));
   expect(Array.from({ length: 3 }, () => scene.slowCount(subjects))).toEqual([2_000, 2_000, 0]);
 });
+
+test("a maximum for a subscription reads the plans of its account once, and none of other accounts", () => {
+  const { server, fastPath, subscriber, remote } = new Scene();
+  const publisher = server.client();
+  publisher.send(...Array<string>(10).fill("PUB new.1 0\r\n"));
+  const plans = fastPath.size;
+  const counted = () => remote.session.state(server.account("$G")).messages;
+  const before = counted();
+  const limit = (client: typeof subscriber) =>
+    client.send("SUB x 1", ...Array<string>(10).fill("PUB x 0\r\n"), "UNSUB 1 10");
+  limit(server.client({ user: "a", pass: "a" }));
+  expect([fastPath.size, counted()]).toEqual([plans, before]);
+  limit(subscriber);
+  expect([fastPath.size, counted()]).toEqual([0, 10]);
+  expect(before).toBeLessThan(10);
+});

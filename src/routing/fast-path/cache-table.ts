@@ -15,12 +15,10 @@ import type { OutputBuffers } from "./output-buffers.ts";
 import { allTargets, type FastPathPlan, fastPathPlan } from "./plan.ts";
 import { flushPlan, planBytes, writePlan } from "./plan-record.ts";
 
-/** A plan in the memory. No message can use it once the version of its account has changed. */
-interface StoredPlan {
-  readonly address: number;
-  readonly plan: FastPathPlan;
-  readonly account: number;
+/** The plans of one account in the memory. No message can use them once its version has changed. */
+interface AccountPlans {
   readonly version: number;
+  readonly byAddress: Map<number, FastPathPlan>;
 }
 
 /** Separates a subject from the groups that a message names. */
@@ -28,8 +26,6 @@ const BAR = bytesOf(" | ");
 const WORD = 2;
 const DOUBLE = 3;
 const CACHE_LINE = 64;
-/** Outdated plans are released when there are this many, and then each time that their number has doubled. */
-const RELEASE_COUNT_MIN = 4_096;
 /** When less is free, the cache is full: it takes no new subjects, and renews those that it has. */
 const RESERVE_BYTES = 8 << 20;
 /** A full cache is cleared at most this often, while its reserve lasts. With more subjects than fit, it would
@@ -38,8 +34,7 @@ const CLEAR_MILLIS = 60_000;
 
 export class CacheTable {
   readonly #layout: Layout;
-  #plans: StoredPlan[] = [];
-  #releaseCount = RELEASE_COUNT_MIN;
+  readonly #plans = new Map<number, AccountPlans>();
   /** The addresses of the plans of shared sets: by source scope, and the groups that the messages name. */
   #shared = new WeakMap<TargetSet, Map<number | string, number>>();
   /** From then on, the cache is cleared when it is full. */
@@ -70,7 +65,7 @@ export class CacheTable {
 
   /** The number of plans that are kept. */
   get size(): number {
-    return this.#plans.length;
+    return this.#plans.values().reduce((count, { byAddress }) => count + byAddress.size, 0);
   }
 
   /** @hot Writes the key of messages like the frame at KEY. Returns its length; 0 if it is too long. */
@@ -150,8 +145,11 @@ export class CacheTable {
     const address = this.#allocate(planBytes(this.#layout, plan));
     if (address === 0) return 0;
     writePlan(memory, outputs, address, plan, isNamed);
-    if (this.#plans.length >= this.#releaseCount) this.#releaseOutdated();
-    this.#plans.push({ address, plan, account, version: this.generations.ofAccount(account) });
+    this.releaseOutdated(account);
+    const version = this.generations.ofAccount(account);
+    const plans = this.#plans.get(account) ?? { version, byAddress: new Map() };
+    plans.byAddress.set(address, plan);
+    this.#plans.set(account, plans);
     return address;
   }
 
@@ -173,17 +171,20 @@ export class CacheTable {
 
   /** Adds the counts of all plans to their accounts and subscriptions. */
   flushCounters(): void {
-    for (const { address, plan } of this.#plans) flushPlan(this.memory, address, plan);
+    for (const plans of this.#plans.values()) this.#flush(plans);
   }
 
-  /** Lets go of the sessions and subscriptions of outdated plans, after their counts are added. */
-  #releaseOutdated(): void {
-    this.#plans = this.#plans.filter(({ address, plan, account, version }) => {
-      const isCurrent = version === this.generations.ofAccount(account);
-      if (!isCurrent) flushPlan(this.memory, address, plan);
-      return isCurrent;
-    });
-    this.#releaseCount = Math.max(RELEASE_COUNT_MIN, 2 * this.#plans.length);
+  /** If the account's plans are outdated, adds their counts and lets go of their sessions and
+   *  subscriptions. */
+  releaseOutdated(account: number): void {
+    const plans = this.#plans.get(account);
+    if (plans === undefined || plans.version === this.generations.ofAccount(account)) return;
+    this.#flush(plans);
+    this.#plans.delete(account);
+  }
+
+  #flush({ byAddress }: AccountPlans): void {
+    for (const [address, plan] of byAddress) flushPlan(this.memory, address, plan);
   }
 
   /** @hot Makes room in a full cache, unless it was cleared a short time ago. Returns true if it did. */
@@ -196,8 +197,7 @@ export class CacheTable {
   /** Removes all entries and plans, after their counts are added. */
   clear(): void {
     this.flushCounters();
-    this.#plans = [];
-    this.#releaseCount = RELEASE_COUNT_MIN;
+    this.#plans.clear();
     this.#shared = new WeakMap();
     const { TABLE, TABLE_SLOTS, SLOT_BYTES, HEAP_USED } = this.#layout;
     this.memory.bytes.fill(0, TABLE, TABLE + TABLE_SLOTS * SLOT_BYTES);

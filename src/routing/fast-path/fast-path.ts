@@ -183,8 +183,9 @@ export class FastPath {
    *  counts from then on. */
   onMaxMessages(subscription: Subscription): void {
     if (!subscription.onFastPath) return;
-    this.flushCounters();
-    this.generations.bump(subscription.session.account);
+    const { account } = subscription.session;
+    this.generations.bump(account);
+    this.#table.releaseOutdated(account);
     subscription.onFastPath = false;
   }
 
