@@ -30,6 +30,7 @@ import {
   PATIENCE_MILLIS,
   PATIENT_QUESTIONS,
   QUESTIONS,
+  QUESTIONS_MAX,
   REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
 } from "./times.ts";
@@ -234,7 +235,7 @@ export class Election {
     const hasThirdClaim = this.#all.some((each) => each !== leader && each.claims(now));
     if (reach.accountsUp === 0 || hasThirdClaim) return null;
     // Rule 5.
-    const isUpToDate = this.#awakeQuestions >= AWAKE_QUESTIONS;
+    const isUpToDate = this.#awakeQuestions >= AWAKE_QUESTIONS || this.#unansweredQuestions >= QUESTIONS_MAX;
     const hasAsked = this.#unansweredQuestions >= QUESTIONS && isUpToDate;
     if (leader === null) {
       // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
@@ -244,7 +245,8 @@ export class Election {
     // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
     const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
     if (!hasAsked && unheard.some(({ name }) => !isUpToDate || hasMark(name))) return null;
-    const resignation = leader.carries ? null : leader.heard(now, DOUBT_MILLIS);
+    // A leader that carries again after an old resignation would have answered.
+    const resignation = leader.carries ? null : leader.heard(now, hasAsked ? PATIENCE_MILLIS : DOUBT_MILLIS);
     if (resignation !== null) {
       const { role, cause } = resignation;
       // In a region of three, the leader may have left for the third server, whose beat we still miss.

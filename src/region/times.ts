@@ -22,6 +22,10 @@ export const PATIENT_QUESTIONS = 11;
  *  from before the pause; the second one comes behind that server's mark. */
 export const AWAKE_QUESTIONS = 2;
 
+/** These are enough in spite of pauses: on a slow machine, each step may be late. They take longer than
+ *  PATIENCE_MILLIS and DEFER_MILLIS together. */
+export const QUESTIONS_MAX = 30;
+
 /** If more time passes between two steps, this process slept for the rest. */
 export const STEP_MILLIS_MAX: Millis = 300;
 

@@ -92,6 +92,26 @@ describe("a standby", () => {
     expect([scene.pass(1_400).role, scene.pass(600).role]).toEqual(["standby", "active"]);
   });
 
+  test("rule 4: takes over in the end if each of its steps is late", () => {
+    const { server, region } = Scene.standby();
+    for (let i = 0; i < 40; i++) {
+      server.now += 400;
+      server.wait(0);
+    }
+    expect(region.status.role).toBe("active");
+  });
+
+  test("takes over from a server whose resignation always arrives more than a second late", () => {
+    const scene = Scene.standby();
+    scene.says = null;
+    scene.pass(1_200);
+    for (let i = 0; i < 20; i++) {
+      scene.says = { role: "listening", cause: "lacks", accountsUp: 0, echo: scene.server.now - 1_200 };
+      scene.pass(100);
+    }
+    expect(scene.role).toBe("active");
+  });
+
   test("rule 5: asks again after the cluster did not answer", () => {
     const scene = Scene.standby();
     scene.says = null;
