@@ -139,6 +139,44 @@ test("a region that reads a long list slowly gets all of it before the next step
   expect(scene.pass(500).beat?.group).toStartWith("_ISTHMUS_");
 });
 
+/** The interest that a peer has after these lines. */
+function stateAfter(lines: readonly string[]): string[] {
+  const state = new Set<string>();
+  for (const line of lines.filter((each) => each.includes("long"))) {
+    const key = line.slice("LS+ ".length).replace(/ \d+$/, "");
+    if (line[2] === "+") state.add(key);
+    else state.delete(key);
+  }
+  return [...state];
+}
+
+const LONG_SUBJECTS = Array.from({ length: 2_000 }, (_, i) => `${"long".repeat(30)}.${i}`);
+
+test("a hub that was still reading its first list has all of it after a hand-over that failed", () => {
+  const scene = new Scene().pass(200);
+  scene.toRegion.send(...LONG_SUBJECTS.map((subject) => `RS+ $G ${subject}`));
+  scene.hub.readableBytes = 0;
+  expect(scene.meet({}).region.yield("yield", scene.server.now)).toBeNull();
+  scene.hub.resumeReading();
+  expect(scene.pass(7_000).role).toBe("active");
+  expect(stateAfter(scene.hub.received()).length).toBe(LONG_SUBJECTS.length);
+});
+
+test("a hand-over that fails in the middle of a list leaves nothing behind at the hub", () => {
+  const scene = Scene.active();
+  scene.toRegion.send(...LONG_SUBJECTS.map((subject) => `RS+ $G ${subject} q 1`));
+  scene.region.yield("yield", scene.server.now);
+  scene.pass(500).says = { role: "joining", term: 1, step: "waits" };
+  scene.pass(100).hub.readableBytes = 0;
+  expect(scene.pass(200).beat?.step).toBe("uncovers");
+  scene.says = null;
+  scene.link!.disconnect();
+  scene.pass(50).hub.resumeReading();
+  expect(scene.pass(1_000).role).toBe("active");
+  const state = stateAfter(scene.hub.received());
+  expect([state.length, state.every((key) => key.endsWith(" q"))]).toEqual([LONG_SUBJECTS.length, true]);
+});
+
 test("what a region has not read at the end is dropped", () => {
   const { scene, group } = leaving();
   scene.toRegion.readableBytes = 0;

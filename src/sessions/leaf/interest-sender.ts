@@ -54,13 +54,13 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     if (this.core.hasGateways) {
       for (const subject of MAPPED_REPLIES) this.tell(subject, 0, subject.length, 0, 1);
     }
-    this.#listAll();
+    this.#list(0);
   }
 
   /** Sends all interest once more, and removes what permissions no longer allow. */
   again(): void {
     this.#removesDenied = true;
-    this.#listAll();
+    this.#list(0);
   }
 
   /** Begins a hand-over. Before start(), `lines` may be 0: the peer then gets none until tellAs(). */
@@ -70,22 +70,19 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     this.#lines = lines;
   }
 
-  /** Sets the `Lines` of the hand-over, and sends the difference. Wait for `isIdle` first. */
+  /** Sets the `Lines` of the hand-over, and sends the difference. */
   tellAs(after: number): void {
     const before = this.#lines;
     this.#lines = after;
     for (const subject of MAPPED_REPLIES) this.#changeShared(subject, subject.length, before, after, true);
     for (const reply of this.session.expectedReplies)
       this.#changeShared(reply, reply.length, forReplies(before), forReplies(after), true);
-    if (has(before ^ after, ~Lines.Replies)) this.#replaceList(before);
+    if (has(before ^ after, ~Lines.Replies)) this.#list(before);
   }
 
-  #listAll(): void {
-    this.#replaceList(0);
-  }
-
-  #replaceList(before: number): void {
-    this.close();
+  /** In a hand-over, a list is the difference from the one before it, which must therefore go on. */
+  #list(before: number): void {
+    if (this.#group === 0) this.close();
     this.enqueue({ account: this.session.account, before, after: this.#lines });
     this.pump();
   }
@@ -135,7 +132,7 @@ export class LeafInterestSender extends InterestSender<LeafList> {
   }
 
   protected override listed({ after }: LeafList): void {
-    if (after === Lines.Normal) this.#group = 0;
+    if (after === Lines.Normal && this.isIdle) this.#group = 0;
   }
 
   /** Sends a change of our interest. In a hand-over, a removal covers lines that a list has yet to remove. */
