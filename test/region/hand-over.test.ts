@@ -177,6 +177,17 @@ test("a hand-over that fails in the middle of a list leaves nothing behind at th
   expect([state.length, state.every((key) => key.endsWith(" q"))]).toEqual([LONG_SUBJECTS.length, true]);
 });
 
+test("a region that stalls from one failed hand-over into the next keeps nothing of their groups", () => {
+  const scene = Scene.active();
+  scene.hub.send(...LONG_SUBJECTS.map((subject) => `LS+ ${subject}`));
+  scene.forget().fromRegion.readableBytes = 0;
+  expect(leaving(scene).scene.pass(8_000).beat).toMatchObject({ role: "active", step: "ended" });
+  scene.region.yield("yield", scene.server.now);
+  scene.fromRegion.resumeReading();
+  expect(scene.pass(7_000).beat).toMatchObject({ role: "active", step: "ended" });
+  expect(stateAfter(scene.fromRegion.received()).length).toBe(0);
+});
+
 test("what a region has not read at the end is dropped", () => {
   const { scene, group } = leaving();
   scene.toRegion.readableBytes = 0;

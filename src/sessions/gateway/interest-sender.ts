@@ -40,6 +40,8 @@ const HEAD_BYTES = 5;
 export class GatewayInterestSender extends InterestSender<GatewayList> {
   /** Reused: each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
+  /** The groups of the lists. A stalled region may get them after the next hand-over has begun. */
+  readonly #heldGroups: number[] = [];
 
   constructor(
     core: SessionCore,
@@ -52,8 +54,17 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
 
   /** Adds a list behind the others. Call pump() afterwards. */
   add(account: number, content: ListContent, rules: SubjectRules, group = 0): void {
+    if (group !== 0 && group !== this.#heldGroups.at(-1)) {
+      this.core.queues.hold(group);
+      this.#heldGroups.push(group);
+    }
     if (content === "plain" && this.#writeWhole(account, rules)) this.onListed(account, content);
     else for (const part of partsOf(content)) this.enqueue({ account, content, rules, group, ...part });
+  }
+
+  override close(): void {
+    super.close();
+    while (this.#heldGroups.length > 0) this.core.queues.release(this.#heldGroups.pop()!);
   }
 
   /** Writes a small account at once, without a list object and a cursor: a region that connects may get
