@@ -276,10 +276,11 @@ export class HandOver {
     // A PING would pass the messages that wait in lanes.
     const isWritten = (peer: Session) => (drains ? (peer.egress.lanes?.bytes ?? 0) === 0 : peer.isListed);
     const isDone = (peer: Session): boolean => (hasAsked ? peer.isSynced : isWritten(peer));
-    // A hub needs each list to its end, because the next change begins another one in its place.
-    if (!hubs.every(isDone)) return false;
+    const isOverdue = now - (hasAsked ? this.#askedAt : this.#movedAt) >= PATIENCE_MILLIS;
+    const slowHubs = hubs.filter((each) => !isDone(each));
+    if (isOverdue) this.#dropSilentHubs(slowHubs, now);
     const slow = regions.filter((each) => !isDone(each));
-    if (slow.length > 0 && now - (hasAsked ? this.#askedAt : this.#movedAt) < PATIENCE_MILLIS) return false;
+    if (slowHubs.length > 0 || (slow.length > 0 && !isOverdue)) return false;
     for (const each of slow) this.#late.add(each);
     if (hasAsked) {
       const spread = Math.max(SPREAD_MILLIS, slow.length > 0 ? 0 : 2 * (now - this.#askedAt));
@@ -289,6 +290,14 @@ export class HandOver {
     for (const peer of [...hubs, ...regions]) peer.sync();
     this.#askedAt = now;
     return false;
+  }
+
+  /** A silent hub makes a planned hand-over fail. It must not hold up the end of that one, nor one that would
+   *  replace it: its PINGs take minutes to close it. */
+  #dropSilentHubs(hubs: readonly HubSession[], now: Millis): void {
+    if (!this.#isUrgent && this.step !== "replaces" && this.step !== "ends") return;
+    for (const hub of hubs)
+      if (now - hub.lastActivity >= PATIENCE_MILLIS) hub.close("Stale Connection", null, true);
   }
 
   /** What waits on a cut link would arrive behind the heir's messages if the link came back. A link that is

@@ -188,6 +188,22 @@ test("a region that stalls from one failed hand-over into the next keeps nothing
   expect(stateAfter(scene.fromRegion.received()).length).toBe(0);
 });
 
+test.each([
+  ["lacks", 4_000],
+  ["yield", 9_000],
+])("a hub that freezes in one account does not keep the standby out (%s)", (cause, millis) => {
+  const scene = new Scene("A/1", [], ["$G", "$SYS", "$SYS"]);
+  const [frozen, lost] = [scene.accept(), scene.accept()];
+  scene.meet({ accountsUp: 3 });
+  if (cause === "yield") scene.region.yield("yield", scene.server.now);
+  else {
+    lost.disconnect();
+    scene.pass(700);
+  }
+  frozen.readableBytes = 0;
+  expect(scene.pass(millis).beat).toMatchObject({ role: "leaving", cause: "lacks", step: "opens" });
+});
+
 test("what a region has not read at the end is dropped", () => {
   const { scene, group } = leaving();
   scene.toRegion.readableBytes = 0;

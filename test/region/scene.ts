@@ -63,8 +63,8 @@ export class Scene {
   beat: Beat | null = null;
   answer: string | null = null;
 
-  /** `listed`: more interest in the hub's list. */
-  constructor(gateway = "A/1", listed: readonly string[] = []) {
+  /** `listed`: more interest in the hub's list. The login of a second account waits for accept(). */
+  constructor(gateway = "A/1", listed: readonly string[] = [], accounts: readonly string[] = ["$G"]) {
     const self = { serverId: SERVER_ID, serverName: "one", version: "2.15.2", maxPayload: 1_048_576 };
     const listener = { host: "one", port: 7222, url: "one:7222", authRequired: false, tlsRequired: false };
     const hub = {
@@ -85,7 +85,7 @@ export class Scene {
       },
       leaf: {
         identity: { ...self, cluster: gateway, loginCluster: loginCluster(gateway, "x") },
-        remotes: [{ urls: [hub], reconnectMillis: 100 }],
+        remotes: accounts.map((account, index) => ({ index, account, urls: [hub], reconnectMillis: 100 })),
       },
     });
     this.fromRegion = this.server.inbound("B");
