@@ -13,7 +13,7 @@ import { SUITES, suitesNamed } from "./suites.ts";
 const HELP = `bun run bench [SUITE ...] [options]
 
 Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it runs all
-suites except cores, link, peers and soak, in about 15 minutes (--quick: three). Prints tables,
+suites except cores, link and peers, in about 15 minutes (--quick: three). Prints tables,
 and writes bench/out/report.html with plots.
 
 suites
@@ -26,7 +26,7 @@ options
   --json            prints the report as JSON instead of tables
   --only TEXT       only cases whose name contains TEXT
   --self            compares nats-server with itself: the difference from 1 is the error of the method
-  --minutes N       duration of soak, and of "subjects --only flood" (default 5)
+  --minutes N       duration of "subjects --only flood" (default 5)
   --from FILE       uses a saved report (bench/out/report.json) instead of a run
   --write-docs      writes docs/develop/benchmarks.md and its plots; with SUITE benchmarks-SUITE.md;
                     with capacity the table in docs/operate/capacity.md

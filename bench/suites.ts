@@ -10,7 +10,6 @@ import { run as link, text as linkText } from "./link/link.ts";
 import { run as micro, text as microText } from "./micro/micro.ts";
 import { run as peers, text as peersText } from "./peers/peers.ts";
 import { run as request, text as requestText } from "./request/request.ts";
-import { run as soak, text as soakText } from "./soak/soak.ts";
 import { run as tails, text as tailsText } from "./tails/tails.ts";
 import { run as transition, text as transitionText } from "./transition/transition.ts";
 import { forward, forwardText } from "./versus/forward.ts";
@@ -92,7 +91,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     peersText,
     false,
   ),
-  soak: suite("memory and latency of two instances over minutes (only if named)", soak, soakText, false),
 };
 
 /** The named suites, or all that belong to a whole run. Fails for an unknown name. */

@@ -23,7 +23,7 @@ export interface SuiteOptions {
   readonly self: boolean;
   /** Only cases whose name contains this text. */
   readonly only: string;
-  /** Duration of the soak, and of the flood of subjects if `only` selects it. */
+  /** Duration of the flood of subjects, if `only` selects it. */
   readonly minutes: number;
 }
 

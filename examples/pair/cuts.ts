@@ -8,7 +8,7 @@ import type { Pair, Step } from "./pair.ts";
 import { LONG_OUTAGE_MILLIS, OUTAGE_MILLIS, outage, UNNOTICED } from "./steps.ts";
 
 /** The connections through a tap: those of one dialing server, or all. */
-type Cable = readonly [LinkTap, dialer?: string];
+export type Cable = readonly [LinkTap, dialer?: string];
 
 /** Time in which the servers notice a reset and react to it. */
 const RESET_MILLIS = 500;
@@ -119,7 +119,7 @@ export function direct(pair: Pair): Cable[] {
   return between(pair, pair.active, pair.standby);
 }
 
-function toCluster({ world }: Pair, { name }: Member): Cable[] {
+export function toCluster({ world }: Pair, { name }: Member): Cable[] {
   return world.cables(name).hubs.map((tap) => [tap]);
 }
 
@@ -133,7 +133,7 @@ function allOf(pair: Pair, server: Member): Cable[] {
   return [...toCluster(pair, server), ...toWest(pair, server), ...direct(pair)];
 }
 
-function between({ world }: Pair, one: Member, other: Member): Cable[] {
+export function between({ world }: Pair, one: Member, other: Member): Cable[] {
   return [
     [world.cables(one.name).gateways[0]!, other.name],
     [world.cables(other.name).gateways[0]!, one.name],
@@ -146,12 +146,16 @@ async function routesOf({ world }: Pair, hub: number): Promise<Cable[]> {
 }
 
 /** "unplug": no byte passes, and both ends keep their sockets. "sever": connections end, new ones too. */
-async function cut(how: "unplug" | "sever", cables: readonly Cable[], time: Promise<unknown>): Promise<void> {
+export async function cut(
+  how: "unplug" | "sever",
+  cables: readonly Cable[],
+  time: Promise<unknown>,
+): Promise<void> {
   for (const [tap, dialer] of cables) tap[how](dialer);
   try {
     await time;
   } finally {
-    for (const [tap] of cables) tap.mend();
+    for (const [tap, dialer] of cables) tap.mend(dialer);
   }
 }
 

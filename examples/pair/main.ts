@@ -14,7 +14,7 @@ import { loginOf } from "../../test/support/world.ts";
 import { green, red } from "../terminal.ts";
 import * as cuts from "./cuts.ts";
 import { CABLED, FACING, type Layout, SMALLEST } from "./layout.ts";
-import { brokenPromises, type Outcome } from "./outcome.ts";
+import { brokenPromises, type Outcome, timeText } from "./outcome.ts";
 import { Pair, type Step } from "./pair.ts";
 import * as steps from "./steps.ts";
 
@@ -151,10 +151,6 @@ function rowOf(name: string, outcome: Outcome): string {
   const { longestGapMillis, sent, lost, doubled, overtaken, overtakenByMillis, changes } = outcome;
   const late = overtaken === 0 ? 0 : `${overtaken}, by ${timeText(overtakenByMillis)}`;
   return `| ${[name, timeText(longestGapMillis), sent, lost, doubled, late, changes].join(" | ")} |`;
-}
-
-function timeText(millis: number): string {
-  return millis < 1_000 ? `${millis} ms` : `${(millis / 1_000).toFixed(1)} s`;
 }
 
 try {

@@ -3,7 +3,7 @@
 import type { Delivery } from "../../test/support/steady-traffic.ts";
 
 /** In a hand-over, messages overtake others by less than this time. After an outage they would by seconds. */
-const OVERTAKEN_MILLIS_MAX = 100;
+export const OVERTAKEN_MILLIS_MAX = 100;
 /** After an outage, a busy machine excuses no more than this: it would hide such old messages. */
 const EXCUSED_MILLIS_MAX = 400;
 
@@ -52,4 +52,8 @@ export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
   if (changes !== (promised.changes ?? changes))
     broken.push(`a server became active ${changes} times, not ${promised.changes}`);
   return broken;
+}
+
+export function timeText(millis: number): string {
+  return millis < 1_000 ? `${millis} ms` : `${(millis / 1_000).toFixed(1)} s`;
 }

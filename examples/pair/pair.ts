@@ -17,7 +17,7 @@ import { type Outcome, type Promises, totalOf } from "./outcome.ts";
 const MESSAGES = 30;
 const WITHIN_MILLIS = 25_000;
 const MILLIS_PER_ACCOUNT = 100;
-const LOOP = /^.*(?:Loop detected|Subscription Violation|Permissions Violation).*$/gim;
+export const LOOP = /^.*(?:Loop detected|Subscription Violation|Permissions Violation).*$/gim;
 
 export interface Step extends Promises {
   readonly name: string;
@@ -36,7 +36,7 @@ export class Pair {
   /** The servers beside WEST; null if it has none. */
   readonly facing: Pair | null;
 
-  private constructor(
+  constructor(
     readonly world: LeafWorld,
     private readonly layout: Layout,
   ) {
@@ -72,6 +72,7 @@ export class Pair {
     const answer = await fetch(`http://isthmus/-/yield${query}`, {
       unix: socketOf(server.name),
       method: "POST",
+      keepalive: false,
     });
     const body = (await answer.json()) as { error?: string };
     if (!answer.ok) throw new Error(`${answer.status} ${body.error}`);
@@ -169,7 +170,7 @@ export async function regionAt(server: Member): Promise<RegionView> {
 }
 
 /** Returns a function that returns what the server has logged since this call, also after a restart. */
-function logFromNow(member: Member): () => string {
+export function logFromNow(member: Member): () => string {
   if (member.log === "") return () => member.log;
   const { process, log } = member;
   return () => process.log.slice(log.length) + (member.process === process ? "" : member.log);

@@ -33,7 +33,7 @@ test("a page has only escaped names, and loads nothing from other places", () =>
 
 test("a page has one script, and its charts are valid JSON", () => {
   const series = [line("Memory: east", [[1, 2]])];
-  const page = pageOf(wholeOf([reportOf("soak", [], { series })]));
+  const page = pageOf(wholeOf([reportOf("interest", [], { series })]));
   const scripts = [...page.matchAll(/<script([^>]*)>([\s\S]*?)<\/script>/g)];
   expect(scripts.map(([, kind]) => kind)).toEqual(["", ' type="application/json" id="charts"', ""]);
   const [chart] = JSON.parse(scripts[1]![2]!) as { title: string; data: number[][] }[];

@@ -6,11 +6,12 @@ import { join } from "node:path";
 import { REPO_ROOT } from "../support/nats-server.ts";
 import type { PlantedFault } from "./planted-faults.ts";
 
+const COPIED = ["src", "test", "bench", "scripts", "packaging", "examples", "package.json", "tsconfig.json"];
+
 export async function inCopy<T>(act: (copy: string) => Promise<T>): Promise<T> {
   const copy = mkdtempSync(join(tmpdir(), "planted-"));
   try {
-    for (const name of ["src", "test", "scripts", "examples", "package.json", "tsconfig.json"])
-      cpSync(join(REPO_ROOT, name), join(copy, name), { recursive: true });
+    for (const name of COPIED) cpSync(join(REPO_ROOT, name), join(copy, name), { recursive: true });
     for (const name of ["node_modules", ".cache"]) symlinkSync(join(REPO_ROOT, name), join(copy, name));
     return await act(copy);
   } finally {

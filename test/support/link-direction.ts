@@ -35,6 +35,7 @@ export class LinkDirection {
   constructor(
     private readonly shape: Readonly<Shape>,
     private readonly isUnplugged: () => boolean,
+    private readonly keepsLines: boolean,
   ) {}
 
   opened(from: Socket<undefined>, stalled: boolean): void {
@@ -45,7 +46,7 @@ export class LinkDirection {
   arrived(chunk: Uint8Array): void {
     this.bytes += chunk.length;
     const copy = Buffer.from(chunk);
-    this.reader.feed(copy);
+    if (this.keepsLines) this.reader.feed(copy);
     const { delayMillis, bytesPerSecond } = this.shape;
     const now = performance.now();
     if (delayMillis === 0 && bytesPerSecond === Number.POSITIVE_INFINITY && this.#underWay.length === 0) {

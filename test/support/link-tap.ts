@@ -21,10 +21,20 @@ class TappedConnection {
   readonly back: LinkDirection;
   closed = false;
 
-  constructor(shapes: Readonly<Record<Way, Shape>>, unplugged: ReadonlySet<string>) {
+  /** With `knownDialer`, it keeps no lines. */
+  constructor(
+    shapes: Readonly<Record<Way, Shape>>,
+    unplugged: ReadonlySet<string>,
+    private readonly knownDialer: string | undefined,
+  ) {
     const isUnplugged = (): boolean => unplugged.size > 0 && this.isOf(unplugged);
-    this.forth = new LinkDirection(shapes.forth, isUnplugged);
-    this.back = new LinkDirection(shapes.back, isUnplugged);
+    this.forth = new LinkDirection(shapes.forth, isUnplugged, knownDialer === undefined);
+    this.back = new LinkDirection(shapes.back, isUnplugged, knownDialer === undefined);
+  }
+
+  /** Neither end has its socket any longer. */
+  get isOver(): boolean {
+    return this.closed && WAYS.every((way) => (this[way].from?.readyState ?? 0) <= 0);
   }
 
   isOf(dialers: ReadonlySet<string>): boolean {
@@ -34,6 +44,7 @@ class TappedConnection {
   /** The dialing side as named in its CONNECT: the cluster of a gateway, the server of a leaf node. Undefined
    *  before CONNECT, and always on links with TLS or compression. */
   get dialer(): string | undefined {
+    if (this.knownDialer !== undefined) return this.knownDialer;
     const connect = this.forth.reader.frames.find((frame) => frame.verb === "CONNECT");
     if (connect === undefined) return undefined;
     const { gateway, name } = documentOf(connect);
@@ -48,7 +59,10 @@ class TappedConnection {
 
 export class LinkTap {
   readonly port = freePort();
-  readonly connections: TappedConnection[] = [];
+  connections: TappedConnection[] = [];
+  /** Names the dialer of a new connection by its port, also with TLS. If it is set, the tap keeps no lines
+   *  and no closed connections, and can run for hours. */
+  dialerAt: ((port: number) => string) | undefined;
   readonly #listener: Bun.TCPSocketListener<TappedConnection>;
   readonly #shapes: Readonly<Record<Way, Shape>>;
   readonly #stalled = { forth: false, back: false };
@@ -67,7 +81,7 @@ export class LinkTap {
       port: this.port,
       socket: {
         open(socket) {
-          socket.data = new TappedConnection(tap.#shapes, tap.#unplugged);
+          socket.data = new TappedConnection(tap.#shapes, tap.#unplugged, tap.dialerAt?.(socket.remotePort));
           tap.#opened(socket as unknown as Socket<undefined>, socket.data);
         },
         data: (socket, chunk) => {
@@ -136,9 +150,11 @@ export class LinkTap {
     this.#unplugged.add(dialer);
   }
 
-  mend(): void {
-    this.#severed.clear();
-    this.#unplugged.clear();
+  /** Ends `sever` and `unplug` of this dialer, or of all. */
+  mend(dialer?: string): void {
+    for (const dialers of [this.#severed, this.#unplugged])
+      if (dialer === undefined) dialers.clear();
+      else dialers.delete(dialer);
     for (const { forth, back } of this.connections) for (const way of [forth, back]) way.flush();
   }
 
@@ -153,10 +169,11 @@ export class LinkTap {
   }
 
   #opened(near: Socket<undefined>, connection: TappedConnection): void {
+    if (this.dialerAt !== undefined) this.connections = this.connections.filter(({ isOver }) => !isOver);
     this.connections.push(connection);
     connection.forth.opened(near, this.#stalled.forth);
     connection.back.to = near;
-    if (this.#severed.has(EVERYONE)) return connection.cut();
+    if (connection.isOf(this.#severed)) return connection.cut();
     const tap = this;
     const dialing = Bun.connect<undefined>({
       hostname: "127.0.0.1",

@@ -83,12 +83,12 @@ export class Member {
 
   /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log
    *  lines. */
-  async reload(change: (config: JsonObject) => JsonObject): Promise<string> {
+  async reload(change: (config: JsonObject) => JsonObject, withinMillis = 10_000): Promise<string> {
     this.#config = `${JSON.stringify(change(JSON.parse(this.#config) as JsonObject), undefined, 2)}\n`;
     await Bun.write(this.#file, this.#config);
     const from = this.log.length;
     this.process.signal("SIGHUP");
-    await this.process.logged(/Reloaded|Reload failed/, 10_000, from);
+    await this.process.logged(/Reloaded|Reload failed/, withinMillis, from);
     return this.log.slice(from);
   }
 

@@ -1,0 +1,143 @@
+// What the guides promise during faults, and which messages break it. Each message must arrive once, in order
+// and on time, unless a fault makes an exception for its path and its time.
+
+import { OVERTAKEN_MILLIS_MAX } from "../../examples/pair/outcome.ts";
+import type { Delivery } from "../../test/support/steady-traffic.ts";
+import type { Fate, FlowKind } from "./flow.ts";
+import type { Part } from "./topology.ts";
+
+/** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 92 ms. */
+export const GONE_MILLIS = 500;
+/** A silent one after 2 seconds, and one that lacks a region after 1. The gaps there are up to 2.2 s. */
+export const SILENT_MILLIS = 3_000;
+/** From the end of a fault until all is whole. The longest such time there is that of a bridge: 3 to 5 s. */
+export const RECOVERY_MILLIS = 5_000;
+/** Without a fault, a message takes less than this. */
+const TRAVEL_MILLIS = 250;
+const LATE_MILLIS = 1_000;
+
+/**
+ * What a fault may do to the messages that pass all its parts, from its beginning until RECOVERY_MILLIS after
+ * its end.
+ * - "nothing", also beside other faults.
+ * - "lossless": nothing, as long as no other fault has one of its parts.
+ * - "delay".
+ * - "wait": a delay, and what depends on interest or on a response may be lost.
+ * - "loss".
+ * - A number: a loss, for so many milliseconds from its beginning.
+ */
+export type Effect = "nothing" | "lossless" | "delay" | "wait" | "loss" | number;
+
+/** A fault that has happened. Times are those of `performance.now()`. */
+export interface Event {
+  readonly parts: readonly Part[];
+  readonly effect: Effect;
+  /** Flows of this kind may lose messages although others may not. */
+  readonly except?: FlowKind;
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Path {
+  readonly name: string;
+  readonly kind: FlowKind;
+  readonly parts: readonly Part[];
+}
+
+export interface Circumstances {
+  /** When the round began. */
+  readonly begunAt: number;
+  readonly events: readonly Event[];
+  /** The regions in which a server has begun to carry: as a new active one, or on a new connection. */
+  readonly changed: readonly Part[];
+  /** What the machine may have added to each time. */
+  readonly machineMillis: number;
+}
+
+type Span = readonly [from: number, to: number];
+
+/** `broken` has a sentence for each broken promise. */
+export function judge(
+  path: Path,
+  fates: readonly Fate[],
+  round: Circumstances,
+): [Delivery, broken: string[]] {
+  const { machineMillis, begunAt } = round;
+  const { delays, losses } = exceptionsOf(path, round);
+  const isHandedOver = round.changed.some((part) => path.parts.includes(part));
+  const found = new Map<string, Fate[]>();
+  const note = (what: string, fate: Fate): void => void found.getOrInsert(what, []).push(fate);
+  const total = {
+    sent: fates.length,
+    lost: 0,
+    doubled: 0,
+    overtaken: 0,
+    overtakenByMillis: 0,
+    longestGapMillis: 0,
+  };
+  /** When the first of the later messages arrived. */
+  let laterAt = Number.POSITIVE_INFINITY;
+  for (const fate of fates.toReversed()) {
+    const { since, sentAt, arrivedAt, copies } = fate;
+    const undelayedAt = sentAt + TRAVEL_MILLIS + machineMillis;
+    const dueAt = delays.reduce((at, [from, to]) => (from <= at ? Math.max(at, to) : at), undelayedAt);
+    const gaps = losses.filter(([from]) => from <= dueAt);
+    const mayBeLost = gaps.some(([, to]) => since <= to);
+    if (copies === 0) total.lost++;
+    if (copies === 0 && !mayBeLost)
+      note(gaps.length > 0 ? "were lost after the promised time" : "were lost", fate);
+    if (copies > 0 && !mayBeLost && arrivedAt > dueAt + LATE_MILLIS) note("arrived late", fate);
+    if (copies > 1) total.doubled += copies - 1;
+    if (copies > 1) note("arrived twice", fate);
+    if (copies > 0 && arrivedAt > laterAt && path.kind === "messages") {
+      total.overtaken++;
+      total.overtakenByMillis = Math.max(total.overtakenByMillis, Math.ceil(arrivedAt - laterAt));
+      // In a hand-over, the way through the old server may be the slower one. A server that fails may have
+      // written the message already.
+      const isBrief = arrivedAt - laterAt < OVERTAKEN_MILLIS_MAX + machineMillis;
+      const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
+      if (!isHandedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were overtaken", fate);
+    }
+    laterAt = Math.min(laterAt, arrivedAt);
+    if (Number.isFinite(laterAt))
+      total.longestGapMillis = Math.max(total.longestGapMillis, Math.round(laterAt - sentAt));
+  }
+  const second = ({ sentAt }: Fate): string => ((sentAt - begunAt) / 1_000).toFixed(2);
+  const broken = [...found].map(
+    ([what, all]) =>
+      `${path.name}: ${all.length} ${what}, sent from ${second(all.at(-1)!)} to ${second(all[0]!)} s`,
+  );
+  return [total, broken];
+}
+
+/** Whether another fault of the round has a part of this one, so that only the recovery is promised. */
+export function isEntangled(event: Event, events: readonly Event[]): boolean {
+  return event.parts.some((part) => disturbing(part, events).some((other) => other !== event));
+}
+
+export function disturbing(part: Part, events: readonly Event[]): Event[] {
+  return events.filter(({ parts, effect }) => effect !== "nothing" && parts.includes(part));
+}
+
+/** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
+function exceptionsOf(
+  path: Path,
+  { events, machineMillis }: Circumstances,
+): { delays: Span[]; losses: Span[] } {
+  const [delays, losses]: [Span[], Span[]] = [[], []];
+  const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
+  for (const { parts, effect, except, from, to } of events.toSorted((a, b) => a.from - b.from)) {
+    if (!parts.every((part) => path.parts.includes(part))) continue;
+    if (typeof effect === "number") losses.push([from, from + effect + machineMillis]);
+    if (effect === "delay" || effect === "wait") delays.push([from, recovered(to)]);
+    if (effect === "loss" || except === path.kind || (effect === "wait" && path.kind !== "messages"))
+      losses.push([from, recovered(to)]);
+  }
+  for (const part of path.parts) {
+    const all = disturbing(part, events);
+    const [from, to] = [Math.min(...all.map(({ from }) => from)), Math.max(...all.map(({ to }) => to))];
+    // Only the election of a region needs one fault at a time.
+    if (all.length > 1 && (part === "east" || part === "west")) losses.push([from, recovered(to)]);
+  }
+  return { delays, losses };
+}

@@ -1,0 +1,71 @@
+// The verdicts of the soak on messages, and its plans.
+
+import { expect, test } from "bun:test";
+import { FAULTS } from "../../bench/soak/faults.ts";
+import type { Fate } from "../../bench/soak/flow.ts";
+import { hasTls, planOf } from "../../bench/soak/plan.ts";
+import { type Circumstances, type Effect, type Event, judge } from "../../bench/soak/promises.ts";
+
+const LOST = { arrivedAt: Number.POSITIVE_INFINITY, copies: 0 };
+
+/** From second 2 to 8. */
+const fault = (effect: Effect, part: Event["parts"][0] = "east"): Event => ({
+  parts: [part],
+  effect,
+  from: 2_000,
+  to: 8_000,
+});
+
+/** The broken promises if one message of 20 seconds has this fate. */
+function broken(second: number, fate: Partial<Fate>, round: Partial<Circumstances> = {}): string {
+  const fates = Array.from({ length: 200 }, (_, i): Fate => {
+    const usual = { since: i * 100, sentAt: i * 100, arrivedAt: i * 100 + 1, copies: 1 };
+    return i === second * 10 ? { ...usual, ...fate } : usual;
+  });
+  const path = { name: "flow", kind: "messages", parts: ["east", "SOUTH"] } as const;
+  const [, texts] = judge(path, fates, { begunAt: 0, events: [], changed: [], machineMillis: 0, ...round });
+  return texts.map((text) => text.replace(/^flow: 1 |, sent from.*/g, "")).join();
+}
+
+test("a message may be lost only in the gap of a fault on its own path", () => {
+  expect(broken(4, LOST, { events: [fault(3_000)] })).toBe("");
+  expect(broken(1, LOST, { events: [fault(3_000)] })).toBe("were lost");
+  expect(broken(6, LOST, { events: [fault(3_000)] })).toBe("were lost after the promised time");
+  expect(broken(4, LOST, { events: [fault(3_000, "west")] })).toBe("were lost");
+  expect(broken(4, LOST, { events: [fault("wait")] })).toBe("were lost");
+});
+
+test("the machine makes a gap longer by its delay, and opens none", () => {
+  expect(broken(6, LOST, { events: [fault(3_000)], machineMillis: 1_000 })).toBe("");
+  expect(broken(6, LOST, { machineMillis: 10_000 })).toBe("were lost");
+});
+
+test("of two faults in one pair, only the recovery is promised", () => {
+  expect(broken(12, LOST, { events: [fault(3_000), fault("lossless")] })).toBe("");
+  expect(broken(14, LOST, { events: [fault(3_000), fault("lossless")] })).not.toBe("");
+  expect(broken(12, LOST, { events: [fault(3_000), fault("nothing")] })).not.toBe("");
+});
+
+test("no fault excuses a second copy", () => {
+  expect(broken(4, { copies: 2 }, { events: [fault("loss")], changed: ["east"] })).toBe("arrived twice");
+});
+
+test("a message may be overtaken only briefly, when the active server changes", () => {
+  expect(broken(4, { arrivedAt: 4_150 }, { changed: ["east"] })).toBe("");
+  expect(broken(4, { arrivedAt: 4_150 }, { changed: ["west"] })).toBe("were overtaken");
+  expect(broken(4, { arrivedAt: 4_900 }, { changed: ["east"] })).toBe("were overtaken");
+});
+
+test("a seed decides its faults and the next seed, and a run comes to each fault", () => {
+  const seen = new Set<string>();
+  for (let seed = 1, round = 0; round < 500; round++) {
+    const { planned, next } = planOf(seed, "");
+    expect(planOf(seed, "")).toEqual({ planned, next });
+    expect(hasTls(next)).toBe(true);
+    const held = planned.flatMap(({ fault }) => fault.holds);
+    expect(new Set(held).size).toBe(held.length);
+    for (const { fault } of planned) seen.add(fault.name);
+    seed = next;
+  }
+  expect(seen).toEqual(new Set(FAULTS.map(({ name }) => name)));
+});
