@@ -238,7 +238,7 @@ export class Gateways implements GatewayHost {
     this.remotes.resumed(session, now);
     // Leaf nodes that connected meanwhile have not received the region's loop detection subjects.
     for (const leaf of this.core.leafs?.all ?? [])
-      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.awaySince) leaf.sendInterestAgain();
+      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.awaySince) leaf.sendLoopSubjectsAgain();
   }
 
   reachabilityChanged(): void {

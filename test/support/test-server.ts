@@ -476,7 +476,7 @@ export function infoOf(gateway: string, more: object = {}): string {
 }
 
 /** The INFO of a nats-server on a route. */
-function routeInfoOf(name: string, more: object = {}): string {
+export function routeInfoOf(name: string, more: object = {}): string {
   return `INFO ${JSON.stringify({
     server_id: `N${name}`,
     server_name: name,

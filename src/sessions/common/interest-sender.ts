@@ -1,8 +1,12 @@
 // Sends our interest to a region, a leaf node or a route: first lists of whole accounts, then each change.
 // A list goes out in slices, as the socket takes them, so a million lines neither fill memory nor delay
 // messages. Each protocol only says which lines its peer gets.
+//
+// A leaf node or route must not get a plain line that it has already: a nats-server would count the interest
+// twice, and keep it in its cluster for ever. Source: leafnode.md §3.
 
 import type { Cursor } from "../../interest/store.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
 import { LISTING_SLICE_BYTES, LISTING_SLICE_SUBJECTS, SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
 import type { SessionCore } from "./core.ts";
@@ -17,6 +21,10 @@ export abstract class InterestSender<List extends { readonly account: number }> 
   /** Holds the result of copySubject(). */
   protected subject = new Uint8Array(256);
   readonly #queues: number[] = [];
+  /** Plain lines that changes have added while lists wait, which may come to the same subjects. */
+  readonly #ahead = new Set<string>();
+  /** The current line is part of a list. */
+  #isInList = false;
 
   constructor(
     protected readonly core: SessionCore,
@@ -56,7 +64,9 @@ export abstract class InterestSender<List extends { readonly account: number }> 
   #step(list: List): boolean {
     this.#cursor ??= this.core.store.cursor(list.account);
     const cursor = this.#cursor;
+    this.#isInList = true;
     const goesOn = cursor.isDone || this.listNext(list, cursor);
+    this.#isInList = false;
     if (!cursor.isDone) return goesOn;
     cursor.close();
     this.#cursor = null;
@@ -70,6 +80,7 @@ export abstract class InterestSender<List extends { readonly account: number }> 
     this.#cursor?.close();
     this.#cursor = null;
     this.#lists.length = this.#at = 0;
+    this.#ahead.clear();
   }
 
   /** Adds a list behind the others. pump() writes it. */
@@ -85,6 +96,23 @@ export abstract class InterestSender<List extends { readonly account: number }> 
     if (bytes > SERVER_LINE_BYTES) return;
     const at = egress.reserve(bytes);
     egress.commitLines(writeInterest(line, subject, from, to, egress.buf, at));
+  }
+
+  /** Call it before each plain line about subject[from, to). Returns true if the line must be left out,
+   *  because a change was ahead of a list. `scope` tells apart lines with the same subject. */
+  protected isRepeated(
+    scope: string,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    weight: number,
+  ): boolean {
+    if (this.isIdle || (this.#isInList && this.#ahead.size === 0)) return false;
+    const key = `${scope} ${latin1TextOf(subject, from, to)}`;
+    if (weight === 0) this.#ahead.delete(key);
+    else if (this.#ahead.has(key)) return true;
+    else if (!this.#isInList) this.#ahead.add(key);
+    return false;
   }
 
   /** Returns null for 0, which stands for plain interest. */
@@ -103,14 +131,17 @@ export abstract class InterestSender<List extends { readonly account: number }> 
 
   /** Returns the queue groups in which these kinds of holders (bits) want the subject of a node; 0 stands for
    *  plain interest. Valid until the next call. A group that several kinds hold may appear twice, and its
-   *  repeated line is harmless. */
+   *  repeated line is harmless; 0 appears once. */
   protected queuesAt(node: number, holders: number): readonly number[] {
     const { store } = this.core;
     this.#queues.length = 0;
+    let hasPlain = false;
     for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
       const queue = store.groupQueue(group);
       const isHeld = (holders & (1 << store.groupClass(group))) !== 0 && this.#hasMembers(group);
-      if (isHeld && queue !== this.#queues.at(-1)) this.#queues.push(queue);
+      if (!isHeld || (queue === 0 ? hasPlain : queue === this.#queues.at(-1))) continue;
+      this.#queues.push(queue);
+      hasPlain ||= queue === 0;
     }
     return this.#queues;
   }

@@ -28,7 +28,11 @@ interface LeafList {
   readonly account: number;
   readonly before: number;
   readonly after: number;
+  /** Whether the peer has the plain line of a subject already, although `before` is 0. */
+  readonly wasSent: SubjectTest | null;
 }
+
+type SubjectTest = (subject: Uint8Array, from: number, to: number) => boolean;
 
 export class LeafInterestSender extends InterestSender<LeafList> {
   /** The peer may have interest from before its permissions changed. */
@@ -57,10 +61,11 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     this.#list(0);
   }
 
-  /** Sends all interest once more, and removes what permissions no longer allow. */
-  again(): void {
+  /** Sends all interest once more, and removes what permissions no longer allow. `wasSent`: whether a subject
+   *  was in the earlier lists, if these are complete. */
+  again(wasSent: SubjectTest): void {
     this.#removesDenied = true;
-    this.#list(0);
+    this.#list(0, this.isIdle && this.#group === 0 ? wasSent : null);
   }
 
   /** Begins a hand-over. Before start(), `lines` may be 0: the peer then gets none until tellAs(). */
@@ -81,9 +86,9 @@ export class LeafInterestSender extends InterestSender<LeafList> {
   }
 
   /** In a hand-over, a list is the difference from the one before it, which must therefore go on. */
-  #list(before: number): void {
+  #list(before: number, wasSent: SubjectTest | null = null): void {
     if (this.#group === 0) this.close();
-    this.enqueue({ account: this.session.account, before, after: this.#lines });
+    this.enqueue({ account: this.session.account, before, after: this.#lines, wasSent });
     this.pump();
   }
 
@@ -95,7 +100,7 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     return true;
   }
 
-  protected listSubject({ before, after }: LeafList, node: number): void {
+  protected listSubject({ before, after, wasSent }: LeafList, node: number): void {
     const length = this.copySubject(node);
     const { session, subject } = this;
     const isAllowed = session.maySendInterest(subject, 0, length);
@@ -112,7 +117,8 @@ export class LeafInterestSender extends InterestSender<LeafList> {
       else if (has(was ^ now, Lines.Normal))
         this.write(subject, 0, length, queue, has(now, Lines.Normal) ? weight : 0);
     }
-    if (isWanted) this.#changeShared(subject, length, was, now, isPlain);
+    if (!isWanted || (isAllowed && wasSent?.(subject, 0, length))) return;
+    this.#changeShared(subject, length, was, now, isPlain);
   }
 
   /** Changes the two lines that all interest in a subject shares: the plain one, and that of the group. */
@@ -160,6 +166,7 @@ export class LeafInterestSender extends InterestSender<LeafList> {
 
   /** Writes one LS+, or LS- if the weight is 0. */
   write(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
+    if (queue === 0 && this.isRepeated("", subject, from, to, weight)) return;
     const name = this.queueName(queue);
     this.line({ verb: "LS", origin: null, account: null, queue: name, weight }, subject, from, to);
   }

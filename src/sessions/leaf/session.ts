@@ -8,7 +8,12 @@ import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
 import { Op } from "../../protocol/op.ts";
-import { behindPrefixes, isJetStreamOwn, isServersOwn } from "../../protocol/subject/reserved.ts";
+import {
+  behindPrefixes,
+  isJetStreamOwn,
+  isLoopSubject,
+  isServersOwn,
+} from "../../protocol/subject/reserved.ts";
 import { LEAF } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
 import { CompressibleSession } from "../common/compressible-session.ts";
@@ -183,20 +188,19 @@ export abstract class LeafSession extends CompressibleSession {
     this.enforcePendingMax();
   }
 
-  sendInterestAgain(): void {
-    if (this.ready && this.closing === null) this.interestSender.again();
+  sendLoopSubjectsAgain(): void {
+    if (this.ready && this.closing === null)
+      this.interestSender.again((...subject) => !isLoopSubject(...subject));
   }
 
   /** Whether our interest in this subject may be sent to the peer. */
-  maySendInterest(subject: Uint8Array, from: number, to: number): boolean {
+  maySendInterest(subject: Uint8Array, from: number, to: number, filter = this.in): boolean {
     if (isServersOwn(subject, from, to)) return true;
     // It sends us none of these, and closes the connection. Source: leafnode.md §14.
     const { ownApi } = this;
     if (ownApi.length > 0 && rangeEquals(subject, from, Math.min(to, from + ownApi.length), ownApi))
       return false;
-    return (
-      !isJetStreamOwn(subject, from, to) && (this.in.isOpen || this.in.allowsInterest(subject, from, to))
-    );
+    return !isJetStreamOwn(subject, from, to) && (filter.isOpen || filter.allowsInterest(subject, from, to));
   }
 
   /** The hub is about to get a request that crossed a gateway, with the reply buf[from + prefixBytes, to).

@@ -103,10 +103,11 @@ export class LeafSolicited extends HubSession {
     // Later INFOs without permissions only bring URLs.
     if (this.handshake.isDone && !hasPermissions) return;
     this.hasPermissions = hasPermissions;
+    const before = this.in;
     this.in = new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports });
     this.out = new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports });
     if (!this.ready) return;
     this.core.stale(this.account);
-    this.interestSender.again();
+    this.interestSender.again((...subject) => this.maySendInterest(...subject, before));
   }
 }

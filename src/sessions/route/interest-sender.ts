@@ -49,6 +49,7 @@ export class RouteInterestSender extends InterestSender<RouteList> {
   ): void {
     const { share, origins, in: allowed } = this.session;
     if (!share.has(account) || !allowed.allowsInterest(subject, 0, length)) return;
+    if (queue === 0 && this.isRepeated(`${account} ${origin ?? ""}`, subject, 0, length, weight)) return;
     const line: InterestLine = {
       verb: origin === null ? "RS" : "LS",
       origin: origin !== null && (weight > 0 || origins.removes) ? bytesOf(origin) : null,

@@ -106,7 +106,11 @@ export class RouteSession extends CompressibleSession {
     this.#replyInterest = new ReplyInterest(
       core,
       (node) => this.#weightAt(node),
-      (account, subject, weight) => this.interestChanged(account, subject, subject.length, 0, null, weight),
+      (account, reply, weight) => {
+        if (!this.ready || this.closing !== null || this.#replyInterest.isSubscribed(account, reply)) return;
+        this.interestSender.write(account, reply, reply.length, 0, null, weight);
+        this.enforcePendingMax();
+      },
     );
     this.#handshake = new RouteHandshake(this);
   }
@@ -233,6 +237,8 @@ export class RouteSession extends CompressibleSession {
     weight: number,
   ): void {
     if (!this.ready || this.closing !== null) return;
+    const isPlain = queue === 0 && origin === null;
+    if (isPlain && !this.#replyInterest.isNews(account, subject, 0, length, weight > 0)) return;
     this.interestSender.write(account, subject, length, queue, origin, weight);
     this.enforcePendingMax();
   }

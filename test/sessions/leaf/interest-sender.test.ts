@@ -75,7 +75,7 @@ test("a list of which the leaf node gets nothing does not hold up others either"
   const server = new TestServer();
   const leaf = server.spoke("one");
   leaf.send(...Array.from({ length: 5_000 }, (_, i) => `LS+ s.${i}`));
-  leaf.session.sendInterestAgain();
+  leaf.session.interestSender.again(() => false);
   expect(leaf.session.isListed).toBeFalse();
   server.settle();
   expect(leaf.session.isListed).toBeTrue();
