@@ -115,12 +115,13 @@ export class Traffic {
   }
 }
 
-/** A client connects to north, subscribes, publishes and leaves. */
+/** A client connects to north, subscribes and leaves. It gets no message: cached receivers keep some
+ *  thousand closed connections, which would hide a leak. */
 export async function visit(topology: Topology, number: number): Promise<void> {
   const { link } = await connectRaw(topology.server("north").ports.client, loginOf(ACCOUNTS[0]));
   try {
-    link.send(`SUB visit.${number} 1\r\nPUB visit.${number} 0\r\n\r\n`);
-    await link.next("MSG");
+    link.send(`SUB visit.${number} 1\r\nPING\r\n`);
+    await link.next("PONG");
   } finally {
     link.close();
   }
