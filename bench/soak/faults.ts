@@ -24,7 +24,7 @@ export interface Scene {
   readonly millis: number;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "except"> {
+export interface Fault extends Pick<Event, "parts" | "effect"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** Servers and taps that no other fault may change in the same round. */
@@ -295,7 +295,6 @@ function inPair(region: "east" | "west", name: string, act: (server: Member) => 
   return {
     name,
     effect: "lossless",
-    except: "requests",
     parts: [region],
     holds: [`${region} active`, `${region} standby`],
     act: ({ topology }) => inTurn(topology[region], act),

@@ -32,8 +32,6 @@ export type Effect = "nothing" | "lossless" | "delay" | "wait" | "loss" | number
 export interface Event {
   readonly parts: readonly Part[];
   readonly effect: Effect;
-  /** Flows of this kind may lose messages although others may not. */
-  readonly except?: FlowKind;
   readonly from: number;
   readonly to: number;
 }
@@ -126,11 +124,11 @@ function exceptionsOf(
 ): { delays: Span[]; losses: Span[] } {
   const [delays, losses]: [Span[], Span[]] = [[], []];
   const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
-  for (const { parts, effect, except, from, to } of events.toSorted((a, b) => a.from - b.from)) {
+  for (const { parts, effect, from, to } of events.toSorted((a, b) => a.from - b.from)) {
     if (!parts.every((part) => path.parts.includes(part))) continue;
     if (typeof effect === "number") losses.push([from, from + effect + machineMillis]);
     if (effect === "delay" || effect === "wait") delays.push([from, recovered(to)]);
-    if (effect === "loss" || except === path.kind || (effect === "wait" && path.kind !== "messages"))
+    if (effect === "loss" || (effect === "wait" && path.kind !== "messages"))
       losses.push([from, recovered(to)]);
   }
   for (const part of path.parts) {
