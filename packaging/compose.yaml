@@ -21,6 +21,8 @@ x-isthmus: &isthmus
   image: isthmus
   build: { context: .., dockerfile: packaging/Dockerfile }
   restart: unless-stopped
+  # The active server hands over before it stops, which can take longer than Docker's 10 seconds.
+  stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
