@@ -40,6 +40,8 @@ export interface Path {
   readonly name: string;
   readonly kind: FlowKind;
   readonly parts: readonly Part[];
+  /** A nats-server chooses among the gateways of a pair, and may stay with one that is silent. */
+  readonly followsDistance?: boolean;
 }
 
 export interface Circumstances {
@@ -128,7 +130,8 @@ function exceptionsOf(
     if (!parts.every((part) => path.parts.includes(part))) continue;
     if (typeof effect === "number") losses.push([from, from + effect + machineMillis]);
     if (effect === "delay" || effect === "wait") delays.push([from, recovered(to)]);
-    if (effect === "loss" || (effect === "wait" && path.kind !== "messages"))
+    const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;
+    if (effect === "loss" || isMisled || (effect === "wait" && path.kind !== "messages"))
       losses.push([from, recovered(to)]);
   }
   for (const part of path.parts) {

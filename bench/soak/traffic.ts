@@ -67,7 +67,8 @@ export class Traffic {
       const name = `${kind} from ${from} to ${[...new Set(to)].join(" and ")}`;
       const receivers = to.map((place) => clients[place]);
       const parts = [from, ...to].flatMap((place) => PLACES[place]);
-      return [{ name, kind, parts }, new Flow(kind, `flow.${i}`, clients[from], receivers)];
+      const path = { name, kind, parts, followsDistance: kind === "queue group" && from === "SOUTH" };
+      return [path, new Flow(kind, `flow.${i}`, clients[from], receivers)];
     });
     const traffic = new Traffic(topology, clients, flows);
     await (await traffic.#streams("WEST")).add({ ...STREAM, subjects: ["log"] });

@@ -285,8 +285,9 @@ export class Region {
    *  fastest, and goes on for up to 46 seconds when that one freezes. The delay makes the standby the nearer
    *  one, so that it gets these messages as soon as it takes over. */
   pongDelayOf({ heartbeat, login }: GatewayInbound, now: Millis): Millis {
-    const { role, cause, since } = this.election;
-    const hasReplaced = cause === "silent" && now - since < SILENT_CLOSED_MILLIS;
+    const { role, replaced, since } = this.election;
+    // It must stay nearer than a server that is still silent.
+    const hasReplaced = replaced !== null && now - since < SILENT_CLOSED_MILLIS;
     if (role !== "active" || hasReplaced || heartbeat.owesPong || !this.election.hasCompany(now)) return 0;
     // The sender of a stream notices the silence itself.
     return login !== null && login.asked.streamVersion > 0 ? 0 : LATE_PONG_MILLIS;

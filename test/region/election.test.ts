@@ -220,6 +220,18 @@ describe("the active server", () => {
     expect([scene.role, scene.pass(3_000).role]).toEqual(["active", "listening"]);
   });
 
+  test("answers the PINGs of a nats-server late as soon as the silent server that it replaced is its standby", () => {
+    const scene = Scene.standby();
+    const answersAtOnce = (): boolean => {
+      scene.forget().fromRegion.send("PING");
+      return scene.fromRegion.received().includes("PONG");
+    };
+    scene.says = null;
+    expect([scene.pass(2_500).role, answersAtOnce()]).toEqual(["active", true]);
+    scene.says = { role: "standby", term: 1 };
+    expect([scene.pass(1_500).role, answersAtOnce()]).toEqual(["active", false]);
+  });
+
   test("rule 3: ignores a beat that was on its way for seconds", () => {
     const scene = Scene.active();
     const echo = scene.beat!.time;
