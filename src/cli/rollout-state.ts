@@ -41,7 +41,8 @@ export function startProblems(states: readonly ServerState[]): string[] {
   const servers = states.flatMap(({ region }) => region.servers);
   const omitted = servers.find(({ name, link }) => link === "up" && !names.includes(name));
   if (omitted !== undefined) return [`${omitted.name} is in this region too; add its socket`];
-  if (states.length === 1) return [`${names[0]} is the only connected server of its region`];
+  if (states.length === 1)
+    return [`${names[0]} is the only connected server of its region; use isthmus reload for a single one`];
   return [...roleProblems(states), ...reachProblems(states)];
 }
 

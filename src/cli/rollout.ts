@@ -31,6 +31,12 @@ interface RolloutServer {
 export async function rollout({ words, flags }: Invocation, out: Out): Promise<number> {
   const action = flags["restart"] === "true" ? "restart" : "reload";
   const servers = await inspect(words, action);
+  const unchanged = servers.filter(({ changes }) => changes.length === 0).map(({ before }) => before.name);
+  // No reason to stop: an earlier rollout may have come that far.
+  if (action === "reload" && unchanged.length > 0 && unchanged.length < servers.length)
+    out.line(
+      `warning: the file of ${unchanged.join(" and ")} has no changes; check that all files have the same rules`,
+    );
   const steps = new RolloutSteps(servers, Number(flags["timeout"] ?? WAIT_SECONDS[action]), out);
   for (const [at, server] of servers.entries()) {
     const { name } = server.before;

@@ -186,6 +186,15 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     });
   });
 
+  test("rollout warns if only one file has changed", async () => {
+    const { active, standby } = await roles();
+    const warningOf = async (name: string) => {
+      await edit(name, (config) => Object.assign(config, { ping_max: 3 }));
+      return (await rollout()).out.match(/^warning: the file of (\S+) has no changes/)?.[1];
+    };
+    expect([await warningOf(standby), await warningOf(active)]).toEqual([active, standby]);
+  });
+
   test("keeps its roles when a region with one entry for both is added and removed", async () => {
     const { active, standby } = await roles();
     const before = roleChanges();
