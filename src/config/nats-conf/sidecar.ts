@@ -157,7 +157,7 @@ function stepsOf(conf: PlainMap): string[] {
   const restart = "restart the nats-servers one after the other";
   if (conf["leafnodes"] === undefined) {
     const place = "at the end of the configuration of every nats-server";
-    steps.push(`Write \`include ./leafnodes.conf\` ${place}, and ${restart}.`);
+    steps.push(`Write \`include ./leafnodes.conf\` ${place}, let its user read that file, and ${restart}.`);
   } else {
     steps.push(
       "Do not include leafnodes.conf: it would replace the `leafnodes` block that the nats-servers have. Write its " +
