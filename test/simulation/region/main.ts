@@ -11,7 +11,8 @@ const USAGE = `bun run sim:region COMMAND
   seeds [count] [first]    runs random faults, and prints the seeds that fail
   replay SEED              prints all that happens in one seed
   replay "seed 7, …"       the same for the line of a trial, which may be edited
-  rules [count] [rule…]    runs the seeds with each rule left out, and counts those that notice`;
+  first [count]            stops at the first seed that fails
+  rules [count] [rule…]    leaves out each rule, and prints the first seed that notices`;
 
 const TABLE_PERIOD_MILLIS = 20;
 const DISORDERS = { twiceMillis: "twice", lateMillis: "old behind new" } as const;
@@ -21,6 +22,7 @@ const COMMANDS: Record<string, (...numbers: number[]) => boolean | Promise<boole
   table,
   seeds,
   replay: (seed = 1) => replay(trialOf(seed)),
+  first,
   rules,
 };
 
@@ -48,13 +50,13 @@ function table(runs = 20): boolean {
   return failed.length === 0;
 }
 
-function seeds(count = 1_000, first = 1): boolean {
+function seeds(count = 1_000, from = 1): boolean {
   const measured: Record<string, Pick<TrialOutcome, "twiceMillis" | "lateMillis">[]> = {
     without: [],
     with: [],
   };
   const kinds: string[] = [];
-  for (let seed = first; seed < first + count; seed++) {
+  for (let seed = from; seed < from + count; seed++) {
     const trial = trialOf(seed);
     const outcome = runTrial(trial);
     const violations = violationsOf(trial, outcome);
@@ -89,20 +91,39 @@ function replay(trial: Trial): boolean {
   return violations.length === 0;
 }
 
+/** Prints the first seed that fails, and why. */
+function first(count = 1_000): boolean {
+  for (let seed = 1; seed <= count; seed++) {
+    const violation = firstViolationOf(seed);
+    if (violation === undefined) continue;
+    console.log(`seed ${seed}: ${violation}`);
+    return false;
+  }
+  console.log(`none of ${count} seeds fails`);
+  return true;
+}
+
+function firstViolationOf(seed: number): string | undefined {
+  const trial = trialOf(seed);
+  return violationsOf(trial, runTrial(trial))[0];
+}
+
 async function rules(count = 1_000, ...only: number[]): Promise<boolean> {
-  // A seed that fails with all rules would seem to notice each of them.
-  if (!seeds(count)) return false;
   let areNoticed = true;
   for (const [rule, faults] of Map.groupBy(RULE_FAULTS, (fault) => fault.rule)) {
     if (only.length > 0 && !only.includes(rule)) continue;
     const verdict = await inCopy(async (cwd) => {
       for (const fault of faults) await plant(cwd, fault);
-      const command = [process.execPath, "test/simulation/region/main.ts", "seeds", `${count}`];
+      const command = [process.execPath, "test/simulation/region/main.ts", "first", `${count}`];
       const { stdout, stderr } = Bun.spawnSync(command, { cwd });
-      return /^\d+ of \d+ seeds fail.*/m.exec(`${stdout}`)?.[0] ?? `no result:\n${stderr}`;
+      return `${stdout}${stderr}`.trim();
     });
-    areNoticed &&= /^[1-9]/.test(verdict);
-    console.log(`without rule ${rule} (${faults[0]!.what}): ${verdict}`);
+    const seed = /^seed (\d+):/.exec(verdict)?.[1];
+    const failsAnyway = seed !== undefined && firstViolationOf(Number(seed)) !== undefined;
+    areNoticed &&= seed !== undefined && !failsAnyway;
+    console.log(
+      `without rule ${rule} (${faults[0]!.what}): ${verdict}${failsAnyway ? ", but also with it" : ""}`,
+    );
   }
   return areNoticed;
 }
