@@ -217,10 +217,10 @@ export class StreamTransport implements Transport, Carried {
     const isOwed = this.#stream.keptBytes > 0 || !this.#stream.isOpen;
     if (!isOwed) this.#silentSince = NEVER;
     else if (this.#silentSince === NEVER) this.#silentSince = now;
-    if (this.#isOverdue !== now - this.#silentSince >= DOUBT_MILLIS) {
-      this.#isOverdue = !this.#isOverdue;
-      this.events.overdue(this.#isOverdue);
-    }
+    // Closing the silent connection does not bring the acknowledgement.
+    const isOverdue = now - this.#silentSince >= DOUBT_MILLIS || (this.#isOverdue && this.isAway);
+    if (isOverdue !== this.#isOverdue) this.events.overdue(isOverdue);
+    this.#isOverdue = isOverdue;
     if (now - this.#silentSince >= SILENCE_MILLIS) this.#link?.close("Stale Connection");
     else if (this.#stream.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
       this.#acknowledgedAt = now;

@@ -36,9 +36,10 @@ test("jobs of an Isthmus region go to the new server while the old one is frozen
   world.pass(2_000);
   expect(world.active).toBe(world.east[0]!);
   const from = world.clock.now();
-  world.active.process.freeze(8_000);
-  world.pass(5_000);
-  expect(world.probes.strayed(from + 2_500, from + 4_900)).toEqual([]);
+  world.active.process.freeze(15_000);
+  // After 10 seconds, the region closes the silent connection.
+  world.pass(13_000);
+  expect(world.probes.strayed(from + 2_500, from + 12_900)).toEqual([]);
 });
 
 test("a seed always runs the same way", () => {
