@@ -257,8 +257,9 @@ async function restart(server: Member): Promise<void> {
   await server.start();
 }
 
-const retagged: Act = (server) =>
-  reload(server, (config) => ({ ...config, server_tags: [`t${Date.now()}`] }));
+/** The key stays in the file, so the last release must know it too. */
+const limitRaised: Act = (server) =>
+  reload(server, (config) => ({ ...config, max_subs: Number(config["max_subs"] ?? 1_000_000) + 1 }));
 
 /** Each write to this device fails as on a full disk. */
 const diskFull: Act = async (server, { millis }) => {
@@ -330,7 +331,7 @@ const crowded: Act = async (server, { topology }) => {
 
 const OPERATIONS: readonly Fault[] = [
   ...at(ACTIVE, "yield", "lossless", yielded),
-  ...at([...GATEWAY_ROLES, "edge"], "reload: a key that keeps connections", "nothing", retagged),
+  ...at([...GATEWAY_ROLES, "edge"], "reload: a key that keeps connections", "nothing", limitRaised),
   ...PAIRS.map((region) =>
     inPair(region, "reload: a new rule in a pair", (one) => reload(one, withOtherRule)),
   ),
