@@ -55,7 +55,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
       links = [];
       await world?.closeClients();
       expect(world.member("HUB").running).toBe(true);
-      expect(await leafs(world.member("HUB"))).toEqual([]);
+      await until("the hub has no leaf node", async () => (await leafs(world.member("HUB"))).length === 0);
     });
     afterAll(() => world?.close());
     /** Connects and agrees on compression only, in the uncompressed mode, whose text is readable; the second
