@@ -7,6 +7,7 @@ import { PAIR } from "./layout.ts";
 import type { Trial, TrialFault, TrialOutcome } from "./trial.ts";
 
 const NAMES = Object.keys(REGION_FAULTS) as RegionFaultName[];
+const FAULTS_MAX = 6;
 const PERIOD_MILLIS = 250;
 /** While two servers carry, a fault can delay one of them until the election notices it. */
 const SHARED_DELAY_MILLIS = 2_000;
@@ -21,11 +22,15 @@ export function trialOf(seed: number): Trial {
     const at = oneIn(3) ? 0 : below(random, 3_000);
     return { name, hits, at, millis: leastMillis + below(random, oneIn(10) ? 15_000 : 5_000) };
   };
-  const faults = Array.from({ length: 1 + below(random, 6) }, fault).sort((a, b) => a.at - b.at);
+  const faults = Array.from({ length: 1 + below(random, FAULTS_MAX) }, fault).sort((a, b) => a.at - b.at);
   const hasNorth = oneIn(4) || faults.some(({ name }) => name === "old configuration");
   const sizes = { east: oneIn(3) ? 3 : 2, west: oneIn(6) ? 2 : 1 };
   const traits = { hasNorth, isBusy: oneIn(4), hasFirewall: oneIn(10), compresses: oneIn(16) };
   const layout = { ...PAIR, ...sizes, ...traits };
+  // A firewall that restarts resets all connections in one moment.
+  const reset = faults.findIndex(({ name }) => name === "cluster reset");
+  if (reset >= 0 && faults.length < FAULTS_MAX && oneIn(2))
+    faults.splice(reset, 0, { ...faults[reset]!, name: "link reset" });
   return { seed, layout, faults, periodMillis: PERIOD_MILLIS };
 }
 
