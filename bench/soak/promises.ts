@@ -6,9 +6,9 @@ import type { Delivery } from "../../test/support/steady-traffic.ts";
 import type { Fate, FlowKind } from "./flow.ts";
 import type { Part } from "./topology.ts";
 
-/** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 92 ms. */
+/** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 151 ms. */
 export const GONE_MILLIS = 500;
-/** A silent one after 2 seconds, and one that lacks a region after 1. The gaps there are up to 2.2 s. */
+/** A silent one after 2 seconds, and one that lacks a region after 1. The gaps there are up to 2.8 s. */
 export const SILENT_MILLIS = 3_000;
 /** From the end of a fault until all is whole. The longest such time there is that of a bridge: 3 to 5 s. */
 export const RECOVERY_MILLIS = 5_000;
