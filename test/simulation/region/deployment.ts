@@ -4,7 +4,7 @@
 import type { Millis } from "../../../src/lib/clock.ts";
 import { carries } from "../../../src/region/roles.ts";
 import type { RegionRole } from "../../../src/region/status.ts";
-import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
+import { DOUBT_MILLIS, PATIENCE_MILLIS } from "../../../src/region/times.ts";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 
@@ -32,6 +32,7 @@ export class RegionDeployment extends Deployment {
   /** Changes away from a server that no fault had touched. */
   falseChanges = 0;
   hasHandedOver = false;
+  hasWestChanged = false;
   /** For how long replaced servers did not know it, in sum. null: each knew it before it forwarded more. */
   conflictMillis: Millis | null = null;
   /** Since when a server that still has its role is replaced. */
@@ -63,6 +64,7 @@ export class RegionDeployment extends Deployment {
     const observe = (): void => {
       this.hasHandedOver ||= election.role === "joining";
       if (this.east.includes(server)) this.#observe(server);
+      else this.hasWestChanged = true;
     };
     const step = election.step.bind(election);
     election.step = (seen) => {
@@ -78,7 +80,7 @@ export class RegionDeployment extends Deployment {
     super.start();
     this.settle();
     this.changes = this.falseChanges = this.#term = 0;
-    this.hasHandedOver = false;
+    this.hasHandedOver = this.hasWestChanged = false;
     this.probes.worst.gapMillis = 0;
   }
 
@@ -95,9 +97,8 @@ export class RegionDeployment extends Deployment {
 
   /** A pause is no reason to lose the role, unless it adds to the silence of a direct link. */
   pause(server: DeployedServer, millis: Millis): void {
-    const isSilent = this.paths(server, this.east).some(
-      ({ stalledUntil }) => stalledUntil > this.clock.now(),
-    );
+    const since = this.clock.now() - DOUBT_MILLIS;
+    const isSilent = this.paths(server, this.east).some(({ stalledUntil }) => stalledUntil > since);
     if (isSilent && millis > PAUSE_MILLIS_MAX / 2) this.harm([server], 0);
     this.trace.add(`pause ${server.host} for ${millis}`);
     server.process.freeze(millis);

@@ -1,7 +1,7 @@
 // Random trials with one to six faults at once, and what must hold in each of them.
 
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { SLEEP_MILLIS } from "./deployment.ts";
+import { PAUSE_MILLIS_MAX, SLEEP_MILLIS } from "./deployment.ts";
 import { REGION_FAULTS, type RegionFault, type RegionFaultName } from "./faults.ts";
 import { PAIR } from "./layout.ts";
 import type { Trial, TrialFault, TrialOutcome } from "./trial.ts";
@@ -53,7 +53,7 @@ const has = ({ faults }: Trial, ...names: RegionFaultName[]): boolean =>
 export const holdsRoutes = (trial: Trial): boolean => has(trial, "routes cut", "sites cut");
 
 /** Messages arrive twice or late only while two servers carry, or if the network holds them. */
-function allowanceOf(trial: Trial, { hasHandedOver, conflictMillis }: TrialOutcome) {
+function allowanceOf(trial: Trial, { hasHandedOver, hasWestChanged, conflictMillis }: TrialOutcome) {
   const { faults, layout, periodMillis } = trial;
   const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
   if (holdsRoutes(trial)) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
@@ -67,7 +67,12 @@ function allowanceOf(trial: Trial, { hasHandedOver, conflictMillis }: TrialOutco
   if (isHeld || isBehind) return { twiceMillis, lateMillis: wholeMillis };
   const isDisturbed = hasHandedOver && (layout.isBusy || faults.length > 1);
   const lateMillis = conflictMillis === null ? 0 : conflictMillis + SLEEP_MILLIS;
-  return { twiceMillis, lateMillis: Math.max(lateMillis, isDisturbed ? SHARED_DELAY_MILLIS : 0) };
+  // A paused server holds its messages that much longer, and then reads its connections in any order.
+  const pauseMillis = layout.isBusy && (hasHandedOver || hasWestChanged) ? PAUSE_MILLIS_MAX : 0;
+  return {
+    twiceMillis,
+    lateMillis: Math.max(lateMillis, (isDisturbed ? SHARED_DELAY_MILLIS : 0) + pauseMillis),
+  };
 }
 
 /** Whether each message must arrive: no fault gives a reason to change the role, or there are only yields. */

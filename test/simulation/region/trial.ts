@@ -28,6 +28,7 @@ export interface TrialOutcome extends Disturbance {
   readonly changes: number;
   readonly falseChanges: number;
   readonly hasHandedOver: boolean;
+  readonly hasWestChanged: boolean;
   readonly conflictMillis: Millis | null;
   /** Number of deliveries that were missing or doubled. */
   readonly strayed: number;
@@ -54,13 +55,14 @@ export function runTrial({ seed, layout, faults, periodMillis }: Trial): TrialOu
     if (core.outbounds.some(({ isPartner, interestCount }) => isPartner && interestCount > 0))
       world.fail(`interest of a partner: at ${host}`);
   }
-  const { changes, falseChanges, hasHandedOver, conflictMillis } = world;
+  const { changes, falseChanges, hasHandedOver, hasWestChanged, conflictMillis } = world;
   const strayed = probes.strayed(startedAt, clock.now() - 100).length;
   return {
     ...probes.worst,
     changes,
     falseChanges,
     hasHandedOver,
+    hasWestChanged,
     conflictMillis,
     strayed,
     violations,
