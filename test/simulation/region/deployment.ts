@@ -101,7 +101,10 @@ export class RegionDeployment extends Deployment {
     const isSilent = this.paths(server, this.east).some(({ stalledUntil }) => stalledUntil > since);
     if (isSilent && millis > PAUSE_MILLIS_MAX / 2) this.harm([server], 0);
     this.trace.add(`pause ${server.host} for ${millis}`);
-    server.process.freeze(millis);
+    const { process } = server;
+    process.freeze(millis);
+    // Pauses that overlap are a freeze.
+    if (process.frozenUntil - process.frozenSince > PAUSE_MILLIS_MAX + 1) this.harm([server], 0);
   }
 
   /** Records that these servers have a reason to lose their role in this time. */
@@ -156,8 +159,11 @@ export class RegionDeployment extends Deployment {
     const isRace = this.clock.now() - this.#changedAt <= PAUSE_MILLIS_MAX && term <= this.#term;
     this.#changedAt = this.clock.now();
     this.#term = active.core.region!.election.term;
+    // Rule 8: after a restart without a direct link, the answers of a server look forged.
+    const key = server.core.sidecar.keyOf(this.active.plan.gateway!);
+    const isUnproved = key !== null && key !== this.active.core.sidecar.key;
     // The end of a conflict is no new mistake.
-    if (active === server && !isRace && !this.#hasResigned && !this.#isHarmed(this.active)) {
+    if (active === server && !isRace && !isUnproved && !this.#hasResigned && !this.#isHarmed(this.active)) {
       this.falseChanges++;
       this.trace.add(`false change from ${this.active.host}`);
     }

@@ -64,6 +64,8 @@ function allowanceOf(trial: Trial, { hasHandedOver, hasWestChanged, conflictMill
   const isHeld = isUnaware && faults.some(({ name }) => name.startsWith("region ") || name === "no network");
   // A hand-over drops nothing from a link that is only slow.
   const isBehind = hasHandedOver && has(trial, "region slow for all");
+  // What has waited passes both servers.
+  if (isHeld && conflictMillis !== null) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
   if (isHeld || isBehind) return { twiceMillis, lateMillis: wholeMillis };
   const isDisturbed = hasHandedOver && (layout.isBusy || faults.length > 1);
   const lateMillis = conflictMillis === null ? 0 : conflictMillis + SLEEP_MILLIS;
