@@ -102,6 +102,7 @@ export class HandOver {
   /** The peers that must answer before the step is `known`. */
   #asks = { hubs: false, regions: false };
   #answeredAt: Millis = 0;
+  #haveBothCarried = false;
   /** When the step began, and when its lists last made progress. */
   #enteredAt: Millis = 0;
   #movedAt: Millis = 0;
@@ -157,6 +158,7 @@ export class HandOver {
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isListed)) this.#on("stored", now);
     if (now >= this.#answeredAt) this.#on("answered", now);
+    this.#haveBothCarried ||= step !== "";
     if (heir !== null) this.#dropCutRegions(now);
     if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
     if (isWaiting || step === "offers") this.#on(step, now);
@@ -249,7 +251,8 @@ export class HandOver {
         this.#asks.regions = true;
         return this.#tellHubs(this.#lines | Lines.Normal | Lines.Group);
       case "ends":
-        // Not before: the input may still have messages that the other server has carried.
+        // Not before: the input may still have messages that the other server has carried. So may a cut link.
+        if (this.#haveBothCarried) this.#dropCutRegions(now);
         this.#shared.isExclusive = false;
         this.#tellHubs(Lines.Normal);
         return this.#tellRegions("remove");
