@@ -57,10 +57,7 @@ export const REGION_FAULTS = {
     harms: "it",
     begin: (world, server, millis) => world.sever(server, [world.pick(world.others)], millis),
   },
-  "region cut for all": {
-    harms: "none",
-    begin: (world, _, millis) => world.west.forEach((each) => void world.stall(each, world.east, millis)),
-  },
+  "region cut for all": { harms: "none", begin: cutRegionForAll },
   "region blocked for all": {
     harms: "none",
     begin: (world, _, millis) => world.west.forEach((each) => void world.sever(each, world.east, millis)),
@@ -114,6 +111,15 @@ function stop(server: DeployedServer, millis: Millis): void {
 function refuseAccount(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
   server.reload({ refusedIn: world.pick(ACCOUNTS) });
   world.clock.after(millis, () => server.reload({ refusedIn: "" }));
+}
+
+/** A server that has closed its connections meanwhile needs longer to reach the region again. */
+function cutRegionForAll(world: RegionDeployment, _: DeployedServer, millis: Millis): void {
+  const { east, west, clock } = world;
+  for (const each of west) world.stall(each, east, millis);
+  const hasClosed = ({ core }: DeployedServer): boolean =>
+    !core.outbounds.some(({ gateway }) => gateway.startsWith("west"));
+  clock.after(millis, () => world.harm(east.filter(hasClosed), 0));
 }
 
 /** One site has the server and its hub, the other one the rest of the region. */
