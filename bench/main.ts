@@ -13,7 +13,7 @@ import { SUITES, suitesNamed } from "./suites.ts";
 const HELP = `bun run bench [SUITE ...] [options]
 
 Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it runs all
-suites except cores, link and peers, in about 15 minutes (--quick: three). Prints tables,
+suites except cores, link and peers, in about 16 minutes (--quick: three). Prints tables,
 and writes bench/out/report.html with plots.
 
 suites

@@ -65,7 +65,7 @@ export function docsText(report: WholeReport, suites: readonly string[] = []): s
 const METHOD = [
   "## Method",
   "",
-  "`bun run bench` runs these benchmarks in about 13 minutes. `bun run bench:compare` compares a run",
+  "`bun run bench` runs these benchmarks in about 16 minutes. `bun run bench:compare` compares a run",
   "with `bench/baseline.json` and fails if a ratio fell by more than 15 %.",
   "",
   "Isthmus and an unmodified nats-server get the same load from the same generator, in alternating rounds",

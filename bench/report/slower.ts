@@ -10,6 +10,8 @@ const REASONS: readonly (readonly [cases: RegExp, reason: string])[] = [
   [/first remote|first burst/, "The engine has not compiled all of this code yet."],
   [/^transition: send 1×1(,000)?:/, "The handshake takes most of the time, with cold caches."],
   [/TLS of the/, "Bun copies decrypted data four times."],
+  [/^subjects: new subject/, "Isthmus prepares the fast path for it, which pays from the next messages on."],
+  [/^subjects: gateway→client.*memory/, "Each subject has a subscription of its own, and so shares no plan."],
   [/16 KiB/, "Both servers spend their time in the copies of the kernel."],
   [/^tails: .*reloaded/, "The whole file is parsed and checked in the thread that forwards messages."],
   [/^tails: .*certificate/, "The new files are read and checked in the thread that forwards messages."],
