@@ -187,6 +187,28 @@ test("a connection that was idle is read again", async () => {
   one.socket.end();
 });
 
+test.if(process.platform === "linux")("of the senders of a repeated burst, Bun reads only one", async () => {
+  const { driver, port } = listening(true);
+  let pongs = 0;
+  const count = (chunk: Buffer): void => {
+    pongs += Number(chunk.includes("PONG"));
+  };
+  const senders = await Promise.all(Array.from({ length: 8 }, () => client(port, count)));
+  const burst = Buffer.from(`PUB flood 30000\r\n${"x".repeat(30_000)}\r\nPING\r\n`);
+  let rounds = 0;
+  const isReadDirectly = async (): Promise<boolean> => {
+    await until("Bun reads all sockets", () => !driver.directReader.isActive);
+    const before = driver.directReader.bytes;
+    rounds++;
+    for (const { socket } of senders) expect(socket.write(burst)).toBe(burst.length);
+    await until("all are answered", () => pongs === rounds * senders.length);
+    return driver.directReader.bytes - before >= (senders.length - 1) * burst.length;
+  };
+  // On a busy machine, a burst may use up the time of its turn, and is then deferred instead.
+  await until("a burst is read directly", isReadDirectly);
+  for (const { socket } of senders) socket.end();
+});
+
 test("a socket that always has data delays timers by ten milliseconds, but not the end of a sleep", async () => {
   let now = 0;
   const wait = (): number => {

@@ -49,6 +49,8 @@ export class DirectSocketReader {
   readonly #base: number;
   /** Links that Bun does not read, by file descriptor. */
   readonly #links = new Map<number, Link>();
+  /** Links that brought many bytes at once, since the last burst began. */
+  readonly #bursting = new Set<Link>();
   #epoll: SocketPoll | null = null;
   /** When to try again to open epoll. */
   #openableAt: Millis = 0;
@@ -83,8 +85,17 @@ export class DirectSocketReader {
     this.#receivedAt = this.clock.now();
     // Bytes that came although the link is paused may have requested a stream or TLS, which Bun reads.
     if (link.room < 0) return this.remove(link);
+    if (bytes >= BUSY_BYTES && !this.isActive) this.#beginBurst();
+    if (bytes >= BUSY_BYTES) this.#bursting.add(link);
     // Many bytes also count as busy, since forwarding them may take longer than that.
     if (bytes >= BUSY_BYTES || this.#receivedAt - before <= QUIET_MILLIS) this.add(link);
+  }
+
+  /** The senders of the last burst are likely to be part of this one. Bun would read up to 512 KiB of each
+   *  into new memory, before it is known to be busy. */
+  #beginBurst(): void {
+    for (const link of this.#bursting) this.add(link);
+    this.#bursting.clear();
   }
 
   /** Reads the link directly from now on, if possible. */
@@ -155,6 +166,7 @@ export class DirectSocketReader {
 
   /** The link closed, or must be read by Bun again. */
   remove(link: Link): void {
+    if (link.isClosed) this.#bursting.delete(link);
     if (this.#links.get(link.fd) !== link) return;
     this.#links.delete(link.fd);
     this.#epoll?.remove(link.fd);
@@ -184,6 +196,7 @@ export class DirectSocketReader {
     const count = at < 0 ? 0 : this.#epoll!.read(link.fd, this.#base + at, wanted);
     if (count > 0) {
       this.bytes += count;
+      if (count >= BUSY_BYTES) this.#bursting.add(link);
       link.arrived(count);
     }
     // Bun detects and reports the end of a stream and errors, and it reads TLS.
