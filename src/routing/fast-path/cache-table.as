@@ -40,24 +40,30 @@ function mixed(hash: u64, word: u64): u64 {
 
 // @ts-ignore: decorator
 @inline
-export function tailOf(at: u32, left: u32): u64 {
+function tailOf(at: u32, left: u32): u64 {
   return load<u64>(at) & ((<u64>1 << (left << 3)) - 1);
 }
 
+/** Returns the seed for the hashes of a scope. */
 // @ts-ignore: decorator
 @inline
-export function hash(scope: u32, from: u32, length: u32): u64 {
-  let sum: u64 = (<u64>scope + load<u64>(SEED)) * MIX;
-  let left = length;
-  let at = from;
-  while (left >= 8) {
-    sum = mixed(sum, load<u64>(at));
-    at += 8;
-    left -= 8;
+export function seedOf(scope: u32): u64 {
+  return (<u64>scope + load<u64>(SEED)) * MIX;
+}
+
+/** Keys are read in words, of which the last overlaps the one before it. */
+// @ts-ignore: decorator
+@inline
+export function hash(seed: u64, from: u32, length: u32): u64 {
+  let sum = seed;
+  if (length < 8) sum = mixed(sum, tailOf(from, length));
+  else {
+    const last = from + length - 8;
+    for (let at = from; at < last; at += 8) sum = mixed(sum, load<u64>(at));
+    sum = mixed(sum, load<u64>(last));
   }
-  if (left > 0) sum = mixed(sum, tailOf(at, left));
   // Without this product, the last two bytes of a word would change only three bits of the bucket's number.
-  sum *= MIX;
+  sum = (sum + length) * MIX;
   return sum ^ (sum >> 32);
 }
 
@@ -100,15 +106,19 @@ function isFor(entry: u32, scope: u32, from: u32, length: u32): bool {
   if (load<u32>(entry, ENTRY_SCOPE) != scope) return false;
   if (load<u32>(entry, ENTRY_LENGTH) != length) return false;
   if (!isCurrent(entry)) return false;
-  let at = entry + ENTRY_KEY;
-  let left = length;
-  while (left >= 8) {
-    if (load<u64>(at) != load<u64>(from)) return false;
-    at += 8;
-    from += 8;
-    left -= 8;
+  return isSame(entry + ENTRY_KEY, from, length);
+}
+
+/** Reports whether two texts of `length` bytes are equal. */
+// @ts-ignore: decorator
+@inline
+export function isSame(one: u32, other: u32, length: u32): bool {
+  for (let at: u32 = 0; ; at += 16) {
+    const differs = i8x16.bitmask(i8x16.ne(v128.load(one + at), v128.load(other + at)));
+    if (differs != 0) return at + ctz(differs) >= length;
+    if (at + 16 >= length) break;
   }
-  return left == 0 || tailOf(at, left) == tailOf(from, left);
+  return true;
 }
 
 /** Returns the plan of a subject whose entry is up to date, or 0. */
@@ -133,7 +143,7 @@ export function findShared(sum: u64, subject: u32, length: u32): u32 {
 /** Notes a message of the slow path. Returns UNSEEN for the first one with this key, CACHED if its entry is
  *  up to date, else the slot for its entry. */
 export function sight(scope: u32, from: u32, length: u32): u32 {
-  const sum = hash(scope, from, length);
+  const sum = hash(seedOf(scope), from, length);
   const slot = slotOf(sum);
   if (slot != 0) return find(sum, scope, from, length) == 0 ? slot : CACHED;
   mark(sum);

@@ -42,7 +42,7 @@ const ZERO_BYTES: u32 = 2;
 /** Above this many bytes a bulk copy is faster than vectors. */
 const BULK_BYTES: u32 = 512;
 /** Maximum number of bytes that a copy may write past its end. */
-const SLACK_BYTES: u32 = 16;
+const SLACK_BYTES: u32 = 32;
 
 // @ts-ignore: decorator
 @inline
@@ -54,8 +54,9 @@ export function copy(to: u32, from: u32, length: u32): void {
   const end = from + length;
   do {
     v128.store(to, v128.load(from));
-    to += 16;
-    from += 16;
+    v128.store(to, v128.load(from, 16), 16);
+    to += 32;
+    from += 32;
   } while (from < end);
 }
 

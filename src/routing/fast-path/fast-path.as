@@ -3,7 +3,7 @@
 // the first line that is not usual, and the slow path reads that line again from its first byte.
 // src/routing/fast-path/fast-path.ts calls `run`. Compiled by `bun run compile`.
 
-import { find, findShared, hash, tailOf } from "./cache-table";
+import { find, findShared, hash, isSame, seedOf } from "./cache-table";
 import { deliver, deliverToOne, deliverWhole, MARK_BYTES, PIPE, PLUS } from "./deliver";
 import {
   HAS_GROUPS,
@@ -64,18 +64,6 @@ function isTraced(from: u32, end: u32): bool {
   return false;
 }
 
-/** Reports whether the text at `at` equals the prefix at PREFIX, except for its first byte. */
-// @ts-ignore: decorator
-@inline
-function hasPrefix(at: u32, prefix: u32): bool {
-  let i: u32 = 1;
-  while (i + 8 <= prefix) {
-    if (load<u64>(at + i) != load<u64>(PREFIX + i)) return false;
-    i += 8;
-  }
-  return i == prefix || tailOf(at + i, prefix - i) == load<u64>(PREFIX + i);
-}
-
 /**
  * Forwards messages from `at` for as long as possible and returns the start of the next one.
  * prefix: length of the prefix at PREFIX with which each line begins (R… or L…); 0 for PUB and HPUB.
@@ -97,6 +85,7 @@ export function run(
   lineMax: u32,
 ): u32 {
   const prefixFirst = <u32>load<u8>(PREFIX);
+  const seed = seedOf(scope);
   const start = at;
   let messages: u32 = 0;
   let bytes: f64 = 0;
@@ -104,7 +93,7 @@ export function run(
   // Not for the first line: many runs end there.
   let looked = isLarge() ? at : end;
   while (at + prefix + 8 < end) {
-    if (at > looked) looked = lookAhead(at, end, prefix, scope);
+    if (at > looked) looked = lookAhead(at, end, prefix, seed);
     // The verb.
     let p = at;
     let hasHeader: u32 = 0;
@@ -118,7 +107,7 @@ export function run(
       if (load<u32>(p) != PUB) break;
       p += 4;
     } else {
-      if ((hasHeader == 0 && first != prefixFirst) || !hasPrefix(p, prefix)) break;
+      if ((hasHeader == 0 && first != prefixFirst) || !isSame(p + 1, PREFIX + 1, prefix - 1)) break;
       p += prefix;
     }
     // The subject.
@@ -127,7 +116,7 @@ export function run(
     let key = subject;
     let length = p - subject;
     if (load<u8>(p) != SP || length - 1 >= KEY_BYTES_MAX) break;
-    let sum = hash(scope, key, length);
+    let sum = hash(seed, key, length);
     const rest = ++p;
     // The reply, or the queue groups that the message names, and the reply.
     const hasReply: u32 = <u32>load<u8>(p) - 0x30 > 9 ? 1 : 0;
@@ -138,7 +127,7 @@ export function run(
         if (p == 0) break;
         key = KEY;
         length = keyBytes;
-        sum = hash(scope, key, length);
+        sum = hash(seed, key, length);
       } else {
         p = replyEnd(p);
         if (p == 0) break;

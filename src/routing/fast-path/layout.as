@@ -29,7 +29,7 @@ export const SUBJECT_GENERATION_COUNT: u32 = 16384;
 export const RECENT: u32 = SUBJECT_GENERATIONS + SUBJECT_GENERATION_COUNT * 4;
 export const RECENT_COUNT: u32 = 4096;
 export const AHEAD: u32 = RECENT + RECENT_COUNT * 2;
-export const AHEAD_COUNT: u32 = 16;
+export const AHEAD_COUNT: u32 = 32;
 /** Entries and plans. Each begins a cache line. */
 export const HEAP: u32 = AHEAD + AHEAD_COUNT * 8;
 export const HEAP_BYTES: u32 = 41943040;

@@ -14,13 +14,12 @@ const BAR_BYTES: u32 = 3;
 // @ts-ignore: decorator
 @inline
 export function wordEnd(p: u32, end: u32): u32 {
-  const blank = i8x16.splat(<i8>SP);
-  let mask = i8x16.bitmask(i8x16.le_u(v128.load(p), blank));
-  while (mask == 0 && p < end) {
+  do {
+    const mask = i8x16.bitmask(i8x16.le_u(v128.load(p), i8x16.splat(<i8>SP)));
+    if (mask != 0) return p + ctz(mask);
     p += 16;
-    mask = i8x16.bitmask(i8x16.le_u(v128.load(p), blank));
-  }
-  return p + ctz(mask);
+  } while (p < end);
+  return p;
 }
 
 /** Returns the position after the reply at `p` and its space. Returns 0 for a reply that is reserved for
