@@ -13,12 +13,12 @@ import type { TargetSet } from "../targets.ts";
 import type { FastPathMemory, Layout } from "./memory.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
 import { allTargets, type FastPathPlan, fastPathPlan } from "./plan.ts";
-import { flushPlan, planBytes, writePlan } from "./plan-record.ts";
+import { flushPlan, type KeptPlan, keptOf, planBytes, writePlan } from "./plan-record.ts";
 
 /** The plans of one account in the memory. No message can use them once its version has changed. */
 interface AccountPlans {
   readonly version: number;
-  readonly byAddress: Map<number, FastPathPlan>;
+  readonly byAddress: Map<number, KeptPlan>;
 }
 
 /** Separates a subject from the groups that a message names. */
@@ -148,7 +148,7 @@ export class CacheTable {
     this.releaseOutdated(account);
     const version = this.generations.ofAccount(account);
     const plans = this.#plans.get(account) ?? { version, byAddress: new Map() };
-    plans.byAddress.set(address, plan);
+    plans.byAddress.set(address, keptOf(plan));
     this.#plans.set(account, plans);
     return address;
   }

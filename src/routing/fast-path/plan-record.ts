@@ -2,6 +2,7 @@
 // src/routing/fast-path/layout.as describes the layout.
 
 import { SP } from "../../lib/ascii.ts";
+import { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { addVolume, countOmitted } from "../targets.ts";
 import type { FastPathMemory, Layout } from "./memory.ts";
@@ -101,14 +102,29 @@ function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: 
   return rooms;
 }
 
+/** What is kept of a plan to add its counts. */
+export type KeptPlan = FastPathPlan | Subscription;
+
+/** A subject that shares no plan mostly has one subscriber. The objects of such plans would double the memory
+ *  for the subject. */
+export function keptOf(plan: FastPathPlan): KeptPlan {
+  const { targets, groups, omitted } = plan;
+  const isSingle = targets.length === 1 && groups.length === 0 && omitted === null;
+  return (isSingle ? targets[0]!.subscription : null) ?? plan;
+}
+
 /** Adds the counts of the plan at `address` to its accounts and subscriptions, and resets them. */
-export function flushPlan(memory: FastPathMemory, address: number, plan: FastPathPlan): void {
+export function flushPlan(memory: FastPathMemory, address: number, plan: KeptPlan): void {
   const { floats, layout } = memory;
   const hits = floats[(address + layout.PLAN_MESSAGES) >> DOUBLE]!;
   if (hits === 0) return;
   const payload = floats[(address + layout.PLAN_PAYLOAD_BYTES) >> DOUBLE]!;
   const lines = floats[(address + layout.PLAN_LINE_BYTES) >> DOUBLE]!;
   floats.fill(0, (address + layout.PLAN_MESSAGES) >> DOUBLE, (address + layout.PLAN_BYTES) >> DOUBLE);
+  if (plan instanceof Subscription) {
+    plan.delivered += hits;
+    return;
+  }
   if (plan.omitted !== null) countOmitted(plan.omitted, hits);
   for (const { subscription, state, sent, prefix, names } of plan.targets) {
     if (subscription !== null) subscription.delivered += hits;
