@@ -10,7 +10,7 @@ const MIB = 1_048_576;
 const ANSWER_BYTES_MAX = 96 * MIB;
 
 /** Number of characters that are encoded in one step. */
-const ENCODED_AT_ONCE = 65_536;
+const ENCODED_AT_ONCE = 16_384;
 
 /** An object or list with more values, at any depth, is written entry by entry. */
 const VALUES_AT_ONCE = 100;

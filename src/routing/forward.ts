@@ -72,7 +72,12 @@ export class Forwarder {
 
   /** Adds the counts of the fast path. Call it before counters are read. */
   flushCounters(): void {
-    this.fastPath?.flushCounters();
+    Array.from(this.flushInSlices());
+  }
+
+  /** The same for monitoring: with 100,000 plans it takes milliseconds. */
+  flushInSlices(): Iterable<void> {
+    return this.fastPath?.flushInSlices() ?? [];
   }
 
   // ---- the message in the frame, by its sender ----

@@ -20,7 +20,7 @@ test("the cache stays within some thousand plans while interest changes, and cou
   const express = server.core.forwarder.fastPath!;
   expect(express.messages).toBeGreaterThan(sent / 2);
   expect(express.size).toBeLessThan(4_200);
-  express.flushCounters();
+  server.core.forwarder.flushCounters();
   expect(remote.session.state(server.account("$G")).messages).toBe(sent);
 }, 120_000);
 
@@ -96,7 +96,7 @@ test("a full cache keeps and renews its subjects, and takes new ones again after
   expect([scene.slowCount(), scene.slowCount()]).toEqual([2_000, 0]);
   const lateCounts = () => Array.from({ length: 3 }, () => scene.slowCount(["comes.late"]));
   expect(lateCounts()).toEqual([1, 1, 1]);
-  fastPath.flushCounters();
+  scene.server.core.forwarder.flushCounters();
   expect(remote.session.state(server.account("$G")).messages).toBe(scene.sent);
   server.wait(60_000);
   subscriber.received();
@@ -138,4 +138,26 @@ test("a maximum for a subscription reads the plans of its account once, and none
   limit(subscriber);
   expect([fastPath.size, counted()]).toEqual([0, 10]);
   expect(before).toBeLessThan(10);
+});
+
+test("a flush in slices gives no counts to the wrong subscription when the cache is cleared in between", () => {
+  const scene = new Scene();
+  const { server, subscriber, fastPath } = scene;
+  const slices = fastPath.flushInSlices();
+  expect(slices.next().done).toBe(false);
+  // So many receivers leave that the cache is cleared.
+  while (scene.heapBytes > 0) {
+    const client = server.client();
+    client.send("SUB gone 1", ...Array<string>(3).fill("PUB gone 0\r\n"));
+    client.disconnect();
+  }
+  const others = Array.from({ length: 2_000 }, (_, i) => `other.${i}`);
+  subscriber.send(...others.map((subject) => `SUB ${subject} ${subject}`));
+  expect(Array.from({ length: 3 }, () => scene.slowCount(others))).toEqual([2_000, 2_000, 0]);
+  Array.from(slices);
+  server.core.forwarder.flushCounters();
+  const counts = [...subscriber.session.subscriptions.values()].map(({ name, delivered }) => {
+    return `${name.split(".")[0]} ${delivered}`;
+  });
+  expect(new Set(counts)).toEqual(new Set(["steady 2", "other 3"]));
 });

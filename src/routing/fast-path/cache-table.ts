@@ -26,6 +26,8 @@ const BAR = bytesOf(" | ");
 const WORD = 2;
 const DOUBLE = 3;
 const CACHE_LINE = 64;
+/** About 50 µs of a flush. */
+const PLANS_AT_ONCE = 256;
 /** When less is free, the cache is full: it takes no new subjects, and renews those that it has. */
 const RESERVE_BYTES = 8 << 20;
 /** A full cache is cleared at most this often, while its reserve lasts. With more subjects than fit, it would
@@ -169,9 +171,15 @@ export class CacheTable {
     return HEAP + from;
   }
 
-  /** Adds the counts of all plans to their accounts and subscriptions. */
-  flushCounters(): void {
-    for (const plans of this.#plans.values()) this.#flush(plans);
+  /** Adds the counts of all plans to their accounts and subscriptions. Yields where other work may run. */
+  *flushInSlices(): Generator<void, void> {
+    let count = 0;
+    for (const { byAddress } of this.#plans.values()) {
+      for (const [address, plan] of byAddress) {
+        flushPlan(this.memory, address, plan);
+        if (++count % PLANS_AT_ONCE === 0) yield;
+      }
+    }
   }
 
   /** If the account's plans are outdated, adds their counts and lets go of their sessions and
@@ -179,12 +187,14 @@ export class CacheTable {
   releaseOutdated(account: number): void {
     const plans = this.#plans.get(account);
     if (plans === undefined || plans.version === this.generations.ofAccount(account)) return;
-    this.#flush(plans);
-    this.#plans.delete(account);
+    this.#release(account, plans);
   }
 
-  #flush({ byAddress }: AccountPlans): void {
+  #release(account: number, { byAddress }: AccountPlans): void {
     for (const [address, plan] of byAddress) flushPlan(this.memory, address, plan);
+    // Ends a flush in slices, for which these addresses may soon be those of other plans.
+    byAddress.clear();
+    this.#plans.delete(account);
   }
 
   /** @hot Makes room in a full cache, unless it was cleared a short time ago. Returns true if it did. */
@@ -196,8 +206,7 @@ export class CacheTable {
 
   /** Removes all entries and plans, after their counts are added. */
   clear(): void {
-    this.flushCounters();
-    this.#plans.clear();
+    for (const [account, plans] of this.#plans) this.#release(account, plans);
     this.#shared = new WeakMap();
     const { TABLE, TABLE_SLOTS, SLOT_BYTES, HEAP_USED } = this.#layout;
     this.memory.bytes.fill(0, TABLE, TABLE + TABLE_SLOTS * SLOT_BYTES);

@@ -174,9 +174,9 @@ export class FastPath {
     return this.#table.size;
   }
 
-  /** Adds the fast path's counts to accounts and subscriptions. */
-  flushCounters(): void {
-    this.#table.flushCounters();
+  /** Adds the fast path's counts to accounts and subscriptions. Yields where other work may run. */
+  flushInSlices(): Generator<void, void> {
+    return this.#table.flushInSlices();
   }
 
   /** Call it before a subscription gets a maximum: its deliveries are brought up to date, and the slow path
