@@ -2,6 +2,7 @@
 // nats-server or like one before 2.9, and has as much interest as a case needs.
 
 import { gatewayCommand, gatewayInfo, LOAD_GATEWAY } from "./handshakes.ts";
+import { quiet } from "./proc.ts";
 import { until } from "./process.ts";
 import type { TestedSystem } from "./turns.ts";
 import { dialWire, listenWire, type WireEnd } from "./wire-end.ts";
@@ -97,10 +98,11 @@ export function listsOf(
 }
 
 /** Repeats `act` until the system is warmed up, at least once. */
-export async function warmed({ warmMillis }: TestedSystem, act: () => Promise<unknown>): Promise<void> {
+export async function warmed({ warmMillis, pid }: TestedSystem, act: () => Promise<unknown>): Promise<void> {
   const until = performance.now() + warmMillis;
   do await act();
   while (performance.now() < until);
+  if (warmMillis > 0) await quiet(pid);
 }
 
 /** Logs a client in to an account; the user has the account's name. */

@@ -5,7 +5,7 @@ import { copiesOf, type LoadSpec, peersOf } from "./frames.ts";
 import { LOAD_GATEWAY } from "./handshakes.ts";
 import { type ListenPorts, Load, type Round } from "./load.ts";
 import type { Pinning } from "./machine.ts";
-import { memoryOf } from "./proc.ts";
+import { memoryOf, quiet } from "./proc.ts";
 import { type Child, cpuMicros } from "./process.ts";
 import type { Tls } from "./raw-end.ts";
 import { type Spread, spread } from "./stats.ts";
@@ -188,6 +188,8 @@ async function warmUp({ candidate, processes, load }: Run, method: Method): Prom
     let sent = 0;
     for (let turn = 0; turn < turnsMax && (turn < turns || sent < WARM_MESSAGES); turn++) {
       sent += (await load.run(method.warmUpMillis, true)).sent;
+      // On one core, the JIT compiler gets little time until the load pauses.
+      if (turns > 1) for (const { pid } of processes.children) await quiet(pid);
     }
   } catch (error) {
     throw new Error(`${candidate.name}: ${(error as Error).message}`);

@@ -1,6 +1,7 @@
 // Process that sends live traffic from a client to the far region and disturbs the system meanwhile, on a
 // core of its own, controlled over IPC.
 
+import { keepCompilersLow } from "../../src/appliance/compiler-priority.ts";
 import { accountName, FarRegion, listsOf } from "../lib/far-region.ts";
 import { type Interval, Live, WANTED } from "../lib/live.ts";
 import { until } from "../lib/process.ts";
@@ -39,6 +40,8 @@ const WARM_MILLIS = 1_200;
 const LEAD_MILLIS = 50;
 
 const region = new FarRegion(false);
+// Otherwise they would delay the arrival of messages, whichever server is measured.
+keepCompilersLow();
 
 answer(async (question: Question): Promise<number | Sample> => {
   if (question.ask === "listen") return region.port;

@@ -2,7 +2,7 @@
 // the `forward` suite has a million subjects under one wildcard.
 
 import type { Case } from "../lib/comparison.ts";
-import { MANY_SUBJECTS, sideCase } from "./cases.ts";
+import { MANY_SUBJECTS, mainCase, sideCase } from "./cases.ts";
 
 const OUT = { direction: "client-to-gateway", size: 128 } as const;
 const IN = { direction: "gateway-to-client", size: 128 } as const;
@@ -17,9 +17,9 @@ const UNCACHED_SUBJECTS = 1_000_000;
 export function subjectsCases(quick: boolean): Case[] {
   if (quick) return [sideCase({ ...OUT, subjects: CACHED_SUBJECTS }, 5)];
   return [
-    sideCase({ ...OUT, subjects: 100 }, 6),
-    sideCase({ ...IN, subjects: MANY_SUBJECTS }, 10),
-    ...[IN, LEAF].map((way) => sideCase({ ...way, subjects: MANY_SUBJECTS, connections: 32 }, 7)),
+    mainCase({ ...OUT, subjects: 100 }, 6),
+    mainCase({ ...IN, subjects: MANY_SUBJECTS }, 10),
+    ...[IN, LEAF].map((way) => mainCase({ ...way, subjects: MANY_SUBJECTS, connections: 32 }, 7)),
     ...[OUT, IN, LEAF].map((way) => sideCase({ ...way, subjects: CACHED_SUBJECTS }, 5)),
     ...[OUT, IN].map((way) => sideCase({ ...way, subjects: CACHED_SUBJECTS, connections: 32 }, 5)),
     ...[OUT, IN].map((way) => sideCase({ ...way, subjects: UNCACHED_SUBJECTS }, 1)),

@@ -20,6 +20,8 @@ const NEW_SUBJECT_MICROS_MAX = 20;
 const FLOOD = "flood of new subjects";
 /** Unless the flood is selected by name. */
 const FLOOD_SECONDS = 5;
+/** A long flood is a test of Isthmus. */
+const FLOOD_NATS_SECONDS_MAX = 60;
 const FLOOD_GROWTH_MIB_MAX = 16;
 
 export async function subjects(options: SuiteOptions): Promise<SuiteReport> {
@@ -70,7 +72,8 @@ async function floodPart({ self, only, minutes }: SuiteOptions): Promise<Part> {
   process.stderr.write(`${FLOOD}\n`);
   const systems = pair(self);
   const seconds = only.includes("flood") ? minutes * 60 : FLOOD_SECONDS;
-  const turns = await inTurn(SYSTEMS, 1, (system) => flood(systems, system, seconds));
+  const secondsOf = { isthmus: seconds, nats: Math.min(seconds, FLOOD_NATS_SECONDS_MAX), bare: 0 };
+  const turns = await inTurn(SYSTEMS, 1, (system) => flood(systems, system, secondsOf[system]));
   const [nats, ours] = [turns.nats[0], turns.isthmus[0]];
   const ratio = (what: string, unit: string, figure: keyof Flood, target: number): Ratio =>
     ratioOf(`${FLOOD}: ${what}`, unit, "lower", nats?.[figure] ?? null, ours?.[figure] ?? null, target);

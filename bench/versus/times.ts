@@ -4,7 +4,7 @@
 
 import type { Times } from "../lib/suite.ts";
 
-const FULL: Times = { rounds: 5, roundMillis: 150, warmUpMillis: 600, leadMillis: 40 };
+const FULL: Times = { rounds: 9, roundMillis: 100, warmUpMillis: 600, leadMillis: 40 };
 const SHORT: Times = { rounds: 3, roundMillis: 150, warmUpMillis: 400, leadMillis: 30 };
 
 /** `quick` has only small messages, whose code is compiled soon. */
