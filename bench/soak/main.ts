@@ -16,9 +16,9 @@ Causes random faults in five regions under traffic, and checks what the guides p
 earlier runs, it only prints their tables. The exit code is 1 if a promise was broken.
 
 options
-  --hours N       how long it runs (default 1); 0 runs one round
+  --hours N       how long it runs (default 1); 0 runs one round, in about a minute
   --seed N        decides all faults (default: random); with an odd seed all links have TLS
-  --only PATTERN  only faults whose name matches
+  --only PATTERN  only faults whose name matches this regular expression
   --out FOLDER    for the result, and for the logs of rounds with findings (default bench/out/soak)
   --write-docs    writes the tables into docs/develop/soak.md
 
@@ -58,9 +58,6 @@ function newRun({ hours, seed, only, out }: Record<"hours" | "seed" | "only" | "
   if (process.platform !== "linux") throw new Error("it needs Linux");
   const missing = whyNoLastRelease();
   if (missing !== undefined) console.log(`One upgrade is left out, so seeds have other faults: ${missing}`);
-  console.log(
-    `To replay a round: bun run soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`,
-  );
   return soak({ hours: Number(hours), seed: Number(seed), only, out }, console.log);
 }
 

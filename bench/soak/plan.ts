@@ -24,8 +24,10 @@ export function hasTls(seed: number): boolean {
 export function planOf(seed: number, only: string): { planned: Planned[]; next: number } {
   const random = new SeededRandom(seed);
   const one = <T>(all: readonly T[]): T => all[below(random, all.length)]!;
-  let free = FAULTS.filter(({ name, needsTls }) => RegExp(only).test(name) && (hasTls(seed) || !needsTls));
-  if (free.length === 0) throw new Error(`--only: with this seed, no fault matches "${only}"`);
+  const named = FAULTS.filter(({ name }) => RegExp(only).test(name));
+  if (named.length === 0) throw new Error(`--only: no fault matches "${only}"; --help lists them`);
+  let free = named.filter(({ needsTls }) => hasTls(seed) || !needsTls);
+  if (free.length === 0) throw new Error(`--only: "${only}" needs TLS; give an odd --seed`);
   const next = below(random, 2 ** 30) * 2 + (seed % 2);
   const planned: Planned[] = [];
   for (let left = one(COUNTS); left > 0 && free.length > 0; left--) {

@@ -76,20 +76,19 @@ function faultsTable(rounds: readonly Round[]): string {
   const having = (some: readonly Round[], name: string): Round[] =>
     some.filter(({ faults }) => faults.includes(name));
   const figures = (some: readonly Round[]): Cells => {
-    if (some.length === 0) return Array(5).fill("–");
-    const { longestGapMillis, lost, doubled, overtaken, overtakenByMillis } = totalOf(some);
+    if (some.length === 0) return Array(6).fill("–");
+    const { longestGapMillis, sent, lost, doubled, overtaken, overtakenByMillis } = totalOf(some);
     const late = overtaken === 0 ? 0 : `${overtaken}, by ${timeText(overtakenByMillis)}`;
     return [
       timeText(longestGapMillis),
+      sent,
       lost,
       doubled,
       late,
       timeText(Math.max(...some.map(({ wholeMillis }) => wholeMillis))),
     ];
   };
-  const names = [...new Set(FAULTS.map(({ name }) => name))].filter(
-    (name) => having(rounds, name).length > 0,
-  );
+  const names = [...new Set(FAULTS.map(({ name }) => name))];
   const rows = [
     ...names.map((name) => [
       name,
@@ -100,7 +99,7 @@ function faultsTable(rounds: readonly Round[]): string {
     ["two or three at once", together.length, "–", ...figures(together)],
   ];
   return markdown(
-    ["fault", "with others", "alone", "longest gap", "lost", "doubled", "overtaken", "whole after"],
+    ["fault", "with others", "alone", "longest gap", "sent", "lost", "doubled", "overtaken", "whole after"],
     rows,
   );
 }

@@ -40,7 +40,9 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
   const { hours, only, out } = options;
   let { seed } = options;
   const run: Run = { seed, seconds: 0, rounds: [], broken: [], mirrored: 0, holdings: {} };
-  planOf(seed, only);
+  const first = planOf(seed, only).planned.map(({ fault }) => fault.name);
+  print(`To replay a round: bun run soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`);
+  print(`Building and starting the servers. The first round has: ${first.join(" + ")}`);
   mkdirSync(out, { recursive: true });
   const scratch = mkdtempSync(join(tmpdir(), "isthmus-soak-"));
   // The servers get their files there too, so that an interrupted run leaves none.
