@@ -13,8 +13,8 @@ import { SUITES, suitesNamed } from "./suites.ts";
 const HELP = `bun run bench [SUITE ...] [options]
 
 Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it runs all
-suites except cores, link and peers, in about 16 minutes (--quick: three). Prints tables,
-and writes bench/out/report.html with plots.
+suites that are not marked "only if named", in about 18 minutes (--quick: three). Prints tables, and writes
+bench/out/report.html with plots; with SUITE, bench/out/SUITE.html.
 
 suites
 ${Object.entries(SUITES)
@@ -24,10 +24,10 @@ ${Object.entries(SUITES)
 options
   --quick           fewer cases, shorter rounds
   --json            prints the report as JSON instead of tables
-  --only TEXT       only cases whose name contains TEXT
+  --only TEXT       only cases whose name contains TEXT; -> stands for →. If none does, it lists them
   --self            compares nats-server with itself: the difference from 1 is the error of the method
   --minutes N       duration of "subjects --only flood" (default 5)
-  --from FILE       uses a saved report (bench/out/report.json) instead of a run
+  --from FILE       uses a saved report (a .json file in bench/out) instead of a run
   --write-docs      writes docs/develop/benchmarks.md and its plots; with SUITE benchmarks-SUITE.md;
                     with capacity the table in docs/operate/capacity.md
   --write-baseline  writes bench/baseline.json, which bun run bench:compare uses
@@ -57,12 +57,13 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const minutes = Number(values.minutes);
   if (!(minutes > 0)) throw new Error(`--minutes: expected a number above 0, got "${values.minutes}"`);
-  const options: SuiteOptions = { ...values, minutes };
+  const options: SuiteOptions = { ...values, minutes, only: values.only.replaceAll("->", "→") };
   const report =
     values.from === undefined
       ? await runSuites(suitesNamed(positionals), options)
       : (JSON.parse(readFileSync(values.from, "utf8")) as WholeReport);
-  const files = values.from === undefined ? outFiles(report, positionals.join("-") || "report") : [];
+  const isNew = values.from === undefined && report.suites.some(({ isEmpty }) => isEmpty !== true);
+  const files = isNew ? outFiles(report, positionals.join("-") || "report") : [];
   console.log(values.json ? JSON.stringify(report, null, 2) : wholeText(report));
   if (values["write-docs"]) files.push(...writeDocs(report, positionals));
   if (values["write-baseline"]) files.push(writeBaseline(report));

@@ -3,7 +3,7 @@
 
 import { machineNotes, machineText } from "../lib/machine.ts";
 import { figureText } from "../lib/ratios.ts";
-import { isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
+import { checkOnly, isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
 import { grouped, table } from "../lib/table.ts";
 import { sizes } from "./sizes.ts";
 import { type Cost, type Costs, STEPS, withGateways, withSidecars } from "./steps.ts";
@@ -23,6 +23,7 @@ export interface CapacityReport extends Report {
 export async function run({ only, quick }: SuiteOptions): Promise<CapacityReport> {
   const results: SizeResult[] = [];
   const failures: string[] = [];
+  const names: string[] = [];
   for (const size of sizes(quick ? QUICK_DIVISOR : 1)) {
     const result = { name: size.name, isthmus: {}, nats: {} };
     const cases = {
@@ -32,13 +33,14 @@ export async function run({ only, quick }: SuiteOptions): Promise<CapacityReport
     };
     for (const [servers, measure] of Object.entries(cases)) {
       const name = `${size.name}, ${servers}`;
+      names.push(name);
       if (!isWanted(name, only)) continue;
       process.stderr.write(`${name}\n`);
       if (!results.includes(result)) results.push(result);
       await measure().catch((error: Error) => failures.push(`${name}: ${error.message}`));
     }
   }
-  if (results.length === 0) throw new Error(`no case has "${only}" in its name`);
+  checkOnly(names, only);
   return { suite: "capacity", machine: machineNotes(null), ratios: [], failures, results };
 }
 

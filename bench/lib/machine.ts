@@ -49,7 +49,7 @@ export function machineText(machine: Machine): string {
   const bound = machine.pinning;
   const pinned =
     bound === null
-      ? "not pinned (no taskset, or a single core): expect more noise"
+      ? "nothing is pinned"
       : `system under test on core ${bound.system}, generator and sink on core ${bound.load}`;
   return [
     `machine  ${machine.cpu}, ${machine.cores} cores, ${machine.memoryGib} GiB, ${machine.kernel}`,

@@ -42,6 +42,12 @@ export function isWanted(name: string, only: string): boolean {
   return name.includes(only) || only.startsWith(`${name}:`);
 }
 
+/** Throws an Error that lists the names, unless one of them is selected. */
+export function checkOnly(names: readonly string[], only: string): void {
+  if (names.some((name) => isWanted(name, only))) return;
+  throw new Error([`no case has "${only}" in its name; there are:`, ...names].join("\n  "));
+}
+
 /** Whether a ratio has reached its target; null without a target or a measurement. */
 export function reached({ ratio, target }: Ratio): boolean | null {
   return ratio === null || target === null ? null : ratio >= target;

@@ -8,7 +8,7 @@ import { now } from "../lib/probe.ts";
 import { memoryOf, quiet, resetPeak } from "../lib/proc.ts";
 import { cpuMicros } from "../lib/process.ts";
 import { type Bound, figureText } from "../lib/ratios.ts";
-import { isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
+import { checkOnly, isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
 import { freePorts, isthmus, type Running, type System, startSystem } from "../lib/systems.ts";
 import { grouped, table } from "../lib/table.ts";
 import { Worker } from "../lib/worker.ts";
@@ -76,7 +76,10 @@ class WatchedServer {
 
 export async function run({ only }: SuiteOptions): Promise<PeersReport> {
   const wanted = WORK.filter(({ name }) => isWanted(name, only));
-  if (wanted.length === 0) throw new Error(`no case has "${only}" in its name`);
+  checkOnly(
+    WORK.map(({ name }) => name),
+    only,
+  );
   const system = isthmus();
   const [loaded, idle] = [new WatchedServer(system, "loaded"), new WatchedServer(system, "idle")];
   const results: WorkResult[] = [];

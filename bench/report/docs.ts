@@ -50,11 +50,13 @@ export function docsText(report: WholeReport, suites: readonly string[] = []): s
     "",
     ...(suites.length === 0 ? METHOD : [`Measured by \`${command}\`.`]),
     "",
+    ...slowerLines(report),
     "## Targets",
+    "",
+    "These are goals of the developers, not promises. Some are above what *possible* shows.",
     "",
     ...targetLines(report),
     "",
-    ...slowerLines(report),
     ...chartsOf(report).flatMap(({ title }) => [`![${title}](${FIGURES}/${slugOf(title)}.svg)`, ""]),
     ...report.suites.flatMap(suiteLines),
   ]
@@ -65,8 +67,10 @@ export function docsText(report: WholeReport, suites: readonly string[] = []): s
 const METHOD = [
   "## Method",
   "",
-  "`bun run bench` runs these benchmarks in about 16 minutes. `bun run bench:compare` compares a run",
-  "with `bench/baseline.json` and fails if a ratio fell by more than 15 %.",
+  "`bun run bench` runs these benchmarks in about 18 minutes, and",
+  '`bun run bench subjects --only "client->gateway 128 B, 100,000 subjects"` runs the cases of one suite that',
+  "have this in their name. `bun run bench:compare` compares a run with `bench/baseline.json` and fails if a",
+  "ratio fell by more than 15 %.",
   "",
   "Isthmus and an unmodified nats-server get the same load from the same generator, in alternating rounds",
   "of one run. The measured server has a CPU core of its own; generator and receiver share another one.",
@@ -108,6 +112,8 @@ function slowerLines(report: WholeReport): string[] {
     "## Where Isthmus is slower, and why",
     "",
     ...markdown(["suite", "case", "ratio", "why"], rows),
+    "",
+    "[Large deployments](../operate/capacity.md#large-deployments) have a table of their own.",
     "",
   ];
 }

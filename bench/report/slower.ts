@@ -1,21 +1,19 @@
-// The rows of a run in which Isthmus is slower than what it is compared with, each with its reason.
+// The rows of a run in which Isthmus is slower than nats-server, each with its reason.
 
 import type { WholeReport } from "../lib/report.ts";
 import { timesText } from "./targets.ts";
 
 /** The first pattern counts that matches `suite: case`. docs/develop/profiles.md has the measurements. */
 const REASONS: readonly (readonly [cases: RegExp, reason: string])[] = [
-  [/^limits: .*(relay|splice|loop) ÷/, "A relay does not parse messages: it shows the limit of the machine."],
   [/extra memory/, "The engine compiles code for the first long list."],
   [/first remote|first burst/, "The engine has not compiled all of this code yet."],
   [/^transition: send 1×1(,000)?:/, "The handshake takes most of the time, with cold caches."],
   [/TLS of the/, "Bun copies decrypted data four times."],
   [/^subjects: new subject/, "Isthmus prepares the fast path for it, which pays from the next messages on."],
-  [/^subjects: gateway→client.*memory/, "Each subject has a subscription of its own, and so shares no plan."],
   [/16 KiB/, "Both servers spend their time in the copies of the kernel."],
   [/^tails: .*reloaded/, "The whole file is parsed and checked in the thread that forwards messages."],
   [/^tails: .*certificate/, "The new files are read and checked in the thread that forwards messages."],
-  [/^tails: .*accounts connect/, "Logins that arrive together are handled in one turn, for up to 5 ms."],
+  [/^tails: .*accounts connect/, "Logins that arrive together share turns of several milliseconds."],
   [
     /^tails: .*metrics/,
     "The code of a scrape runs too rarely to be compiled, and leaves garbage to collect.",
@@ -23,14 +21,17 @@ const REASONS: readonly (readonly [cases: RegExp, reason: string])[] = [
   [/p99|max/, "Garbage collections, compiler threads on the same core, and pauses of the machine itself."],
 ];
 
-/** Suite, case, ratio and reason of each ratio below 1. */
+/** These compare with programs that do not parse messages. */
+const RELAYS = /(relay|splice|loop) ÷/;
+
+/** Suite, case, ratio and reason of each ratio below 1, the lowest first. */
 export function slowerRows(report: WholeReport): string[][] {
-  return report.suites.flatMap(({ suite, ratios }) =>
-    ratios
-      .filter(({ ratio }) => ratio !== null && ratio < 1)
-      .map((row) => {
-        const found = REASONS.find(([cases]) => cases.test(`${suite}: ${row.name}`));
-        return [suite, row.name, timesText(row), found?.[1] ?? "Not examined."];
-      }),
-  );
+  return report.suites
+    .flatMap(({ suite, ratios }) => ratios.map((row) => ({ suite, row, ratio: row.ratio ?? 1 })))
+    .filter(({ row, ratio }) => ratio < 1 && !RELAYS.test(row.name))
+    .sort((one, other) => one.ratio - other.ratio)
+    .map(({ suite, row }) => {
+      const found = REASONS.find(([cases]) => cases.test(`${suite}: ${row.name}`));
+      return [suite, row.name, timesText(row), found?.[1] ?? "Not examined."];
+    });
 }

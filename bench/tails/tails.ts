@@ -12,7 +12,7 @@ import { scratchDir } from "../lib/process.ts";
 import { besideLeast, figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { Tls } from "../lib/raw-end.ts";
 import { cRelay, relayCandidate } from "../lib/relay.ts";
-import { isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
+import { checkOnly, isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
 import { table } from "../lib/table.ts";
 import {
@@ -44,7 +44,7 @@ type Figure = keyof typeof FIGURES;
 export async function run({ quick, self, only }: SuiteOptions): Promise<TailsReport> {
   const systems = pair(self);
   const cases = (Object.keys(DISTURBANCES) as CaseName[]).filter((name) => isWanted(name, only));
-  if (cases.length === 0) throw new Error(`no case has "${only}" in its name`);
+  checkOnly(Object.keys(DISTURBANCES), only);
   const authority = new Authority(scratchDir(), "tails");
   const turns = await inTurn(["bare", ...SERVERS], quick ? 1 : ROUNDS, (name) => {
     process.stderr.write(`${TITLES[name]} … `);

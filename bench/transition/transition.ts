@@ -5,7 +5,7 @@ import { accountName } from "../lib/far-region.ts";
 import { LOAD_GATEWAY } from "../lib/handshakes.ts";
 import { machineText } from "../lib/machine.ts";
 import { type Bound, type Ratio, ratiosTable, type Series } from "../lib/ratios.ts";
-import { isWanted } from "../lib/report.ts";
+import { checkOnly, isWanted } from "../lib/report.ts";
 import {
   type Heading,
   headingOf,
@@ -50,7 +50,10 @@ const LOAD_SCRIPT = new URL("load-process.ts", import.meta.url).pathname;
 export async function run({ quick, self, only }: Options): Promise<Report> {
   const systems = pair(self);
   const cases = transitionCases(quick).filter(({ name }) => isWanted(name, only));
-  if (cases.length === 0) throw new Error(`no case has "${only}" in its name`);
+  checkOnly(
+    transitionCases(quick).map(({ name }) => name),
+    only,
+  );
   const results: CaseResult[] = [];
   for (const [at, spec] of cases.entries()) {
     process.stderr.write(`[${at + 1}/${cases.length}] ${spec.name} … `);

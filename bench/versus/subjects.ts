@@ -3,7 +3,7 @@
 
 import type { CaseResult } from "../lib/comparison.ts";
 import { type Bound, figureText, type Ratio, ratioOf, ratiosTable } from "../lib/ratios.ts";
-import { isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
+import { checkOnly, isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
 import { casesTable, runCases, type SuiteReport, suiteText } from "../lib/suite.ts";
 import { inTurn, pair, type Turns } from "../lib/turns.ts";
@@ -14,6 +14,7 @@ import { times } from "./times.ts";
 type Part = Required<Pick<Report, "ratios" | "bounds" | "failures">>;
 
 const SYSTEMS = ["nats", "isthmus"] as const;
+const RECEIVERS = ["gateway", "client"] as const;
 const MIB = 2 ** 20;
 const NEW_SUBJECT_ROUNDS = 3;
 const NEW_SUBJECT_MICROS_MAX = 20;
@@ -27,20 +28,25 @@ const FLOOD_GROWTH_MIB_MAX = 16;
 export async function subjects(options: SuiteOptions): Promise<SuiteReport> {
   const { quick, only } = options;
   const cases = [...subjectsCases(quick), ...(only === "" ? [] : LONG_CASES)];
+  const others = quick ? [] : [...RECEIVERS.map(newSubjectName), FLOOD];
+  checkOnly([...cases.map(({ name }) => name), ...others], only);
   const report = await runCases({ name: "subjects", cases, ...times(quick) }, options);
   const parts: Part[] = [];
-  for (const to of ["gateway", "client"] as const) {
-    const name = `new subject for a ${to}`;
+  for (const to of RECEIVERS) {
+    const name = newSubjectName(to);
     if (!quick && isWanted(name, only)) parts.push(await newSubjectPart(name, to, options));
   }
   if (!quick && isWanted(FLOOD, only)) parts.push(await floodPart(options));
-  if (report.cases.length + parts.length === 0) throw new Error(`no case has "${only}" in its name`);
   return {
     ...report,
     ratios: [...report.ratios, ...report.cases.flatMap(memoryRatio), ...parts.flatMap((part) => part.ratios)],
     bounds: parts.flatMap((part) => part.bounds),
     failures: [...(report.failures ?? []), ...parts.flatMap((part) => part.failures)],
   };
+}
+
+function newSubjectName(to: string): string {
+  return `new subject for a ${to}`;
 }
 
 function memoryRatio({ name, spec, nats, isthmus }: CaseResult): Ratio[] {

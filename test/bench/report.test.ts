@@ -206,8 +206,10 @@ test("the document lists each ratio below 1 with its reason, and admits where it
     [
       "| suite | case | ratio | why |",
       "| --- | --- | --- | --- |",
-      "| s | TLS of the client | 0.90× | Bun copies decrypted data four times. |",
       "| s | new | 0.50× | Not examined. |",
+      "| s | TLS of the client | 0.90× | Bun copies decrypted data four times. |",
+      "",
+      expect.stringContaining("capacity.md"),
     ],
   );
 });

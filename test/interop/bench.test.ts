@@ -67,7 +67,7 @@ test.skipIf(missing !== undefined)(
   "a suite without a matching case fails, and the others run",
   async () => {
     const ended = await bench("leaf", "micro", "--only", "write RS+");
-    expect(failures(ended)).toEqual(['no case has "write RS+" in its name']);
+    expect(failures(ended)).toEqual([expect.stringMatching(/^no case has "write RS\+".*\n {2}leaf→gateway/)]);
     expect(rows(ended).map(([name]) => name)).toEqual(["write RS+"]);
     expect(ended.code).toBe(1);
   },

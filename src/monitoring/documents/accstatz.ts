@@ -89,7 +89,7 @@ function* connectedByAccount(core: Core): Sliced<ReadonlyMap<number, Connected>>
  *  slices is neither missing nor counted twice, so that the sums never decrease. Gateways are added in the
  *  first step, because they forget their accounts when they close. */
 function* trafficByAccount(core: Core): Sliced<AccountVolumes> {
-  yield* core.forwarder.flushInSlices();
+  core.forwarder.flushCounters();
   const volumes = core.removedRemotes.volumes.copy();
   const others: Session[] = [];
   for (const session of core.sessions.values()) {

@@ -63,11 +63,11 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
   const accounts = asked.accounts || asked.account !== "";
   const options = { ...asked, accounts, history: asked.history || accounts };
   const { core } = source;
-  yield* core.forwarder.flushInSlices();
   const { gateway } = source.running().configuration;
   if (gateway === null || core.remotes === null || core.options.gateway === null) {
     return { ...head(source), outbound_gateways: {}, inbound_gateways: {} };
   }
+  core.forwarder.flushCounters(); // Adds the counts that the fast path still holds.
   core.gateways?.countUsage();
   const view = new GatewayView(source, options);
   return {

@@ -37,7 +37,7 @@ export function* metrics(
 ): Sliced<Uint8Array<ArrayBuffer>> {
   const { core } = source;
   const { removedRemotes } = core;
-  yield* core.forwarder.flushInSlices();
+  core.forwarder.flushCounters(); // Adds the counts that the fast path still holds.
   core.gateways?.countUsage();
   const text = new MetricsText();
   if (only === "" || only === "isthmus") {
