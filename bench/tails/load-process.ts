@@ -1,7 +1,7 @@
 // Process that sends live traffic from a client to the far region and disturbs the system meanwhile, on a
 // core of its own, controlled over IPC.
 
-import { keepCompilersLow } from "../../src/appliance/compiler-priority.ts";
+import { keepCompilersLow } from "../lib/compiler-priority.ts";
 import { accountName, FarRegion, listsOf } from "../lib/far-region.ts";
 import { type Interval, Live, WANTED } from "../lib/live.ts";
 import { until } from "../lib/process.ts";

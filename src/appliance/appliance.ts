@@ -29,7 +29,6 @@ import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
 import { handOverBeforeReload } from "./before-reload.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
-import { keepCompilersLow } from "./compiler-priority.ts";
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";
 import { withFreshCredentials } from "./credentials-file.ts";
@@ -66,7 +65,6 @@ export class IsthmusServer {
   #tls: TlsContexts;
   #certificates: CertificateWatch;
   readonly #gcTrigger = new GcTrigger();
-  #stopCompilerChecks = (): void => {};
   readonly #driver: Driver;
   readonly #descriptors: DescriptorWatch;
   readonly #listeners: Listeners;
@@ -164,7 +162,6 @@ export class IsthmusServer {
     logMonitoringListeners(log, null, configuration, staged.ports);
     this.#certificates.start();
     this.#gcTrigger.start();
-    this.#stopCompilerChecks = keepCompilersLow();
     this.#descriptors.start();
     this.#runFiles.stage(configuration, ports, staged.ports).use();
     this.#driver.start();
@@ -264,7 +261,6 @@ export class IsthmusServer {
     this.#isReady = false;
     this.#certificates.stop();
     this.#gcTrigger.stop();
-    this.#stopCompilerChecks();
     this.#descriptors.stop();
     if (this.#started !== null) {
       await this.handOver("stop");
