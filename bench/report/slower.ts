@@ -13,10 +13,9 @@ const REASONS: readonly (readonly [cases: RegExp, reason: string])[] = [
   [/16 KiB/, "Both servers spend their time in the copies of the kernel."],
   [/^tails: .*reloaded/, "The whole file is parsed and checked in the thread that forwards messages."],
   [/^tails: .*certificate/, "The new files are read and checked in the thread that forwards messages."],
-  [/^tails: .*accounts connect/, "Logins that arrive together share turns of several milliseconds."],
   [
-    /^tails: .*metrics/,
-    "The code of a scrape runs too rarely to be compiled, and leaves garbage to collect.",
+    /^tails: .*(accounts connect|metrics)/,
+    "The engine compiles this code in threads that share the one core.",
   ],
   [/p99|max/, "Garbage collections, compiler threads on the same core, and pauses of the machine itself."],
 ];

@@ -6,6 +6,7 @@ import { copyFileSync, readFileSync } from "node:fs";
 import { connect } from "node:tls";
 import { CHECK_MILLIS } from "../../src/appliance/watched-files.ts";
 import { accountsHeld, type FarRegion, listsOf, loginTo, wantedSubject } from "../lib/far-region.ts";
+import { quiet } from "../lib/proc.ts";
 import type { Tls } from "../lib/raw-end.ts";
 import type { TestedSystem } from "../lib/turns.ts";
 import { dialWire, type WireEnd } from "../lib/wire-end.ts";
@@ -14,6 +15,7 @@ import { dialWire, type WireEnd } from "../lib/wire-end.ts";
 export const ACCOUNTS = 100;
 /** How often a disturbance happens in a round. */
 export const TIMES = 3;
+export const WARM_TIMES = 40;
 /** Isthmus reads changed files at the second check after the change. */
 const RENEWAL_MILLIS = 2 * CHECK_MILLIS + 100;
 const ACCOUNT_SUBJECTS = 10;
@@ -49,14 +51,26 @@ export interface Disturbance {
 /** By the name of the case. What a function does before it returns is not measured. */
 export const DISTURBANCES = {
   quiet: async () => ({ happen: async () => {} }),
-  "100 accounts connect": connecting,
+  "100 accounts connect, the first times": connecting,
+  "100 accounts connect": afterWarmUp(connecting),
   "a list of 100,000 subjects comes in": listing,
-  "metrics are scraped": scraping,
+  "metrics are scraped, the first times": scraping,
+  "metrics are scraped": afterWarmUp(scraping),
   "a certificate is renewed": renewing,
   "the configuration is reloaded": reloading,
 } satisfies Record<string, (scene: Scene) => Promise<Disturbance>>;
 
 export type CaseName = keyof typeof DISTURBANCES;
+
+/** Work that a server repeats for weeks is also measured when its code is compiled. */
+function afterWarmUp(prepare: (scene: Scene) => Promise<Disturbance>): typeof prepare {
+  return async (scene) => {
+    const disturbance = await prepare(scene);
+    for (let time = 0; time < WARM_TIMES; time++) await disturbance.happen(time);
+    await quiet(scene.system.pid);
+    return disturbance;
+  };
+}
 
 /** One subscribed client for each account from `first`. Dials one in each turn, without waiting for it. */
 export async function accountsConnected(port: number, first: number): Promise<WireEnd[]> {

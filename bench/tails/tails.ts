@@ -26,7 +26,7 @@ import {
   withSystem,
 } from "../lib/turns.ts";
 import { Worker } from "../lib/worker.ts";
-import { ACCOUNTS, type CaseName, DISTURBANCES, TIMES } from "./disturbances.ts";
+import { ACCOUNTS, type CaseName, DISTURBANCES, TIMES, WARM_TIMES } from "./disturbances.ts";
 import type { Question, Sample } from "./load-process.ts";
 
 export interface TailsReport extends Report {
@@ -67,6 +67,7 @@ export function text({ machine, cases, turns, failures }: TailsReport): string {
     "method   10,000 messages/s from a client to a gateway, µs from the write of each to its arrival; median and",
     `         range of ${turns.isthmus.length} alternating rounds, each with a new process`,
     `         a case has ${TIMES} disturbances in 1.2 s, or one renewal of a certificate in 4.1 s`,
+    `         logins and scrapes are measured in a new process, and again after ${WARM_TIMES} more`,
     "",
     table(["", ...Object.values(FIGURES)], rows, ["left", "right", "right", "right", "right"]),
     "",

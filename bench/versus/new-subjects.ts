@@ -68,7 +68,7 @@ export function flood(pair: Pair, name: SystemName, seconds: number): Promise<Fl
     const subjects = new NewSubjects();
     const from = now();
     const steps: { flood: number; steady: number; resident: number }[] = [];
-    while (steps.length < seconds) {
+    while (now() < from + seconds * 1_000) {
       steps.push({
         flood: await microsOf(system, flooding, remote, subjects.until(now() + FLOOD_STEP_MILLIS)),
         steady: await microsOf(system, steady, remote, batches),
