@@ -11,8 +11,10 @@ export class BulkOutcome {
   constructor(
     readonly lost: number,
     readonly counted: number,
-    /** Doubled or overtaken. */
-    readonly misplaced: number,
+    readonly doubled: number,
+    readonly overtaken: number,
+    /** When the link was mended. */
+    readonly overAt: number,
   ) {}
 }
 
@@ -41,6 +43,7 @@ export async function withBulk(
     for (const end = performance.now() + millis; performance.now() < end; await Bun.sleep(TICK_MILLIS))
       for (let i = 0; i < MESSAGES_A_TICK; i++) flow.send(noise());
   });
+  const overAt = performance.now();
   await reaches(sender, receiver, WITHIN_MILLIS);
   const sendLast = async (): Promise<boolean> => {
     flow.send();
@@ -50,10 +53,12 @@ export async function withBulk(
   await until("the link has caught up", sendLast, WITHIN_MILLIS);
   const { fates } = flow.take();
   const arrived = fates.filter(({ copies }) => copies > 0);
-  const misplaced = arrived.filter(
-    ({ copies, arrivedAt }, i) => copies > 1 || arrivedAt > (arrived[i + 1]?.arrivedAt ?? arrivedAt),
+  const doubled = arrived.filter(({ copies }) => copies > 1);
+  const overtaken = arrived.filter(
+    ({ arrivedAt }, i) => arrivedAt > (arrived[i + 1]?.arrivedAt ?? arrivedAt),
   );
-  return new BulkOutcome(fates.length - arrived.length, (await dropped(servers)) - before, misplaced.length);
+  const counted = (await dropped(servers)) - before;
+  return new BulkOutcome(fates.length - arrived.length, counted, doubled.length, overtaken.length, overAt);
 }
 
 /** A payload that compression does not make much shorter. */

@@ -24,11 +24,9 @@ export interface Scene {
   readonly millis: number;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds"> {
   /** The same for the same fault at another place. */
   readonly name: string;
-  /** Servers and taps that no other fault may change in the same round. */
-  readonly holds: readonly string[];
   /** The seed chooses one; absent: it takes the time that it needs. */
   readonly seconds?: readonly number[];
   readonly needsTls?: true;

@@ -15,14 +15,16 @@ export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
 const TRAVEL_MILLIS = 250;
 const LATE_MILLIS = 1_000;
+/** What a slow or full link may add. Source: slow-links.md: other messages pass the bulk lane. */
+const SLOW_MILLIS = 1_000;
 
 /**
  * What a fault may do to the messages that pass all its parts, from its beginning until RECOVERY_MILLIS after
  * its end.
  * - "nothing", also beside other faults.
  * - "lossless": nothing, as long as no other fault has one of its parts.
- * - "delay".
- * - "wait": a delay, and what depends on interest or on a response may be lost.
+ * - "delay": by SLOW_MILLIS.
+ * - "wait": any delay, and what depends on interest or on a response may be lost.
  * - "loss".
  * - A number: a loss, for so many milliseconds from its beginning.
  */
@@ -32,6 +34,8 @@ export type Effect = "nothing" | "lossless" | "delay" | "wait" | "loss" | number
 export interface Event {
   readonly parts: readonly Part[];
   readonly effect: Effect;
+  /** Servers and taps that no other fault may change in the same round. */
+  readonly holds: readonly string[];
   readonly from: number;
   readonly to: number;
 }
@@ -55,6 +59,10 @@ export interface Circumstances {
 }
 
 type Span = readonly [from: number, to: number];
+type Delay = readonly [from: number, to: number, millis: number];
+
+/** The servers of a pair, and the nats-servers beside it. */
+const ELECTORS = /^((east|west) (active|standby)|EAST\d)$/;
 
 /** `broken` has a sentence for each broken promise. */
 export function judge(
@@ -80,7 +88,7 @@ export function judge(
   for (const fate of fates.toReversed()) {
     const { since, sentAt, arrivedAt, copies } = fate;
     const undelayedAt = sentAt + TRAVEL_MILLIS + machineMillis;
-    const dueAt = delays.reduce((at, [from, to]) => (from <= at ? Math.max(at, to) : at), undelayedAt);
+    const dueAt = delays.reduce(delayed, undelayedAt);
     const gaps = losses.filter(([from]) => from <= dueAt);
     const mayBeLost = gaps.some(([, to]) => since <= to);
     if (copies === 0) total.lost++;
@@ -110,6 +118,10 @@ export function judge(
   return [total, broken];
 }
 
+function delayed(at: number, [from, to, millis]: Delay): number {
+  return from <= at ? Math.max(at, Math.min(to, at + millis)) : at;
+}
+
 /** Whether another fault of the round has a part of this one, so that only the recovery is promised. */
 export function isEntangled(event: Event, events: readonly Event[]): boolean {
   return event.parts.some((part) => disturbing(part, events).some((other) => other !== event));
@@ -123,22 +135,24 @@ export function disturbing(part: Part, events: readonly Event[]): Event[] {
 function exceptionsOf(
   path: Path,
   { events, machineMillis }: Circumstances,
-): { delays: Span[]; losses: Span[] } {
-  const [delays, losses]: [Span[], Span[]] = [[], []];
+): { delays: Delay[]; losses: Span[] } {
+  const [delays, losses]: [Delay[], Span[]] = [[], []];
   const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
   for (const { parts, effect, from, to } of events.toSorted((a, b) => a.from - b.from)) {
     if (!parts.every((part) => path.parts.includes(part))) continue;
     if (typeof effect === "number") losses.push([from, from + effect + machineMillis]);
-    if (effect === "delay" || effect === "wait") delays.push([from, recovered(to)]);
+    if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
+    if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;
     if (effect === "loss" || isMisled || (effect === "wait" && path.kind !== "messages"))
       losses.push([from, recovered(to)]);
   }
   for (const part of path.parts) {
-    const all = disturbing(part, events);
+    const all = disturbing(part, events).filter(({ effect }) => effect !== "delay");
     const [from, to] = [Math.min(...all.map(({ from }) => from)), Math.max(...all.map(({ to }) => to))];
     // Only the election of a region needs one fault at a time.
-    if (all.length > 1 && (part === "east" || part === "west")) losses.push([from, recovered(to)]);
+    const isElecting = all.some(({ holds }) => holds.some((held) => ELECTORS.test(held)));
+    if (all.length > 1 && isElecting) losses.push([from, recovered(to)]);
   }
   return { delays, losses };
 }

@@ -53,7 +53,7 @@ export async function runRound(
   using delay = new MachineDelay(members);
   traffic.start();
   const events = await actAll(topology, planned);
-  const [wholeMillis, stuck] = await recover(topology, traffic);
+  const [wholeMillis, stuck] = await recover(topology, traffic, Math.max(...events.map(({ to }) => to)));
   const machineMillis = delay.millis;
   const log = logs.flatMap(({ name, read }) => read().replace(/^(?=.)/gm, `${name} `)).join("");
   const changed = PAIRS.filter((region) => carriesIn(region, log) > 0);
@@ -67,9 +67,9 @@ export async function runRound(
     const isAffected = path.kind === "new subscriptions" || shaken.some((part) => path.parts.includes(part));
     return { delivery, broken, isExplained: isBusy && isAffected && delivery.doubled === 0 };
   });
-  const alone = events.filter((event) => !isEntangled(event, events));
-  const bulk = alone.map(({ result }) => result).find((result) => result instanceof BulkOutcome);
-  const { lost = 0, counted = 0, misplaced = 0 } = bulk ?? {};
+  const alone = events.filter((event) => event.effect === "nothing" || !isEntangled(event, events));
+  const { lost = 0, counted = 0, overtaken = 0 } = bulkOf(alone) ?? {};
+  const { doubled = 0 } = bulkOf(events) ?? {};
   const broken = [
     ...stuck,
     ...verdicts.flatMap(({ broken, isExplained }) => (isExplained ? [] : broken)),
@@ -79,10 +79,16 @@ export async function runRound(
     ...[LOOP, INTERNAL_ERROR].flatMap((pattern) => log.match(pattern) ?? []),
   ];
   const explained = verdicts.flatMap(({ broken, isExplained }) => (isExplained ? broken : []));
-  if (wholeMillis > RECOVERY_MILLIS + machineMillis)
-    (isBusy ? explained : broken).push(`all was whole late, after ${wholeMillis} ms`);
+  const lateMillis = wholeMillis - RECOVERY_MILLIS - machineMillis;
+  // A long delay of the machine is one more fault, with its own time to recover.
+  if (lateMillis > 0)
+    (isBusy && lateMillis <= RECOVERY_MILLIS ? explained : broken).push(
+      `all was whole late, after ${wholeMillis} ms`,
+    );
+  for (const region of changed.filter((part) => disturbing(part, events).length === 0))
+    (isBusy ? explained : broken).push(`the active server of ${region} changed without a fault`);
   if (lost !== counted) broken.push(`${lost} bulk messages were lost, and the servers counted ${counted}`);
-  if (misplaced > 0) broken.push(`${misplaced} bulk messages were doubled or overtaken`);
+  if (doubled + overtaken > 0) broken.push(`${doubled} bulk messages were doubled, ${overtaken} overtaken`);
   const round: Round = {
     ...totalOf(verdicts.map(({ delivery }) => delivery)),
     faults: planned.map(({ fault }) => fault.name),
@@ -96,6 +102,10 @@ export async function runRound(
   const second = (at: number): string => ((at - begunAt) / 1_000).toFixed(2);
   const acts = events.map(({ name, from, to }) => `${second(from)} to ${second(to)} s: ${name}\n`);
   return [round, `Begun at ${date.toISOString()}\n${acts.join("")}${log}`];
+}
+
+function bulkOf(events: readonly Acted[]): BulkOutcome | undefined {
+  return events.map(({ result }) => result).find((result) => result instanceof BulkOutcome);
 }
 
 /** How often a server of the region has begun to carry the flows. Each fault explains one time. */
@@ -112,7 +122,8 @@ function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[
     const from = performance.now();
     const result = await fault.act({ topology, server, millis }).catch((error: unknown) => error);
     const name = `${fault.name} (${fault.holds.map((held) => roles.get(held)?.name ?? held).join(", ")})`;
-    return { ...fault, name, from, to: performance.now(), result };
+    const to = result instanceof BulkOutcome ? result.overAt : performance.now();
+    return { ...fault, name, from, to, result };
   };
   return Promise.all(planned.map(act));
 }
@@ -121,8 +132,8 @@ function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[
 export async function recover(
   topology: Topology,
   traffic: Traffic,
+  overAt = performance.now(),
 ): Promise<[wholeMillis: number, stuck: string[]]> {
-  const overAt = performance.now();
   const flows = traffic.flows.map(([, flow]) => flow);
   const stuck: string[] = [];
   const giveUp = (error: Error): void => void stuck.push(error.message);

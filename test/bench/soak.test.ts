@@ -12,6 +12,7 @@ const LOST = { arrivedAt: Number.POSITIVE_INFINITY, copies: 0 };
 const fault = (effect: Effect, part: Event["parts"][0] = "east"): Event => ({
   parts: [part],
   effect,
+  holds: [effect === "delay" || effect === "wait" ? `taps of ${part}` : `${part} active`],
   from: 2_000,
   to: 8_000,
 });
@@ -44,6 +45,17 @@ test("of two faults in one pair, only the recovery is promised", () => {
   expect(broken(12, LOST, { events: [fault(3_000), fault("lossless")] })).toBe("");
   expect(broken(14, LOST, { events: [fault(3_000), fault("lossless")] })).not.toBe("");
   expect(broken(12, LOST, { events: [fault(3_000), fault("nothing")] })).not.toBe("");
+});
+
+test("two faults of the links of a pair excuse no more than each alone", () => {
+  expect(broken(4, LOST, { events: [fault("wait"), fault("wait")] })).toBe("were lost");
+  expect(broken(4, LOST, { events: [fault("delay"), fault("lossless")] })).toBe("were lost");
+});
+
+test("a slow link may delay a message by a second, and a cut one until it is back", () => {
+  expect(broken(3, { arrivedAt: 5_000 }, { events: [fault("delay")] })).not.toContain("arrived late");
+  expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("delay")] })).toContain("arrived late");
+  expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("wait")] })).not.toContain("arrived late");
 });
 
 test("no fault excuses a second copy", () => {
