@@ -72,12 +72,12 @@ export class Forwarder {
 
   /** Adds the counts of the fast path. Call it before counters are read. */
   flushCounters(): void {
-    Array.from(this.flushInSlices());
+    this.fastPath?.flushCounters();
   }
 
-  /** The same for monitoring: with 100,000 plans it takes milliseconds. */
-  flushInSlices(): Iterable<void> {
-    return this.fastPath?.flushInSlices() ?? [];
+  /** The same before the deliveries of subscriptions are read, in slices. */
+  flushDeliveries(): Iterable<void> {
+    return this.fastPath?.flushDeliveries() ?? [];
   }
 
   // ---- the message in the frame, by its sender ----

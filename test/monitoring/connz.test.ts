@@ -2,11 +2,12 @@
 
 import { describe, expect, test } from "bun:test";
 import { CONNZ_OPTIONS, connz } from "../../src/monitoring/documents/connz.ts";
+import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/documents/subsz.ts";
 import { inUrl } from "../../src/monitoring/options.ts";
 import { QueryError } from "../../src/monitoring/query.ts";
 import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { CONNZ, expectShape } from "./shape.ts";
-import { dialing, MonitoredInstance, START } from "./support.ts";
+import { dialing, MonitoredInstance, OPTIONS, START } from "./support.ts";
 
 interface Shown {
   readonly cid: number;
@@ -259,4 +260,20 @@ test("the hub of this server is listed with auth, although it did not log in", (
   const [hub] = ask(instance, "auth=1").connections;
   expect(hub).toMatchObject({ kind: "Leafnode", name: "HUB" });
   expect(hub).not.toHaveProperty("jwt");
+});
+
+test("/connz and /subsz count the deliveries of the fast path", () => {
+  const instance = new MonitoredInstance({ ...OPTIONS, fastPath: true });
+  const [subscriber, publisher] = [instance.client("ann", "one"), instance.client("ann", "two")];
+  instance.feed(subscriber, "SUB orders 1\r\n");
+  instance.feed(publisher, 'CONNECT {"verbose":false,"pedantic":false,"user":"ann","pass":"a"}\r\n');
+  const publish = () => instance.feed(publisher, "PUB orders 0\r\n\r\n".repeat(100));
+  publish();
+  expect(instance.core.forwarder.fastPath!.messages).toBeGreaterThan(50);
+  expect(ask(instance, "subs=detail").connections[0]!.subscriptions_list_detail).toMatchObject([
+    { msgs: 100 },
+  ]);
+  publish();
+  const listed = runAtOnce(subsz(instance.source, SUBSZ_OPTIONS.read(inUrl("subs=1"))));
+  expect(listed.subscriptions_list).toMatchObject([{ msgs: 200 }]);
 });

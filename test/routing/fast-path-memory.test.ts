@@ -142,8 +142,11 @@ test("a maximum for a subscription reads the plans of its account once, and none
 
 test("a flush in slices gives no counts to the wrong subscription when the cache is cleared in between", () => {
   const scene = new Scene();
-  const { server, subscriber, fastPath } = scene;
-  const slices = fastPath.flushInSlices();
+  const { server, subscriber, fastPath, remote } = scene;
+  // A region would count each message as not sent, and those plans are flushed in one step.
+  remote.disconnect();
+  for (let pass = 0; pass < 2; pass++) scene.slowCount();
+  const slices = fastPath.flushDeliveries();
   expect(slices.next().done).toBe(false);
   // So many receivers leave that the cache is cleared.
   while (scene.heapBytes > 0) {
@@ -155,9 +158,9 @@ test("a flush in slices gives no counts to the wrong subscription when the cache
   subscriber.send(...others.map((subject) => `SUB ${subject} ${subject}`));
   expect(Array.from({ length: 3 }, () => scene.slowCount(others))).toEqual([2_000, 2_000, 0]);
   Array.from(slices);
-  server.core.forwarder.flushCounters();
+  Array.from(fastPath.flushDeliveries());
   const counts = [...subscriber.session.subscriptions.values()].map(({ name, delivered }) => {
     return `${name.split(".")[0]} ${delivered}`;
   });
-  expect(new Set(counts)).toEqual(new Set(["steady 2", "other 3"]));
+  expect(new Set(counts)).toEqual(new Set(["steady 4", "other 3"]));
 });

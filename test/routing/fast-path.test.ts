@@ -180,7 +180,7 @@ function step(dice: Dice): (world: World) => void {
 
 /** All counters. */
 function counts({ server, peers, outbounds, inbounds, clients }: World) {
-  server.core.forwarder.flushCounters();
+  Array.from(server.core.forwarder.flushDeliveries());
   const states = [...outbounds, ...inbounds].map(({ session }) =>
     [...session.accounts].map(([account, state]) => {
       const { messages, bytes, wireBytes } = state;

@@ -60,7 +60,7 @@ export function checkCounters(
   tallies: ReadonlyMap<Connection, ConnectionTally>,
   ledger: Ledger,
 ): void {
-  core.forwarder.flushCounters();
+  Array.from(core.forwarder.flushDeliveries());
   for (const socket of process.sockets) {
     const session = socket?.data?.session ?? null;
     if (socket === undefined || session === null) continue;

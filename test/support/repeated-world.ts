@@ -124,7 +124,7 @@ export class RepeatedWorld {
   /** All counters. */
   counts(): object {
     const { core } = this.server;
-    core.forwarder.flushCounters();
+    Array.from(core.forwarder.flushDeliveries());
     return {
       sessions: Object.entries(this.peers).map(([name, { session }]) => [name, [...session.counters]]),
       delivered: [...core.clients.all].map(({ subscriptions }) =>

@@ -114,6 +114,7 @@ export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Con
 
 /** The subjects of the open connections among these, by id. */
 function* subjectsOf(core: Core, entries: readonly Listed[], subs: Subs): Sliced<Map<number, SubjectFields>> {
+  if (subs === "detail") yield* core.forwarder.flushDeliveries();
   const budget = new Budget();
   const leafs = entries.map(({ session }) => session).filter((session) => session instanceof LeafSession);
   const ofLeafs = yield* peerSubjects(core, leafs, EVERY_SUBJECT, budget);

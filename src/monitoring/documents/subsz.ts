@@ -59,6 +59,7 @@ export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Sub
     limit,
   };
   if (!options.subs) return fields;
+  yield* core.forwarder.flushDeliveries();
   const list: AccountSubscription[] = [];
   const test = options.test === "" ? null : bytesOf(options.test);
   let total = 0;

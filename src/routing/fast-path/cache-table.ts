@@ -6,6 +6,7 @@ import type { Generations } from "../../interest/generation.ts";
 import { bytesOf, copyBytes, latin1TextOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
+import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Source } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { QueueList } from "../queue-list.ts";
@@ -13,12 +14,14 @@ import type { TargetSet } from "../targets.ts";
 import type { FastPathMemory, Layout } from "./memory.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
 import { allTargets, type FastPathPlan, fastPathPlan } from "./plan.ts";
-import { flushPlan, type KeptPlan, keptOf, planBytes, writePlan } from "./plan-record.ts";
+import { flushPlan, onlySubscriptionOf, planBytes, writePlan } from "./plan-record.ts";
 
 /** The plans of one account in the memory. No message can use them once its version has changed. */
 interface AccountPlans {
   readonly version: number;
-  readonly byAddress: Map<number, KeptPlan>;
+  readonly byAddress: Map<number, FastPathPlan>;
+  /** Of a plan for one subscription, only that is kept: its objects would double the memory for a subject. */
+  readonly subscriptions: Map<number, Subscription>;
 }
 
 /** Separates a subject from the groups that a message names. */
@@ -67,7 +70,9 @@ export class CacheTable {
 
   /** The number of plans that are kept. */
   get size(): number {
-    return this.#plans.values().reduce((count, { byAddress }) => count + byAddress.size, 0);
+    return this.#plans
+      .values()
+      .reduce((sum, plans) => sum + plans.byAddress.size + plans.subscriptions.size, 0);
   }
 
   /** @hot Writes the key of messages like the frame at KEY. Returns its length; 0 if it is too long. */
@@ -149,8 +154,10 @@ export class CacheTable {
     writePlan(memory, outputs, address, plan, isNamed);
     this.releaseOutdated(account);
     const version = this.generations.ofAccount(account);
-    const plans = this.#plans.get(account) ?? { version, byAddress: new Map() };
-    plans.byAddress.set(address, keptOf(plan));
+    const plans = this.#plans.get(account) ?? { version, byAddress: new Map(), subscriptions: new Map() };
+    const subscription = onlySubscriptionOf(plan);
+    if (subscription === null) plans.byAddress.set(address, plan);
+    else plans.subscriptions.set(address, subscription);
     this.#plans.set(account, plans);
     return address;
   }
@@ -171,12 +178,18 @@ export class CacheTable {
     return HEAP + from;
   }
 
-  /** Adds the counts of all plans to their accounts and subscriptions. Yields where other work may run. */
-  *flushInSlices(): Generator<void, void> {
+  /** Brings the counters of accounts and of other servers up to date, in one step. */
+  flushCounters(): void {
+    for (const { byAddress } of this.#plans.values()) this.#flush(byAddress);
+  }
+
+  /** The same for the deliveries of subscriptions too. Yields where other work may run. */
+  *flushDeliveries(): Generator<void, void> {
+    this.flushCounters();
     let count = 0;
-    for (const { byAddress } of this.#plans.values()) {
-      for (const [address, plan] of byAddress) {
-        flushPlan(this.memory, address, plan);
+    for (const { subscriptions } of this.#plans.values()) {
+      for (const [address, subscription] of subscriptions) {
+        flushPlan(this.memory, address, subscription);
         if (++count % PLANS_AT_ONCE === 0) yield;
       }
     }
@@ -190,11 +203,16 @@ export class CacheTable {
     this.#release(account, plans);
   }
 
-  #release(account: number, { byAddress }: AccountPlans): void {
-    for (const [address, plan] of byAddress) flushPlan(this.memory, address, plan);
-    // Ends a flush in slices, for which these addresses may soon be those of other plans.
-    byAddress.clear();
+  #release(account: number, { byAddress, subscriptions }: AccountPlans): void {
+    this.#flush(byAddress);
+    this.#flush(subscriptions);
+    // Ends flushDeliveries, for which these addresses may soon be those of other plans.
+    subscriptions.clear();
     this.#plans.delete(account);
+  }
+
+  #flush(plans: ReadonlyMap<number, FastPathPlan | Subscription>): void {
+    for (const [address, plan] of plans) flushPlan(this.memory, address, plan);
   }
 
   /** @hot Makes room in a full cache, unless it was cleared a short time ago. Returns true if it did. */

@@ -174,9 +174,14 @@ export class FastPath {
     return this.#table.size;
   }
 
-  /** Adds the fast path's counts to accounts and subscriptions. Yields where other work may run. */
-  flushInSlices(): Generator<void, void> {
-    return this.#table.flushInSlices();
+  /** Adds the fast path's counts to accounts and other servers. */
+  flushCounters(): void {
+    this.#table.flushCounters();
+  }
+
+  /** Adds them to subscriptions too. Yields where other work may run. */
+  flushDeliveries(): Generator<void, void> {
+    return this.#table.flushDeliveries();
   }
 
   /** Call it before a subscription gets a maximum: its deliveries are brought up to date, and the slow path

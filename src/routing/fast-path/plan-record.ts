@@ -102,19 +102,14 @@ function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: 
   return rooms;
 }
 
-/** What is kept of a plan to add its counts. */
-export type KeptPlan = FastPathPlan | Subscription;
-
-/** A subject that shares no plan mostly has one subscriber. The objects of such plans would double the memory
- *  for the subject. */
-export function keptOf(plan: FastPathPlan): KeptPlan {
-  const { targets, groups, omitted } = plan;
-  const isSingle = targets.length === 1 && groups.length === 0 && omitted === null;
-  return (isSingle ? targets[0]!.subscription : null) ?? plan;
+/** Returns the subscription if it is the only receiver and nothing else counts the plan's messages. Most
+ *  subjects that share no plan are like this. */
+export function onlySubscriptionOf({ targets, groups, omitted }: FastPathPlan): Subscription | null {
+  return targets.length === 1 && groups.length === 0 && omitted === null ? targets[0]!.subscription : null;
 }
 
 /** Adds the counts of the plan at `address` to its accounts and subscriptions, and resets them. */
-export function flushPlan(memory: FastPathMemory, address: number, plan: KeptPlan): void {
+export function flushPlan(memory: FastPathMemory, address: number, plan: FastPathPlan | Subscription): void {
   const { floats, layout } = memory;
   const hits = floats[(address + layout.PLAN_MESSAGES) >> DOUBLE]!;
   if (hits === 0) return;
