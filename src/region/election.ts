@@ -99,9 +99,7 @@ export class Election {
   }
 
   onBeat(name: string, beat: Beat, now: Millis): void {
-    const partner = this.#partner(name);
-    partner.isLinked = true;
-    partner.onBeat(beat, now);
+    this.#partner(name).onBeat(beat, now);
     this.#signAt = now;
   }
 

@@ -17,7 +17,7 @@ export function arePartners(one: string, other: string): boolean {
 export class Partner {
   /** Its newest beat. */
   beat: Beat | null = null;
-  /** A gateway connection on which it has sent beats is open. */
+  /** It has had a gateway connection ever since that beat. A later one does not make the beat count again. */
   isLinked = false;
   /** It wrote that beat after this time of our clock. */
   beatAt: Millis = Number.NEGATIVE_INFINITY;
@@ -38,6 +38,7 @@ export class Partner {
     // Two connections carry the same beats, and one of them may be from before a restart.
     if (beat.key === this.beat?.key ? beat.time < this.beat.time : at < this.beatAt) return;
     this.beat = beat;
+    this.isLinked = true;
     this.beatAt = Math.max(this.beatAt, at);
     if (this.beatAt < this.spokeAt) return;
     this.spokeAt = this.beatAt;

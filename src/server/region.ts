@@ -232,7 +232,7 @@ export class Region {
   unlinked(session: PartnerSession): void {
     const partner = this.election.partners.get(session.gateway);
     if (!this.#links.remove(session) || partner === undefined) return;
-    partner.isLinked = this.#links.has(partner.beat?.key);
+    partner.isLinked &&= this.#links.has(partner.beat?.key);
     this.stepSoon();
   }
 
