@@ -211,6 +211,8 @@ export class Election {
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.spokeAt ?? LONG_AGO));
     const isAnswered = leader?.carries === true && now - leader.spokeAt < DOUBT_MILLIS;
     if (isAnswered || reach.accountsUp === 0) this.#unansweredQuestions = 0;
+    // Rule 5: the questions that waited reach the leader only when the cluster is back.
+    if (reach.accountsUp === 0) this.#silentMillis = 0;
     this.#lackMillis = reach.accountsUp === 0 || this.#isOutdone(seen) ? this.#lackMillis + awake : 0;
     this.#vacantMillis =
       carries(this.role) || this.#whyVacant(seen) === null ? 0 : this.#vacantMillis + awake;

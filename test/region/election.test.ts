@@ -112,12 +112,12 @@ describe("a standby", () => {
     expect(scene.role).toBe("active");
   });
 
-  test("rule 5: asks again after the cluster did not answer", () => {
+  test("rule 5: has its whole patience after the cluster did not answer", () => {
     const scene = Scene.standby();
     scene.says = null;
     scene.hub.readableBytes = 0;
     scene.pass(4_000).hub.resumeReading();
-    expect([scene.pass(400).role, scene.pass(800).role]).toEqual(["standby", "active"]);
+    expect([scene.pass(1_600).role, scene.pass(800).role]).toEqual(["standby", "active"]);
   });
 
   test("rule 11: tells regions of other domains a second after it took over, and never of loop subjects", () => {
