@@ -98,6 +98,7 @@ export class Gateways implements GatewayHost {
   /** Must be called at least every few seconds. */
   tick(): void {
     this.#stateLog.tick(this.core.now());
+    this.regions.doubtReplaced();
     if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
     this.core.forwarder.flushCounters();
     this.countUsage();
@@ -304,6 +305,6 @@ export class Gateways implements GatewayHost {
 }
 
 /** Queue groups are served by the nearest cluster, and by a silent one only if there is no other. */
-function distanceOf({ heartbeat, isUnreachable, isOverdue }: GatewayOutbound): Millis {
-  return isUnreachable || isOverdue ? UNREACHABLE_DISTANCE : heartbeat.distanceMillis;
+function distanceOf({ heartbeat, isUnreachable, isOverdue, isDoubted }: GatewayOutbound): Millis {
+  return isUnreachable || isOverdue || isDoubted ? UNREACHABLE_DISTANCE : heartbeat.distanceMillis;
 }

@@ -29,6 +29,8 @@ export class ReachedRegions {
   #doubted: readonly string[] = [];
   /** The regions that this server has lacked within RETURN_MILLIS, and when. */
   readonly #lackedAt = new Map<string, Millis>();
+  /** The servers of other regions that wanted messages at the last tick. */
+  #carrying: readonly GatewayOutbound[] = [];
 
   constructor(
     private readonly core: Core,
@@ -71,6 +73,18 @@ export class ReachedRegions {
     const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
     for (const one of this.gateways.outbounds) if (isNew(regionOf(one.gateway))) one.sync();
     this.#doubted = doubted;
+  }
+
+  /** Call it at each tick. A server of another region that begins to carry may have replaced a silent one,
+   *  which a link without traffic does not show. That one must answer before it gets queue groups again. */
+  doubtReplaced(): void {
+    const before = this.#carrying;
+    this.#carrying = this.gateways.outbounds.filter(
+      (one) => namesServer(one.gateway) && this.#wantsMessages(one),
+    );
+    const changed = this.#carrying.filter((one) => !before.includes(one)).map((one) => regionOf(one.gateway));
+    for (const one of this.#carrying)
+      if (changed.includes(regionOf(one.gateway)) && before.includes(one)) one.doubt();
   }
 
   /** The other configured regions. A connected one that the active server lacks is in neither list until it

@@ -74,6 +74,27 @@ describe("queue groups", () => {
     expect([only(b.received()), only(c.received())]).toEqual([[], ["RMSG $G foo | q 1"]]);
   });
 
+  test("go to the server of a region that has taken over, until the one before it answers", () => {
+    const server = new TestServer();
+    const [next, old] = [server.outbound("B/2"), server.outbound("B/1")];
+    old.send(start("B/1", "$G"), "RS+ $G foo q 1", complete("B/1", "$G"));
+    next.send(start("B/2", "$G"), complete("B/2", "$G"));
+    const publisher = server.client();
+    const counts = (): number[] => {
+      publisher.send("PUB foo 1\r\nx");
+      return [old, next].map((remote) => only(remote.received()).length);
+    };
+    server.wait(100);
+    expect(server.core.outbounds.map(({ gateway }) => gateway)).toEqual(["B/1", "B/2"]);
+    old.answersPings = false;
+    next.send("RS+ $G foo q 1");
+    server.wait(100);
+    expect(counts()).toEqual([0, 1]);
+    // As in a hand-over that is given up.
+    old.send("PONG");
+    expect(server.core.outbounds.map(({ isDoubted }) => isDoubted)).toEqual([false, false]);
+  });
+
   test("that are served elsewhere do not affect plain interest", () => {
     const { server, b, c } = twoRemotes(["foo q 1"], ["foo", "foo q 1"]);
     server.client().send("PUB foo 1\r\nx");

@@ -42,6 +42,8 @@ export class GatewayOutbound extends ProtocolSession {
   isUnreachable = false;
   /** The peer has not acknowledged the stream's messages for seconds. */
   isOverdue = false;
+  /** Another server of its region has begun to carry, and this one has not answered since. */
+  isDoubted = false;
   /** It leads to another server of our region, and carries only beats. */
   readonly isPartner: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
@@ -172,8 +174,7 @@ export class GatewayOutbound extends ProtocolSession {
       case Op.Ping:
         return this.egress.text("PONG\r\n");
       case Op.Pong:
-        if (this.heartbeat.pong(now)) this.host.distanceMeasured();
-        return;
+        return this.#pong(now);
       case Op.Err:
         return this.#refusedByPeer();
       case Op.Ok:
@@ -238,6 +239,19 @@ export class GatewayOutbound extends ProtocolSession {
   override streamPaused(why: string, now: Millis): void {
     super.streamPaused(why, now);
     this.host.outboundPaused(this, why, now);
+  }
+
+  /** Sets `isDoubted`, and asks for the answer. */
+  doubt(): void {
+    this.isDoubted = true;
+    this.sync();
+    this.host.distanceMeasured();
+  }
+
+  #pong(now: Millis): void {
+    const isNews = this.heartbeat.pong(now) || this.isDoubted;
+    this.isDoubted &&= !this.isSynced;
+    if (isNews) this.host.distanceMeasured();
   }
 
   override streamOverdue(isOverdue: boolean): void {
