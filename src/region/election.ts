@@ -237,14 +237,15 @@ export class Election {
     // Rule 5.
     const isUpToDate = this.#awakeQuestions >= AWAKE_QUESTIONS || this.#unansweredQuestions >= QUESTIONS_MAX;
     const hasAsked = this.#unansweredQuestions >= QUESTIONS && isUpToDate;
+    // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
+    const wasPatient = this.#unansweredQuestions >= PATIENT_QUESTIONS;
     if (leader === null) {
-      // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
-      const hasWaited = !seen.hasPartnerMark() || this.#unansweredQuestions >= PATIENT_QUESTIONS;
+      const hasWaited = !seen.hasPartnerMark() || wasPatient;
       return (hasAsked && hasWaited) || this.#hearsAllPartners(seen) ? this.cause : null;
     }
     // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
     const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
-    if (!hasAsked && unheard.some(({ name }) => !isUpToDate || hasMark(name))) return null;
+    if (unheard.some(({ name }) => !isUpToDate || (hasMark(name) && !wasPatient))) return null;
     // A leader that carries again after an old resignation would have answered.
     const resignation = leader.carries ? null : leader.heard(now, hasAsked ? PATIENCE_MILLIS : DOUBT_MILLIS);
     if (resignation !== null) {
