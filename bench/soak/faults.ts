@@ -24,7 +24,7 @@ export interface Scene {
   readonly millis: number;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "holds"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "handsOver"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
@@ -181,7 +181,10 @@ const CUTS: readonly Fault[] = [
   ...at(ACTIVE, "cut: the active server's way to the cluster is reset", SILENT_MILLIS, hubsCut("sever"), {
     seconds: SHORT,
   }),
-  ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, regionLost, { seconds: LONG }),
+  ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, regionLost, {
+    seconds: LONG,
+    handsOver: true,
+  }),
   ...at(STANDBY, "cut: the direct link is silent", "lossless", directCut("unplug"), { seconds: LONG }),
   ...at(STANDBY, "cut: the direct link is reset", "lossless", directCut("sever"), { seconds: SHORT }),
   ...regionsCut("sever", "cut: a gateway between Isthmus servers is reset", "wait", STREAMS),

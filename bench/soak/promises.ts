@@ -2,6 +2,7 @@
 // and on time, unless a fault makes an exception for its path and its time.
 
 import { OVERTAKEN_MILLIS_MAX } from "../../examples/pair/outcome.ts";
+import { PATIENCE_MILLIS } from "../../src/region/times.ts";
 import type { Delivery } from "../../test/support/steady-traffic.ts";
 import type { Fate, FlowKind } from "./flow.ts";
 import type { Part } from "./topology.ts";
@@ -36,6 +37,8 @@ export interface Event {
   readonly effect: Effect;
   /** Servers and taps that no other fault may change in the same round. */
   readonly holds: readonly string[];
+  /** Its loss ends with a hand-over, which waits for every gateway. */
+  readonly handsOver?: true;
   readonly from: number;
   readonly to: number;
 }
@@ -131,6 +134,17 @@ export function disturbing(part: Part, events: readonly Event[]): Event[] {
   return events.filter(({ parts, effect }) => effect !== "nothing" && parts.includes(part));
 }
 
+/** How long a hand-over may wait for a gateway that another fault has silenced. Source:
+ *  high-availability.md. */
+function heldUp(event: Event, events: readonly Event[]): number {
+  const maySilence = (other: Event): boolean =>
+    other !== event && other.effect !== "nothing" && other.effect !== "delay";
+  const isDuring = ({ from, to }: Event): boolean => from <= event.from + SILENT_MILLIS && to >= event.from;
+  return event.handsOver && events.some((other) => maySilence(other) && isDuring(other))
+    ? PATIENCE_MILLIS
+    : 0;
+}
+
 /** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
 function exceptionsOf(
   path: Path,
@@ -138,9 +152,11 @@ function exceptionsOf(
 ): { delays: Delay[]; losses: Span[] } {
   const [delays, losses]: [Delay[], Span[]] = [[], []];
   const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
-  for (const { parts, effect, from, to } of events.toSorted((a, b) => a.from - b.from)) {
+  for (const event of events.toSorted((a, b) => a.from - b.from)) {
+    const { parts, effect, from, to } = event;
     if (!parts.every((part) => path.parts.includes(part))) continue;
-    if (typeof effect === "number") losses.push([from, from + effect + machineMillis]);
+    if (typeof effect === "number")
+      losses.push([from, from + effect + heldUp(event, events) + machineMillis]);
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;

@@ -52,6 +52,13 @@ test("two faults of the links of a pair excuse no more than each alone", () => {
   expect(broken(4, LOST, { events: [fault("delay"), fault("lossless")] })).toBe("were lost");
 });
 
+test("a hand-over may wait two seconds for a silent server of another region", () => {
+  const lacks: Event = { ...fault(3_000), handsOver: true };
+  expect(broken(6, LOST, { events: [lacks] })).not.toBe("");
+  expect(broken(6, LOST, { events: [lacks, fault(3_000, "west")] })).toBe("");
+  expect(broken(8, LOST, { events: [lacks, fault(3_000, "west")] })).not.toBe("");
+});
+
 test("a slow link may delay a message by a second, and a cut one until it is back", () => {
   expect(broken(3, { arrivedAt: 5_000 }, { events: [fault("delay")] })).not.toContain("arrived late");
   expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("delay")] })).toContain("arrived late");
