@@ -145,7 +145,8 @@ function gatewayOptions(options: ApplianceOptions, identity: Identity): GatewayO
     interestOnlyThreshold,
     pingMillis: 15_000,
     pingMax: 2,
-    connectRetries: 5,
+    // Enough for all faults of a run: regions that know each other by gossip would give up.
+    connectRetries: 20,
     streams: { others: options.stream, remotes: new Map() },
     connectBackoff: false,
     pendingMax,
