@@ -13,6 +13,8 @@ export const SETTLE_MILLIS: Millis = 5_000;
 /** Maximum time from publication to delivery, in addition to the delay of the network. It leaves room for
  *  bursts, which wait for each other on slow paths. */
 const LATE_MILLIS: Millis = 100;
+/** After a stall, what has waited goes on as a burst over other paths, and new messages wait behind it. */
+const BACKLOG_MILLIS: Millis = 500;
 
 /** The time around a message in which its path must be intact and interest unchanged. */
 interface Window {
@@ -96,7 +98,9 @@ export class Checker {
       const { delayMillis, jitterMillis } = this.network.path(route[i - 1]!, route[i]!);
       millisMax += delayMillis + jitterMillis;
     }
-    if (millis > millisMax)
+    const isBehind = ([, ended]: [Millis, Millis]) =>
+      ended <= letter.at && letter.at < ended + BACKLOG_MILLIS;
+    if (millis > millisMax && !this.network.paths.some(({ troubles }) => troubles.some(isBehind)))
       this.ledger.fail(`late, after ${millis.toFixed(1)} ms: ${letterName(letter)} to ${lifeName(life)}`);
   }
 
