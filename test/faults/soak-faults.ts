@@ -29,9 +29,17 @@ export const SOAK_FAULTS: readonly SoakFault[] = [
     finding: /arrived twice/,
   },
   {
-    what: "overtaken: it delivers that piece behind the next one",
-    ...afterResumption(`const { held } = this; this.held = isFirst ? plain.slice() : null;
-      if (!isFirst) this.events.data(plain); if (held) this.events.data(held);`),
+    what: "overtaken: from then on, it delivers one piece after the other 0.3 s late",
+    // One piece may have no message whose order is promised, and a long one may end within a message.
+    ...afterResumption(`this.isResumed ||= isFirst;
+      const wasShort = this.isShort; this.isShort = plain.length < 4000;
+      if (this.isResumed && wasShort && this.isShort && !this.held) {
+        this.held = plain.slice(); this.due = Date.now() + 300; return true;
+      }
+      this.events.data(plain);
+      if (this.held && this.isShort && Date.now() > this.due) {
+        this.events.data(this.held); this.held = null;
+      }`),
     finding: /were overtaken/,
   },
   {
