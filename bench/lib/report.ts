@@ -48,6 +48,16 @@ export function checkOnly(names: readonly string[], only: string): void {
   throw new Error([`no case has "${only}" in its name; there are:`, ...names].join("\n  "));
 }
 
+/** Returns the selected cases. Throws as checkOnly does. */
+export function selected<Case extends { readonly name: string }>(
+  cases: readonly Case[],
+  only: string,
+): Case[] {
+  const names = cases.map(({ name }) => name);
+  checkOnly(names, only);
+  return cases.filter(({ name }) => isWanted(name, only));
+}
+
 /** Whether a ratio has reached its target; null without a target or a measurement. */
 export function reached({ ratio, target }: Ratio): boolean | null {
   return ratio === null || target === null ? null : ratio >= target;

@@ -3,7 +3,7 @@
 
 import { type Case, type CaseResult, compareSystems, type Figures, ratioOf } from "./comparison.ts";
 import { machineNotes, machineText, pinning } from "./machine.ts";
-import { checkOnly, isWanted, type Report, type SuiteOptions } from "./report.ts";
+import { isWanted, type Report, type SuiteOptions, selected } from "./report.ts";
 import type { Spread } from "./stats.ts";
 import { pair, titleOf } from "./systems.ts";
 import { grouped, type Side, table } from "./table.ts";
@@ -31,11 +31,7 @@ export interface Suite {
 /** Runs the suite, with progress on stderr. Fails if a system is missing; failed cases become part of the
  *  report. */
 export async function runSuite(suite: Suite, options: SuiteOptions): Promise<SuiteReport> {
-  checkOnly(
-    suite.cases.map(({ name }) => name),
-    options.only,
-  );
-  return await runCases(suite, options);
+  return await runCases({ ...suite, cases: selected(suite.cases, options.only) }, options);
 }
 
 /** The same for a suite that has other parts too, so that none of these cases has to be selected. */

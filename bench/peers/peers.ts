@@ -8,7 +8,7 @@ import { now } from "../lib/probe.ts";
 import { memoryOf, quiet, resetPeak } from "../lib/proc.ts";
 import { cpuMicros } from "../lib/process.ts";
 import { type Bound, figureText } from "../lib/ratios.ts";
-import { checkOnly, isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
+import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { freePorts, isthmus, type Running, type System, startSystem } from "../lib/systems.ts";
 import { grouped, table } from "../lib/table.ts";
 import { Worker } from "../lib/worker.ts";
@@ -75,11 +75,7 @@ class WatchedServer {
 }
 
 export async function run({ only }: SuiteOptions): Promise<PeersReport> {
-  const wanted = WORK.filter(({ name }) => isWanted(name, only));
-  checkOnly(
-    WORK.map(({ name }) => name),
-    only,
-  );
+  const wanted = selected(WORK, only);
   const system = isthmus();
   const [loaded, idle] = [new WatchedServer(system, "loaded"), new WatchedServer(system, "idle")];
   const results: WorkResult[] = [];

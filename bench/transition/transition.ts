@@ -5,7 +5,7 @@ import { accountName } from "../lib/far-region.ts";
 import { LOAD_GATEWAY } from "../lib/handshakes.ts";
 import { machineText } from "../lib/machine.ts";
 import { type Bound, type Ratio, ratiosTable, type Series } from "../lib/ratios.ts";
-import { checkOnly, isWanted } from "../lib/report.ts";
+import { selected } from "../lib/report.ts";
 import {
   type Heading,
   headingOf,
@@ -49,11 +49,7 @@ const LOAD_SCRIPT = new URL("load-process.ts", import.meta.url).pathname;
 
 export async function run({ quick, self, only }: Options): Promise<Report> {
   const systems = pair(self);
-  const cases = transitionCases(quick).filter(({ name }) => isWanted(name, only));
-  checkOnly(
-    transitionCases(quick).map(({ name }) => name),
-    only,
-  );
+  const cases = selected(transitionCases(quick), only);
   const results: CaseResult[] = [];
   for (const [at, spec] of cases.entries()) {
     process.stderr.write(`[${at + 1}/${cases.length}] ${spec.name} … `);
