@@ -20,7 +20,7 @@ test("the cache stays within some thousand plans while interest changes, and cou
   const express = server.core.forwarder.fastPath!;
   expect(express.messages).toBeGreaterThan(sent / 2);
   expect(express.size).toBeLessThan(4_200);
-  server.core.forwarder.flushCounters();
+  express.flushCounters();
   expect(remote.session.state(server.account("$G")).messages).toBe(sent);
 }, 120_000);
 
@@ -96,7 +96,7 @@ test("a full cache keeps and renews its subjects, and takes new ones again after
   expect([scene.slowCount(), scene.slowCount()]).toEqual([2_000, 0]);
   const lateCounts = () => Array.from({ length: 3 }, () => scene.slowCount(["comes.late"]));
   expect(lateCounts()).toEqual([1, 1, 1]);
-  scene.server.core.forwarder.flushCounters();
+  fastPath.flushCounters();
   expect(remote.session.state(server.account("$G")).messages).toBe(scene.sent);
   server.wait(60_000);
   subscriber.received();
