@@ -188,7 +188,7 @@ async function warmUp({ candidate, processes, load }: Run, method: Method): Prom
     let sent = 0;
     for (let turn = 0; turn < turnsMax && (turn < turns || sent < WARM_MESSAGES); turn++) {
       sent += (await load.run(method.warmUpMillis, true)).sent;
-      // On one core, the JIT compiler gets little time until the load pauses.
+      // Compilation that this turn has caused must not run into the rounds.
       if (turns > 1) for (const { pid } of processes.children) await quiet(pid);
     }
   } catch (error) {

@@ -95,7 +95,7 @@ export class Gateways implements GatewayHost {
     if (this.usage.isOver(date)) this.usage.begin(date);
   }
 
-  /** Must be called at least every few seconds. */
+  /** Call it at each tick of the core. */
   tick(): void {
     this.#stateLog.tick(this.core.now());
     this.regions.doubtReplaced();

@@ -29,7 +29,7 @@ const BAR = bytesOf(" | ");
 const WORD = 2;
 const DOUBLE = 3;
 const CACHE_LINE = 64;
-/** About 50 µs of a flush. */
+/** Plans that flushDeliveries reads between two pauses. */
 const PLANS_AT_ONCE = 256;
 /** When less is free, the cache is full: it takes no new subjects, and renews those that it has. */
 const RESERVE_BYTES = 8 << 20;

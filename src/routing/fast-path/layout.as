@@ -45,7 +45,7 @@ export const RUN_NEEDS_FLUSH: u32 = 16;
 export const HEAP_USED: u32 = 24;
 /** Receives what the look-ahead has loaded, so that no compiler removes the loads. */
 export const TOUCHED: u32 = 28;
-/** Of the hash, so that a peer cannot choose subjects for the bucket of another one. */
+/** Of the hash, so that a peer cannot choose subjects for the buckets of other scopes. */
 export const SEED: u32 = 32;
 
 /** Results of sight(), besides the position of a slot. */
