@@ -48,12 +48,6 @@ class Scene {
     return words[layout.TOUCHED >> 2] !== 0;
   }
 
-  /** The last key that was written for a message with queue groups, or for one of the slow path. */
-  get key(): string {
-    const { bytes, layout } = this.#server.core.fastPathMemory!;
-    return Buffer.from(bytes.subarray(layout.KEY, layout.KEY + layout.KEY_BYTES_MAX)).toString();
-  }
-
   /** Number of messages that the fast path took. */
   get taken(): number {
     return this.#server.core.forwarder.fastPath?.messages ?? 0;
@@ -117,7 +111,23 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     }
   });
 
-  test("the look-ahead changes nothing, whatever follows the messages that it is for", () => {
+  test("lines of all forms may be in one batch, and the fast path takes them all", () => {
+    const scene = new Scene(protocol).fillCache();
+    // A route names the origin in the prefix of a line, which is the same for a whole run.
+    const usual = vectors.filter((one) => isMessage(one) && isUsual(one) && !one.text.startsWith("LMSG E"));
+    const textOf = (lines: readonly Vector[]): string => lines.map(({ text }) => text).join("");
+    fc.assert(
+      fc.property(fc.array(fc.constantFrom(...usual), { minLength: 200, maxLength: 300 }), (lines) => {
+        const before = scene.taken;
+        expect(scene.send(textOf(lines)).heard).toBe(lines.map(delivered).join(""));
+        // The first messages to each subject of a new connection take the slow path.
+        expect(scene.taken - before).toBeGreaterThan(lines.length / 2);
+      }),
+      { numRuns: 20 },
+    );
+  });
+
+  test("whatever follows the messages of a batch, they are delivered as by the slow path", () => {
     const [fast, slow] = [new Scene(protocol).fillCache(), new Scene(protocol, false)];
     const usual = vectors.find(isUsual)!.text;
     const head = usual.slice(0, usual.lastIndexOf(" ", usual.indexOf("\r")));
@@ -161,10 +171,4 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     );
     expect(fast.taken - before).toBeGreaterThan(1_000);
   });
-});
-
-test("the look-ahead reads no queue groups behind the end of a line, where nothing limits their length", () => {
-  const scene = new Scene("client").fillCache();
-  scene.send(`${"PUB fill.1 0\r\n\r\n".repeat(4)}PUB a\r| behind 1\r\nx\r\n`);
-  expect([scene.hasLookedAhead, scene.key.includes("behind")]).toEqual([true, false]);
 });

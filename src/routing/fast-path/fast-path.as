@@ -1,17 +1,28 @@
-// The fast path: reads PUB, HPUB, RMSG, LMSG and HMSG lines from the receive buffer of a connection and
-// writes MSG, RMSG or LMSG lines to the output buffers of all receivers, if these are cached. It stops at
-// the first line that is not usual, and the slow path reads that line again from its first byte.
+// The fast path: reads a batch of message lines from the receive buffer of a connection, and writes MSG,
+// RMSG or LMSG lines to the output buffers of all receivers, if these are cached. It stops at the first line
+// that is not usual, and the slow path reads that line again from its first byte.
 // src/routing/fast-path/fast-path.ts calls `run`. Compiled by `bun run compile`.
 
-import { find, findShared, hash, isSame, seedOf } from "./cache-table";
-import { deliver, deliverToOne, deliverWhole, MARK_BYTES, PIPE, PLUS } from "./deliver";
+import { find, findShared, seedOf } from "./cache-table";
+import { deliver, deliverToOne, deliverWhole, MARK_BYTES } from "./deliver";
 import {
   HAS_GROUPS,
   KEY,
-  KEY_BYTES_MAX,
+  LINE_BYTES,
+  LINE_COUNT,
+  LINE_END,
+  LINE_FLAGS,
+  LINE_HASH,
+  LINE_HEADER_BYTES,
+  LINE_NAMES_BYTES,
+  LINE_SIZE,
+  LINE_SIZES,
+  LINE_SUBJECT,
+  LINE_SUBJECT_BYTES,
+  LINE_TAIL,
+  LINES,
   PLAN_FLAGS,
   PLAN_TARGETS,
-  PREFIX,
   REFUSES_ECHO,
   REFUSES_HEADERS,
   REFUSES_RECENT_REPLY,
@@ -20,29 +31,26 @@ import {
   RUN_NEEDS_FLUSH,
   RUN_PAYLOAD_BYTES,
 } from "./layout";
-import { isLarge, lookAhead } from "./look-ahead";
-import { keyBytes, readNames, replyBytes, replyEnd, wordEnd } from "./queue-list";
+import { readLines, writeKey } from "./lines";
+import { lookAhead } from "./look-ahead";
 
 export * from "./layout";
 export { sight } from "./cache-table";
-/** Exported only to keep the compiler from inlining them into the main loop, which it does with every
- *  function that has one caller. Few messages need them, and inlined they would slow down all. */
+/** Exported only to keep the compiler from inlining them, which it does with every function that has one
+ *  caller. The loops are faster apart, and without what few messages need. */
 export { findShared } from "./cache-table";
 export { deliver, deliverWhole } from "./deliver";
+export { readLines, readNames, writeKey } from "./lines";
 export { lookAhead } from "./look-ahead";
-export { readNames } from "./queue-list";
 
-const SP: u32 = 0x20;
-const H: u32 = 0x48;
-const PUB: u32 = 0x20425550;
-const CRLF: u32 = 0x0a0d;
 const LF: u32 = 0x0a;
 /** Length of `NATS/1.0` with its line end, and `Nats-Trace-Dest:` as two words. */
 const FIRST_LINE_BYTES: u32 = 10;
 const NATS_TRA: u64 = 0x6172542d7374614e;
 const CE_DEST: u64 = 0x3a747365442d6563;
-const DIGITS_MAX: u32 = 8;
-const ALL_SIZES: u32 = 2;
+/** Each batch has this many times the lines of the one before. Many runs end at their first lines, and the
+ *  rest of that batch was read in vain. */
+const GROWTH: u32 = 4;
 /**
  * After copying this many bytes, run() stops so that the output buffers can be flushed. The bytes are then
  * still in the processor's cache, and their blocks become free again. But it first reads at least SEND_BYTES,
@@ -51,10 +59,16 @@ const ALL_SIZES: u32 = 2;
 const FLUSH_BYTES: u32 = 1 << 20;
 const SEND_BYTES: u32 = 1 << 14;
 
+/** Of the current run: bytes copied to several receivers, and bytes of payloads. */
+let copied: u32 = 0;
+let payloadBytes: u32 = 0;
+
 /** Reports whether a header requests a trace. Traced messages take the slow path. */
 // @ts-ignore: decorator
 @inline
-function isTraced(from: u32, end: u32): bool {
+function isTraced(line: u32): bool {
+  const from = load<u32>(line, LINE_END) - 2 - load<u32>(line, LINE_SIZE);
+  const end = from + load<u32>(line, LINE_HEADER_BYTES);
   let at = from + FIRST_LINE_BYTES;
   while (at + 16 <= end) {
     if (load<u64>(at) == NATS_TRA && load<u64>(at + 8) == CE_DEST) return true;
@@ -84,116 +98,60 @@ export function run(
   sizeMax: u32,
   lineMax: u32,
 ): u32 {
-  const prefixFirst = <u32>load<u8>(PREFIX);
   const seed = seedOf(scope);
-  const start = at;
+  const refusals = REFUSES_HEADERS | REFUSES_REPLY | (keepsReplies ? 0 : REFUSES_RECENT_REPLY | REFUSES_ECHO);
+  const flushFrom = at + SEND_BYTES;
   let messages: u32 = 0;
-  let bytes: f64 = 0;
-  let copied: u32 = 0;
-  // Not for the first line: many runs end there.
-  let looked = isLarge() ? at : end;
-  while (at + prefix + 8 < end) {
-    if (at > looked) looked = lookAhead(at, end, prefix, seed);
-    // The verb.
-    let p = at;
-    let hasHeader: u32 = 0;
-    const first = <u32>load<u8>(p);
-    if (first == H) {
-      if (headers != 1) break;
-      hasHeader = 1;
-    }
-    if (prefix == 0) {
-      p += hasHeader;
-      if (load<u32>(p) != PUB) break;
-      p += 4;
-    } else {
-      if ((hasHeader == 0 && first != prefixFirst) || !isSame(p + 1, PREFIX + 1, prefix - 1)) break;
-      p += prefix;
-    }
-    // The subject.
-    const subject = p;
-    p = wordEnd(p, end);
-    let key = subject;
-    let length = p - subject;
-    if (load<u8>(p) != SP || length - 1 >= KEY_BYTES_MAX) break;
-    let sum = hash(seed, key, length);
-    const rest = ++p;
-    // The reply, or the queue groups that the message names, and the reply.
-    const hasReply: u32 = <u32>load<u8>(p) - 0x30 > 9 ? 1 : 0;
-    if (hasReply) {
-      const mark = <u32>load<u16>(p);
-      if (prefix != 0 && (mark == PIPE || mark == PLUS)) {
-        p = readNames(subject, length, p);
-        if (p == 0) break;
-        key = KEY;
-        length = keyBytes;
-        sum = hash(seed, key, length);
-      } else {
-        p = replyEnd(p);
-        if (p == 0) break;
-      }
-    }
-    // The sizes.
-    let size: u32 = 0;
-    let header: u32 = 0;
-    const sizes = p;
-    let tail = p;
-    let digits = p;
-    let byte = <u32>load<u8>(p);
-    while (byte - 0x30 <= 9) {
-      size = size * 10 + byte - 0x30;
-      byte = <u32>load<u8>(++p);
-    }
-    if (p - digits - 1 >= DIGITS_MAX) break;
-    if (hasHeader || headers == ALL_SIZES) {
-      if (byte != SP) break;
-      header = size;
-      digits = ++p;
-      byte = <u32>load<u8>(p);
-      size = 0;
-      while (byte - 0x30 <= 9) {
-        size = size * 10 + byte - 0x30;
-        byte = <u32>load<u8>(++p);
-      }
-      // An empty header block is sent on as a message without one.
-      if (p - digits - 1 >= DIGITS_MAX || header > size || (hasHeader && header == 0)) break;
-      if (header == 0) tail = digits;
-      else hasHeader = 1;
-    }
-    if (load<u16>(p) != CRLF || p + 1 - at > lineMax) break;
-    const next = p + 4 + size;
-    if (size > sizeMax || next > end || load<u16>(next - 2) != CRLF) break;
-    if (hasHeader && isTraced(p + 2, p + 2 + header)) break;
-    // The receivers.
-    let plan = find(sum, scope, key, length);
-    if (plan == 0) {
-      if (key != KEY) plan = findShared(sum, subject, length);
-      if (plan == 0) break;
-    }
-    const flags = load<u32>(plan, PLAN_FLAGS);
-    if (flags != 0) {
-      if (hasHeader && (flags & REFUSES_HEADERS)) break;
-      if (keepsReplies == 0 && flags & REFUSES_ECHO) break;
-      if (hasReply && (flags & REFUSES_REPLY || (keepsReplies == 0 && flags & REFUSES_RECENT_REPLY))) break;
-    }
-    const targets = <u32>load<u16>(plan, PLAN_TARGETS);
-    if ((flags & HAS_GROUPS) != 0 || tail != sizes) {
-      const reply = key == KEY ? rest + MARK_BYTES : rest;
-      const replied = key == KEY ? replyBytes : sizes - rest;
-      if (!deliver(plan, subject, rest - subject, reply, replied, tail, next, size, hasHeader, except)) break;
-    } else if (targets == 1) {
-      if (!deliverToOne(plan, subject, rest, next, size, hasHeader, except)) break;
-    } else if (!deliverWhole(plan, subject, rest, next, size, hasHeader, except)) break;
-    messages++;
-    bytes += <f64>size;
-    at = next;
-    if (targets > 1) {
-      copied += (next - sizes) * targets;
-      if (copied > FLUSH_BYTES && at - start > SEND_BYTES) break;
-    }
+  copied = payloadBytes = 0;
+  for (let count: u32 = 1; ; count = min(count * GROWTH, LINE_COUNT)) {
+    const full = LINES + count * LINE_BYTES;
+    const last = readLines(full, at, end, prefix, seed, headers, sizeMax, lineMax);
+    lookAhead(last);
+    const done = deliverLines(last, scope, except, refusals, flushFrom);
+    messages += (done - LINES) / LINE_BYTES;
+    if (done > LINES) at = load<u32>(done - LINE_BYTES, LINE_END);
+    if (done < full) break;
   }
   store<u32>(RUN_NEEDS_FLUSH, copied > FLUSH_BYTES ? 1 : 0);
   store<u32>(RUN_MESSAGES, messages);
-  store<f64>(RUN_PAYLOAD_BYTES, bytes);
+  store<f64>(RUN_PAYLOAD_BYTES, <f64>payloadBytes);
   return at;
+}
+
+/** Delivers the messages of the records from LINES to `last`, and returns the first one that it does not
+ *  deliver. `refusals`: the flags of plans that apply in this run. */
+export function deliverLines(last: u32, scope: u32, except: u32, refusals: u32, flushFrom: u32): u32 {
+  let line = LINES;
+  for (; line < last; line += LINE_BYTES) {
+    const subject = load<u32>(line, LINE_SUBJECT);
+    if (copied > FLUSH_BYTES && subject > flushFrom) break;
+    const length = load<u32>(line, LINE_SUBJECT_BYTES);
+    const namesBytes = load<u32>(line, LINE_NAMES_BYTES);
+    const hasHeader = <u32>((load<u32>(line, LINE_FLAGS) & REFUSES_HEADERS) != 0);
+    if (hasHeader && isTraced(line)) break;
+    const sum = load<u64>(line, LINE_HASH);
+    let plan = find(sum, scope, namesBytes == 0 ? subject : KEY, namesBytes == 0 ? length : writeKey(line));
+    if (plan == 0) {
+      if (namesBytes == 0) plan = findShared(sum, subject, length);
+      if (plan == 0) break;
+    }
+    const planFlags = load<u32>(plan, PLAN_FLAGS);
+    const flags = load<u32>(line, LINE_FLAGS);
+    if (planFlags & flags & refusals) break;
+    const targets = <u32>load<u16>(plan, PLAN_TARGETS);
+    const rest = subject + length + 1;
+    const next = load<u32>(line, LINE_END);
+    const size = load<u32>(line, LINE_SIZE);
+    if ((planFlags | flags) & HAS_GROUPS) {
+      const reply = namesBytes == 0 ? rest : rest + MARK_BYTES;
+      const replyBytes = load<u32>(line, LINE_SIZES) - namesBytes - reply;
+      const tail = load<u32>(line, LINE_TAIL);
+      if (!deliver(plan, subject, length + 1, reply, replyBytes, tail, next, size, hasHeader, except)) break;
+    } else if (targets == 1) {
+      if (!deliverToOne(plan, subject, rest, next, size, hasHeader, except)) break;
+    } else if (!deliverWhole(plan, subject, rest, next, size, hasHeader, except)) break;
+    payloadBytes += size;
+    if (targets > 1) copied += (next - load<u32>(line, LINE_SIZES)) * targets;
+  }
+  return line;
 }

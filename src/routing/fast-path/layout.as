@@ -25,13 +25,12 @@ export const GENERATION_COUNT: u32 = 1048576;
 /** Generation counters of subjects. Several subjects share one. */
 export const SUBJECT_GENERATIONS: u32 = GENERATIONS + GENERATION_COUNT * 4;
 export const SUBJECT_GENERATION_COUNT: u32 = 16384;
-/** For the look-ahead: 16 bits of the hashes of recent subjects, and the hashes of the next lines. */
-export const RECENT: u32 = SUBJECT_GENERATIONS + SUBJECT_GENERATION_COUNT * 4;
-export const RECENT_COUNT: u32 = 4096;
-export const AHEAD: u32 = RECENT + RECENT_COUNT * 2;
-export const AHEAD_COUNT: u32 = 32;
+/** Records of the lines that are read, and not yet delivered. */
+export const LINES: u32 = SUBJECT_GENERATIONS + SUBJECT_GENERATION_COUNT * 4;
+export const LINE_COUNT: u32 = 32;
+export const LINE_BYTES: u32 = 48;
 /** Entries and plans. Each begins a cache line. */
-export const HEAP: u32 = AHEAD + AHEAD_COUNT * 8;
+export const HEAP: u32 = LINES + LINE_COUNT * LINE_BYTES;
 export const HEAP_BYTES: u32 = 41943040;
 export const ARENA: u32 = HEAP + HEAP_BYTES;
 
@@ -51,6 +50,24 @@ export const SEED: u32 = 32;
 /** Results of sight(), besides the position of a slot. */
 export const UNSEEN: u32 = 0;
 export const CACHED: u32 = 1;
+
+/** Offsets in the record of a line. It begins with the hash of its key, which has 64 bits. */
+export const LINE_HASH: u32 = 0;
+export const LINE_SUBJECT: u32 = 8;
+export const LINE_SUBJECT_BYTES: u32 = 12;
+/** The length of the groups that it names, with the space after them; 0 for none. They end at the sizes. */
+export const LINE_NAMES_BYTES: u32 = 16;
+/** Positions of the sizes, of the first one that is sent on, and of the next message. */
+export const LINE_SIZES: u32 = 20;
+export const LINE_TAIL: u32 = 24;
+export const LINE_END: u32 = 28;
+/** The size of the message, and of its headers if it has some. */
+export const LINE_SIZE: u32 = 32;
+export const LINE_HEADER_BYTES: u32 = 36;
+/** The flags of a plan that concern this message. */
+export const LINE_FLAGS: u32 = 40;
+/** Only for the look-ahead. */
+export const LINE_ENTRY: u32 = 44;
 
 /** Offsets in the entry of a subject. With a key of up to 40 bytes it is one cache line. */
 export const ENTRY_SCOPE: u32 = 0;
