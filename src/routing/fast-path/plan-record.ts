@@ -7,7 +7,7 @@ import type { Session } from "../../sessions/common/session.ts";
 import { addVolume, countOmitted } from "../targets.ts";
 import type { FastPathMemory, Layout } from "./memory.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
-import { allTargets, type FastPathPlan, type FastPathTarget, refusalsOf } from "./plan.ts";
+import { allTargets, type FastPathPlan, type FastPathTarget } from "./plan.ts";
 
 /** Length of `| `, or of `+ ` before the reply: what precedes the groups on a line. */
 const MARK_BYTES = 2;
@@ -37,7 +37,7 @@ export function writePlan(
   isNamed: boolean,
 ): void {
   const { targets, groups } = plan;
-  const rooms = roomsOf(plan);
+  const rooms = targets.length === 1 && groups.length === 0 ? null : roomsOf(plan);
   const put = (at: number, word: number): void => {
     words[at >> WORD] = word;
   };
@@ -45,7 +45,7 @@ export function writePlan(
   let textAt = at + allTargets(plan).length * layout.TARGET_SIZE + groups.length * layout.GROUP_BYTES;
   const write = (target: FastPathTarget): void => {
     const { session, prefix, names, first, sizesHeaders, sizeMax, subscription } = target;
-    const { lines, headsBytes } = rooms.get(session)!;
+    const { lines, headsBytes } = rooms?.get(session) ?? { lines: 1, headsBytes: headOf(target) };
     put(at + layout.TARGET_OUTPUT, outputs.addressOf(session));
     put(at + layout.TARGET_PREFIX, textAt);
     put(at + layout.TARGET_PREFIX_BYTES, prefix.length | (namesBytes(target) << HALF));
@@ -64,17 +64,25 @@ export function writePlan(
     at += layout.GROUP_BYTES;
     for (const target of group) write(target);
   }
-  const refusals = refusalsOf(plan);
-  const hasMore = ({ names, sizesHeaders }: FastPathTarget) => names.length > 0 || sizesHeaders;
   put(address + layout.PLAN_TARGETS, targets.length | (groups.length << HALF));
-  put(
-    address + layout.PLAN_FLAGS,
-    (refusals.reply ? layout.REFUSES_REPLY : 0) |
-      (refusals.freshReply ? layout.REFUSES_RECENT_REPLY : 0) |
-      (refusals.headers ? layout.REFUSES_HEADERS : 0) |
-      (plan.mayEcho ? layout.REFUSES_ECHO : 0) |
-      (isNamed || groups.length > 0 || targets.some(hasMore) ? layout.HAS_GROUPS : 0),
-  );
+  put(address + layout.PLAN_FLAGS, flagsOf(layout, plan) | (isNamed ? layout.HAS_GROUPS : 0));
+}
+
+/** Most flags say which messages take the slow path although a plan exists. */
+function flagsOf(layout: Layout, plan: FastPathPlan): number {
+  const all = allTargets(plan);
+  // The sender of a request gets a no-responders status.
+  let flags = all.length === 0 ? layout.REFUSES_REPLY : 0;
+  if (plan.mayEcho) flags |= layout.REFUSES_ECHO;
+  if (plan.groups.length > 0) flags |= layout.HAS_GROUPS;
+  for (const { session, state, names, sizesHeaders } of all) {
+    // The receiver gets permission to respond.
+    if ("answers" in session && session.answers !== null) flags |= layout.REFUSES_REPLY;
+    if (state !== null) flags |= layout.REFUSES_RECENT_REPLY;
+    if (!session.headers) flags |= layout.REFUSES_HEADERS;
+    if (names.length > 0 || sizesHeaders) flags |= layout.HAS_GROUPS;
+  }
+  return flags;
 }
 
 /** The length of a client's sid with its space, or of the groups that the line for a server names. */
@@ -82,12 +90,15 @@ function namesBytes({ subscription, names }: FastPathTarget): number {
   return subscription === null ? names.length : subscription.sidLength + 1;
 }
 
+/** The most that a target adds to a line, in bytes. */
+function headOf(target: FastPathTarget): number {
+  return target.prefix.length + namesBytes(target) + MARK_BYTES + ZERO_BYTES;
+}
+
 /** Returns how many lines of one message may go to each session, and the total length of their prefixes and
  *  names. A group counts as one line. */
 function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: number }> {
   const rooms = new Map<Session, { lines: number; headsBytes: number }>();
-  const headOf = (target: FastPathTarget): number =>
-    target.prefix.length + namesBytes(target) + MARK_BYTES + ZERO_BYTES;
   const add = (session: Session, headBytes: number): void => {
     const { lines, headsBytes } = rooms.get(session) ?? { lines: 0, headsBytes: 0 };
     rooms.set(session, { lines: lines + 1, headsBytes: headsBytes + headBytes });

@@ -58,6 +58,9 @@ export interface FastPathPlan {
   readonly omitted: Omitted | null;
 }
 
+type Receivers = Pick<FastPathPlan, "targets" | "groups">;
+
+const NO_OTHERS: Receivers = { targets: NONE, groups: NONE };
 const HMSG = bytesOf("HMSG ");
 const BLANK = bytesOf(" ");
 const R = 0x52;
@@ -86,14 +89,28 @@ export function fastPathPlan(
   from: Session,
 ): FastPathPlan | null {
   const { plain, queues, leafs, routes, gateways, imports, suppressed, refused } = set;
-  if (imports !== null) return null;
+  // Before any target is built: each message to a set without a plan comes here again.
+  if (imports !== null || plain.length > TARGETS_MAX) return null;
+  // Most subjects that share no plan have only plain subscriptions of clients.
+  const hasOthers = queues.length + leafs.length + routes.length + gateways.length > 0;
+  const others = hasOthers ? serversAndGroups(set, frame, from) : NO_OTHERS;
+  if (others === null) return null;
+  // Unlike a spread, concat() leaves no spare room in the list, which may be kept for each of many subjects.
+  const targets = hasOthers ? plain.map(toClient).concat(others.targets) : plain.map(toClient);
+  const mayEcho = hasOthers && source !== Source.Local && hasOwnResponses(set);
+  const omitted = suppressed.length + refused.length === 0 ? null : { suppressed, refused };
+  return usable({ targets, groups: others.groups, mayEcho, omitted }, source);
+}
+
+/** Returns the receivers besides plain subscriptions of clients; null if they need the slow path. */
+function serversAndGroups(set: TargetSet, frame: QueueList, from: Session): Receivers | null {
+  const { plain, queues, leafs, routes, gateways } = set;
   const origin = from.kind === Kind.Leaf ? from.originKey : "";
   // Servers name the groups that a message is for; a client's message is for all groups.
   const long = from.kind === Kind.Client ? null : longListOf(frame);
   const isNamed = (name: Uint8Array): boolean =>
     from.kind === Kind.Client || isListed(frame, name, 0, name.length, long);
   const isBack = ({ session }: LeafTarget): boolean => from.kind === Kind.Leaf && isOfOrigin(session, from);
-  // Before any target is built: each message to a set without a plan comes here again.
   if (plain.length + leafs.filter((leaf) => leaf.plain && !isBack(leaf)).length > TARGETS_MAX) return null;
   const served = new Map<ServerTarget, Uint8Array[]>();
   const choices: { name: Uint8Array; clients: readonly Subscription[]; able: readonly ServerMember[] }[] = [];
@@ -129,19 +146,16 @@ export function fastPathPlan(
   for (const { name, clients, able } of choices) {
     groups.push([...clients.map(toClient), ...byWeight(able, name, origin)]);
   }
-  // Unlike a spread, concat() leaves no spare room in the list, which may be kept for each of many subjects.
-  const targets = plain.map(toClient).concat(
-    leafs
+  const targets = [
+    ...leafs
       .filter((leaf) => served.has(leaf) || (leaf.plain && !isBack(leaf)))
       .map((leaf) => toServer(leaf, served.get(leaf) ?? [], origin)),
-    routes
+    ...routes
       .filter((route) => served.has(route) || isPlain(route, origin))
       .map((route) => toServer(route, served.get(route) ?? [], origin)),
-    gateways.flatMap((gateway) => toGateway(gateway, isNamed)),
-  );
-  const mayEcho = source !== Source.Local && hasOwnResponses(set);
-  const omitted = suppressed.length + refused.length === 0 ? null : { suppressed, refused };
-  return usable({ targets, groups: groups.length === 0 ? NONE : groups, mayEcho, omitted }, source);
+    ...gateways.flatMap((gateway) => toGateway(gateway, isNamed)),
+  ];
+  return { targets, groups: groups.length === 0 ? NONE : groups };
 }
 
 /** Returns the plan, and marks its subscriptions; null if the fast path cannot serve its targets. */
@@ -162,22 +176,6 @@ export function allTargets({ targets, groups }: FastPathPlan): readonly FastPath
 /** Our hub, or the cluster beside a bridge, delivers a response itself before it comes back from a region. */
 function hasOwnResponses({ leafs, routes }: TargetSet): boolean {
   return leafs.some(({ session }) => !session.isHub) || routes.some(({ session }) => session.isBridge);
-}
-
-/** Which messages take the slow path although a plan exists. */
-export function refusalsOf(plan: FastPathPlan): {
-  reply: boolean;
-  freshReply: boolean;
-  headers: boolean;
-} {
-  const sessions = allTargets(plan).map(({ session }) => session);
-  return {
-    // A receiver may get permission to respond, or the sender gets a no-responders status.
-    reply:
-      sessions.length === 0 || sessions.some((session) => "answers" in session && session.answers !== null),
-    freshReply: plan.targets.some(({ state }) => state !== null),
-    headers: !sessions.every(({ headers }) => headers),
-  };
 }
 
 /** True if the target's deliveries are counted one by one, or its prefix is too long for the fast path. */
