@@ -69,7 +69,9 @@ export function expiryOf(identity: Identity | null): number {
  * Returns the same on the scale of `now`. Do not store the result, because the wall clock may be adjusted.
  */
 export function endOf(identity: Identity | null, clock: Clock): Millis {
-  return timeOfDate(clock, expiryOf(identity));
+  const expiry = expiryOf(identity);
+  // Each tick asks this for every client, and reading the clocks would be most of its time.
+  return expiry === Number.POSITIVE_INFINITY ? expiry : timeOfDate(clock, expiry);
 }
 
 /** The error sent to a client whose account has no connections left. */

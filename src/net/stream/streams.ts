@@ -43,8 +43,12 @@ export class Streams {
   constructor(private readonly driver: Driver) {}
 
   tick(now: Millis): void {
-    for (const { transport } of this.#entries.values()) transport.tick(now);
-    this.#limitAway();
+    let isAnyAway = false;
+    for (const { transport } of this.#entries.values()) {
+      transport.tick(now);
+      isAnyAway ||= transport.isAway;
+    }
+    if (isAnyAway) this.#limitAway();
   }
 
   /** The session of this connection requested a stream, and everything before it is sent. */
