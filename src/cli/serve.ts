@@ -131,6 +131,8 @@ async function runServer(read: Load, exit: Invocation["exit"]): Promise<void> {
   handleSignals(server, exit, warm);
   handleUncaughtErrors(server, exit);
   await warm;
+  // Otherwise the first connections would sweep the garbage of the start, for up to a millisecond each.
+  Bun.gc(true);
   await Promise.race([server.start(), server.ended]);
   server.control.watchSecrets(loaded);
   if (member !== null) reportToStarter(() => void server.stop());
