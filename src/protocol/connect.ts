@@ -6,22 +6,23 @@ import { streamVersion } from "./stream-field.ts";
 
 /** The fields of CONNECT that nats-server reads for every kind of connection, with their types. Source:
  *  ClientOpts in client.go of nats-server 2.15. */
-const CONNECT_TYPES: readonly (readonly [type: string, names: readonly string[]])[] = [
-  ["boolean", ["echo", "verbose", "pedantic", "tls_required", "new_account", "headers", "no_responders"]],
-  ["string", ["user", "pass", "auth_token", "nkey", "jwt", "sig", "proxy_sig", "account", "remote_account"]],
-  ["string", ["name", "lang", "version"]],
-  ["number", ["protocol"]],
-  ["object", ["import", "export"]],
-];
+const CONNECT_TYPES: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    boolean: "echo verbose pedantic tls_required new_account headers no_responders",
+    string: "user pass auth_token nkey jwt sig proxy_sig account remote_account name lang version",
+    number: "protocol",
+    object: "import export",
+  }).flatMap(([type, names]) => names.split(" ").map((name) => [name, type] as const)),
+);
 
 /** Returns the members of a CONNECT, or null when it is not a JSON object or a field has another type than
  *  nats-server expects. A field that is null counts as absent. */
 export function readConnect(buf: Uint8Array, from: number, to: number): Fields | null {
   const fields = readObject(buf, from, to);
   if (fields === null) return null;
-  for (const [type, names] of CONNECT_TYPES) {
-    const values = names.map((name) => fields.get(name) ?? null);
-    if (values.some((value) => value !== null && typeof value !== type)) return null;
+  for (const [name, value] of fields) {
+    const type = CONNECT_TYPES.get(name);
+    if (type !== undefined && value !== null && typeof value !== type) return null;
   }
   return Number.isInteger(fields.get("protocol") ?? 0) ? fields : null;
 }

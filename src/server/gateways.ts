@@ -1,15 +1,16 @@
 // The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
 
+import { bytesOf } from "../lib/bytes.ts";
 import { dateOf, type Millis } from "../lib/clock.ts";
 import { isOwnRegion } from "../lib/region-name.ts";
 import type { GatewayInfo } from "../protocol/documents.ts";
-import { CommandWriter, gossipLine } from "../protocol/gateway-writer.ts";
+import { CommandWriter, gossipLine, infoLine } from "../protocol/gateway-writer.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { NO_STREAM, type StreamOptions } from "../sessions/common/stream.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../sessions/gateway/admission.ts";
-import type { GatewayHost } from "../sessions/gateway/host.ts";
+import type { GatewayHost, OwnInfo } from "../sessions/gateway/host.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import { type GatewayOptions, optionsOf, urlKey } from "../sessions/gateway/options.ts";
+import { type GatewayOptions, offersStreams, optionsOf, urlKey } from "../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import { type DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
@@ -39,6 +40,8 @@ export class Gateways implements GatewayHost {
   readonly completeWriter: CommandWriter;
   /** Up to date after `countUsage`. */
   readonly usage: WireUsage;
+  /** With what it was made from. Both are replaced, not changed. */
+  #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
 
   constructor(
     private readonly core: Core,
@@ -138,12 +141,19 @@ export class Gateways implements GatewayHost {
     for (const session of this.inbounds) session.announceUrls();
   }
 
-  get ownUrls(): readonly string[] {
-    const others = this.core.routes.ready.map(({ addresses }) => addresses.gateway);
-    return [...new Set([this.options.identity.url, ...others])].filter((url) => url !== "");
-  }
-
   // ---- called by sessions ----
+
+  get info(): OwnInfo {
+    const { options } = this;
+    const routes = this.core.routes.ready;
+    if (this.#info?.options !== options || this.#info.routes !== routes) {
+      const all = [options.identity.url, ...routes.map(({ addresses }) => addresses.gateway)];
+      const urls = [...new Set(all)].filter((url) => url !== "");
+      const line = (offers: boolean) => bytesOf(infoLine(options.identity, offers, urls));
+      this.#info = { options, routes, greeting: line(offersStreams(options.streams)), plain: line(false) };
+    }
+    return this.#info;
+  }
 
   accountsToAskFor(): Iterable<number> {
     if (this.core.routes.bridge !== null) return this.core.ownAccounts;
@@ -174,16 +184,19 @@ export class Gateways implements GatewayHost {
   }
 
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
-    this.core.world.log.info(
-      `${session.name} - Inbound gateway connection from "${session.gateway}" (${info.serverId}) registered`,
-      { ...session.fields, peer: session.gateway },
-    );
     closeOlderInbounds(session, this.inbounds);
     this.core.region?.linked(session);
     this.remotes.learn(info.gateway, info.urls, now, "region");
     this.remotes.prompted(info.gateway, now);
     this.regions.changed();
     this.core.leafs?.gatewayJoined(session.gateway);
+  }
+
+  inboundServed(session: GatewayInbound): void {
+    this.core.world.log.info(
+      `${session.name} - Inbound gateway connection from "${session.gateway}" (${session.serverId}) registered`,
+      { ...session.fields, peer: session.gateway },
+    );
   }
 
   inboundResumed({ gateway }: GatewayInbound, now: Millis): void {

@@ -12,6 +12,20 @@ function reconfigure(server: TestServer, change: (options: CoreOptions) => Parti
 
 const remote = (name: string) => ({ name, urls: [url(name.toLowerCase())] });
 
+test("the INFO for the next gateway shows that a login is required now", () => {
+  const server = new TestServer();
+  expect(server.rawInbound().receivedRaw()).not.toContain("auth_required");
+  reconfigure(server, ({ gateway }) => ({
+    gateway: {
+      ...gateway!,
+      user: "u",
+      password: "p",
+      identity: { ...gateway!.identity, authRequired: true },
+    },
+  }));
+  expect(server.rawInbound().receivedRaw()).toContain('"auth_required":true');
+});
+
 test("an added gateway is dialed, a removed one is disconnected, and others stay connected", () => {
   const server = new TestServer({ gateway: { remotes: [remote("B"), remote("C")] } });
   const b = server.outbound("B");

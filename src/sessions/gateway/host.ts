@@ -10,12 +10,18 @@ import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { GatewayRemotes } from "./remotes.ts";
 
+/** This server's INFO lines. They name the gateway listeners of all servers of this cluster. */
+export interface OwnInfo {
+  /** The first line of an accepted connection, which may offer a stream. */
+  readonly greeting: Uint8Array;
+  readonly plain: Uint8Array;
+}
+
 export interface GatewayHost {
   /** Writers of the commands around an interest list, shared by all connections. */
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
-  /** host:port of the gateway listeners of this cluster's servers, this one first. */
-  readonly ownUrls: readonly string[];
+  readonly info: OwnInfo;
   /** The system account's name, which is the same in all regions. */
   readonly systemAccount: string;
   /** How the stream to this cluster is used now. */
@@ -32,6 +38,9 @@ export interface GatewayHost {
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null;
   /** The connection has identified itself; interest is sent next. */
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
+  /** The first interest has been written to the transport. The log line waits for this: it takes a quarter
+   *  of the time of a handshake. */
+  inboundServed(session: GatewayInbound): void;
   /** Its stream goes on over a new connection. */
   inboundResumed(session: GatewayInbound, now: Millis): void;
   /** Other gateways and their URLs, for gossip. */

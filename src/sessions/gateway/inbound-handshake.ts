@@ -6,7 +6,6 @@ import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
-import { infoLine } from "../../protocol/gateway-writer.ts";
 import { BEAT_FIELD } from "../../region/beat.ts";
 import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
 import type { StreamOptions } from "../common/stream.ts";
@@ -33,7 +32,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
   constructor(session: GatewayInbound) {
     const { options, host, egress, startedAt } = session;
     super(session, STEPS, "AwaitsConnect", startedAt + options.authTimeoutMillis);
-    egress.text(infoLine(options.identity, offersStreams(options.streams), host.ownUrls));
+    egress.bytes(host.info.greeting);
   }
 
   checkLogin(now: Millis): void {

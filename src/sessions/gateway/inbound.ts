@@ -4,7 +4,7 @@
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
-import { accountRemoveLine, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
+import { accountRemoveLine, gossipLine } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
@@ -56,6 +56,7 @@ export class GatewayInbound extends ProtocolSession {
   login: GatewayLogin | null = null;
   isVerbose = false;
   readonly #handshake: InboundHandshake;
+  #isServed = false;
   #now: Millis;
 
   constructor(
@@ -111,6 +112,10 @@ export class GatewayInbound extends ProtocolSession {
 
   override flushed(now: Millis): void {
     super.flushed(now);
+    if (this.ready && !this.#isServed) {
+      this.#isServed = true;
+      this.host.inboundServed(this);
+    }
     if (this.closing === null && !this.#interestSender.isIdle) {
       this.#now = now;
       this.#interestSender.pump();
@@ -147,8 +152,7 @@ export class GatewayInbound extends ProtocolSession {
 
   /** Tells the remote the URLs of this cluster, which have changed. */
   announceUrls(): void {
-    if (this.ready && this.closing === null)
-      this.egress.text(infoLine(this.options.identity, false, this.host.ownUrls));
+    if (this.ready && this.closing === null) this.egress.bytes(this.host.info.plain);
   }
 
   /** Makes the account interest-only: it is new, has leaf nodes, or exceeded the threshold of no-interest

@@ -7,7 +7,7 @@ import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
 import { makeStreamId } from "../../lib/random.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
-import { connectLine, infoLine } from "../../protocol/gateway-writer.ts";
+import { connectLine } from "../../protocol/gateway-writer.ts";
 import { BEAT_FIELD } from "../../region/beat.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type StreamOptions } from "../common/stream.ts";
@@ -114,7 +114,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
 
   introduce(now: Millis): void {
     const { session } = this;
-    session.egress.text(infoLine(session.options.identity, false, session.host.ownUrls));
+    session.egress.bytes(session.host.info.plain);
     session.ready = true;
     for (const account of session.host.accountsToAskFor()) session.askForInterest(account);
     session.startPings(now);

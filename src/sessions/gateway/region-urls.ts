@@ -27,6 +27,7 @@ export class RegionUrls {
     const before = this.#learned[source];
     const known = new Set(before.map(urlKey));
     const fresh = texts.slice(0, REMOTE_URL_MAX).filter((text) => !known.has(text));
+    if (fresh.length === 0) return;
     const parsed = fresh.map(parseGatewayUrl).filter((url) => url !== null);
     this.#learned[source] = distinct([...before, ...parsed]).slice(0, REMOTE_URL_MAX);
   }
