@@ -97,7 +97,7 @@ test("the slices of a short answer are short, and a long answer takes less than 
       yield;
     }
   });
-  expect(Math.max(...slices.slice(0, 80))).toBe(0.25);
+  expect(Math.max(...slices.slice(0, 50))).toBe(0.125);
   expect(Math.max(...slices)).toBe(2);
   expect(world.millis).toBeLessThan(3 * 1_000);
 });
