@@ -6,7 +6,6 @@ import { copyFileSync, readFileSync } from "node:fs";
 import { connect } from "node:tls";
 import { CHECK_MILLIS } from "../../src/appliance/watched-files.ts";
 import { accountsHeld, type FarRegion, listsOf, loginTo, wantedSubject } from "../lib/far-region.ts";
-import { quiet } from "../lib/proc.ts";
 import type { Tls } from "../lib/raw-end.ts";
 import type { TestedSystem } from "../lib/turns.ts";
 import { dialWire, type WireEnd } from "../lib/wire-end.ts";
@@ -15,7 +14,9 @@ import { dialWire, type WireEnd } from "../lib/wire-end.ts";
 export const ACCOUNTS = 100;
 /** How often a disturbance happens in a round. */
 export const TIMES = 3;
-export const WARM_TIMES = 40;
+/** After this many, the engine has little left to compile for them. */
+export const WARM_LOGINS = 40;
+export const WARM_SCRAPES = 200;
 /** Isthmus reads changed files at the second check after the change. */
 const RENEWAL_MILLIS = 2 * CHECK_MILLIS + 100;
 const ACCOUNT_SUBJECTS = 10;
@@ -42,6 +43,8 @@ export interface Renewal {
 export interface Disturbance {
   /** Instead of TIMES. */
   readonly times?: number;
+  /** How often it happens before it is measured, also beside live traffic. */
+  readonly warmTimes?: number;
   /** `time` counts from 0. */
   happen(time: number): Promise<void>;
   /** After the round: fails unless the system did the work. */
@@ -50,26 +53,26 @@ export interface Disturbance {
 
 /** By the name of the case. What a function does before it returns is not measured. */
 export const DISTURBANCES = {
-  quiet: async () => ({ happen: async () => {} }),
+  "quiet, just after the start": nothing,
   "100 accounts connect, the first times": connecting,
-  "100 accounts connect": afterWarmUp(connecting),
+  "100 accounts connect": afterWarmUp(connecting, WARM_LOGINS),
   "a list of 100,000 subjects comes in": listing,
   "metrics are scraped, the first times": scraping,
-  "metrics are scraped": afterWarmUp(scraping),
+  "metrics are scraped": afterWarmUp(scraping, WARM_SCRAPES),
+  quiet: nothing,
   "a certificate is renewed": renewing,
   "the configuration is reloaded": reloading,
 } satisfies Record<string, (scene: Scene) => Promise<Disturbance>>;
 
 export type CaseName = keyof typeof DISTURBANCES;
 
+async function nothing(): Promise<Disturbance> {
+  return { happen: async () => {} };
+}
+
 /** Work that a server repeats for weeks is also measured when its code is compiled. */
-function afterWarmUp(prepare: (scene: Scene) => Promise<Disturbance>): typeof prepare {
-  return async (scene) => {
-    const disturbance = await prepare(scene);
-    for (let time = 0; time < WARM_TIMES; time++) await disturbance.happen(time);
-    await quiet(scene.system.pid);
-    return disturbance;
-  };
+function afterWarmUp(prepare: (scene: Scene) => Promise<Disturbance>, times: number): typeof prepare {
+  return async (scene) => ({ ...(await prepare(scene)), warmTimes: times });
 }
 
 /** One subscribed client for each account from `first`. Dials one in each turn, without waiting for it. */

@@ -38,6 +38,9 @@ const WARM_PER_SECOND = 50_000;
 const WARM_MILLIS = 1_200;
 /** The load allocates for a round when it begins. */
 const LEAD_MILLIS = 50;
+/** The warm-up has no pauses, so the server cleans up after it for longer than after one disturbance. */
+const SETTLE_MILLIS = 1_000;
+const ROUND_SECONDS_MAX = 60;
 
 const region = new FarRegion(false);
 // Otherwise they would delay the arrival of messages, whichever server is measured.
@@ -67,7 +70,7 @@ answer(async (question: Question): Promise<number | Sample> => {
 });
 
 function started(sender: WireEnd, verb: string, perSecond: number): Live {
-  const live = new Live(sender, verb, perSecond, 1, 10);
+  const live = new Live(sender, verb, perSecond, 1, ROUND_SECONDS_MAX);
   region.accepted!.sink.onMessage = live.arrived;
   live.start();
   return live;
@@ -80,11 +83,12 @@ async function warm(sender: WireEnd, verb: string): Promise<void> {
 }
 
 async function round(sender: WireEnd, verb: string, disturbance: Disturbance): Promise<Interval> {
-  const { happen, verify, times = TIMES } = disturbance;
+  const { happen, verify, times = TIMES, warmTimes = 0 } = disturbance;
   const { sink } = region.accepted!;
   const before = sink.messages;
   const live = started(sender, verb, PER_SECOND);
-  await Bun.sleep(LEAD_MILLIS);
+  for (let time = 0; time < warmTimes; time++) await happen(time);
+  await Bun.sleep(warmTimes > 0 ? SETTLE_MILLIS : LEAD_MILLIS);
   const from = Bun.nanoseconds();
   for (let time = 0; time < times; time++) await Promise.all([happen(time), Bun.sleep(PERIOD_MILLIS)]);
   const to = Bun.nanoseconds();

@@ -4,11 +4,12 @@
 
 import { Authority } from "../../test/support/certificates.ts";
 import { freePort } from "../../test/support/ports.ts";
+import { compiled } from "../lib/compiled.ts";
 import { accountName } from "../lib/far-region.ts";
 import { LOAD_GATEWAY } from "../lib/handshakes.ts";
 import type { Interval } from "../lib/live.ts";
 import { machineText } from "../lib/machine.ts";
-import { scratchDir } from "../lib/process.ts";
+import { type Child, scratchDir, start } from "../lib/process.ts";
 import { besideLeast, figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { Tls } from "../lib/raw-end.ts";
 import { cRelay, relayCandidate } from "../lib/relay.ts";
@@ -26,7 +27,7 @@ import {
   withSystem,
 } from "../lib/turns.ts";
 import { Worker } from "../lib/worker.ts";
-import { ACCOUNTS, type CaseName, DISTURBANCES, TIMES, WARM_TIMES } from "./disturbances.ts";
+import { ACCOUNTS, type CaseName, DISTURBANCES, TIMES, WARM_LOGINS, WARM_SCRAPES } from "./disturbances.ts";
 import type { Question, Sample } from "./load-process.ts";
 
 export interface TailsReport extends Report {
@@ -34,7 +35,7 @@ export interface TailsReport extends Report {
   readonly turns: Turns<Sample>;
 }
 
-const ROUNDS = 5;
+const ROUNDS = 7;
 const LOAD_SCRIPT = new URL("load-process.ts", import.meta.url).pathname;
 const TITLES = { bare: "C relay", nats: "nats-server", isthmus: "Isthmus" } as const;
 const SERVERS = ["nats", "isthmus"] as const;
@@ -46,10 +47,12 @@ export async function run({ quick, self, only }: SuiteOptions): Promise<TailsRep
   const cases = (Object.keys(DISTURBANCES) as CaseName[]).filter((name) => isWanted(name, only));
   checkOnly(Object.keys(DISTURBANCES), only);
   const authority = new Authority(scratchDir(), "tails");
+  const awake = keepAwake(systems.pinned?.system ?? null);
   const turns = await inTurn(["bare", ...SERVERS], quick ? 1 : ROUNDS, (name) => {
     process.stderr.write(`${TITLES[name]} … `);
     return sampled(systems, name, cases, authority);
   });
+  await awake?.stop();
   process.stderr.write("\n");
   const ratios = cases.flatMap((name) => [ratioAt(turns, name, "p99"), ratioAt(turns, name, "p999")]);
   return { suite: "tails", ...headingOf(systems), cases, turns, ratios, failures: failuresOf(turns) };
@@ -67,12 +70,20 @@ export function text({ machine, cases, turns, failures }: TailsReport): string {
     "method   10,000 messages/s from a client to a gateway, µs from the write of each to its arrival; median and",
     `         range of ${turns.isthmus.length} alternating rounds, each with a new process`,
     `         a case has ${TIMES} disturbances in 1.2 s, or one renewal of a certificate in 4.1 s`,
-    `         logins and scrapes are measured in a new process, and again after ${WARM_TIMES} more`,
+    `         the cases follow each other; logins are measured again after ${WARM_LOGINS} more, scrapes after ${WARM_SCRAPES}`,
+    "         an idle program keeps the core of the server from sleeping",
     "",
     table(["", ...Object.values(FIGURES)], rows, ["left", "right", "right", "right", "right"]),
     "",
     ...(failures ?? []).map((failure) => `FAILED ${failure}`),
   ].join("\n");
+}
+
+/** null without a C compiler, or if the server has no core of its own. */
+function keepAwake(core: string | null): Child | null {
+  if (core === null) return null;
+  const path = compiled(new URL("awake.c", import.meta.url).pathname);
+  return path === null ? null : start("awake", [path], { cores: core });
 }
 
 async function sampled(
