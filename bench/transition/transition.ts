@@ -115,7 +115,7 @@ function systemsOf(spec: Case): readonly SystemName[] {
 
 /** Each process has only one first remote, and a short list takes so little time that one says nothing. */
 function processesOf({ kind, spec }: Case): number {
-  return kind === "send" && spec.accounts === 1 && spec.subjects <= 1_000 ? 5 : 1;
+  return kind === "send" && spec.accounts === 1 && spec.subjects <= 1_000 ? 11 : 1;
 }
 
 function accountsOf(spec: Case): number {
