@@ -10,7 +10,7 @@ const SHARE = 0.2;
 const BURST_MILLIS = 250;
 
 /** A message waits for one slice at most. Slices grow with the age of an answer, so that a long one does not
- *  take five times its work: each pause lasts at least a millisecond. */
+ *  take ten times its work: each pause lasts at least a millisecond. */
 const SLICE_MILLIS_MIN: Millis = 0.1;
 const SLICE_MILLIS_MAX: Millis = 2;
 const SLICE_OF_AGE = 1 / 500;

@@ -40,7 +40,7 @@ export class Gateways implements GatewayHost {
   readonly completeWriter: CommandWriter;
   /** Up to date after `countUsage`. */
   readonly usage: WireUsage;
-  /** With what it was made from. Both are replaced, not changed. */
+  /** The last INFO lines, and the options and routes that they show. These two are replaced, never changed. */
   #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
 
   constructor(
@@ -190,13 +190,6 @@ export class Gateways implements GatewayHost {
     this.remotes.prompted(info.gateway, now);
     this.regions.changed();
     this.core.leafs?.gatewayJoined(session.gateway);
-  }
-
-  inboundServed(session: GatewayInbound): void {
-    this.core.world.log.info(
-      `${session.name} - Inbound gateway connection from "${session.gateway}" (${session.serverId}) registered`,
-      { ...session.fields, peer: session.gateway },
-    );
   }
 
   inboundResumed({ gateway }: GatewayInbound, now: Millis): void {

@@ -3,7 +3,8 @@
 
 import { expect, test } from "bun:test";
 import type { LogFields } from "../../src/lib/log.ts";
-import { TestServer } from "../support/test-server.ts";
+import { bytes } from "../support/bytes.ts";
+import { infoOf, TestServer } from "../support/test-server.ts";
 
 /** A server whose log lines are kept with their fields. */
 function logged(): { server: TestServer; lines: { message: string; fields: LogFields | undefined }[] } {
@@ -61,6 +62,16 @@ test("a leaf node is logged with its name and account", () => {
       },
     ]),
   );
+});
+
+test("a gateway that logs in is logged once, also if its connection breaks before anything is sent", () => {
+  const { server, lines } = logged();
+  const { session } = server.rawInbound();
+  session.receive(bytes(`CONNECT {"gateway":"B"}\r\n${infoOf("B")}\r\n`), server.now);
+  session.lost("Write Error", server.now);
+  server.inbound("C").disconnect();
+  const said = lines.flatMap(({ message }) => /from "."|closed/.exec(message)?.[0] ?? []);
+  expect(said).toEqual(['from "B"', "closed", 'from "C"', "closed"]);
 });
 
 test("a gateway is logged with its name in both directions, or with its address before CONNECT", () => {

@@ -64,7 +64,8 @@ export const LINE_END: u32 = 28;
 /** The size of the message, and of its headers if it has some. */
 export const LINE_SIZE: u32 = 32;
 export const LINE_HEADER_BYTES: u32 = 36;
-/** The flags of a plan that concern this message. */
+/** Has the bits of a plan's flags: each REFUSES_ bit says that the message is of that kind, and HAS_GROUPS
+ *  that its line cannot be sent on whole. */
 export const LINE_FLAGS: u32 = 40;
 /** Only for the look-ahead. */
 export const LINE_ENTRY: u32 = 44;

@@ -91,7 +91,7 @@ export function fastPathPlan(
   const { plain, queues, leafs, routes, gateways, imports, suppressed, refused } = set;
   // Before any target is built: each message to a set without a plan comes here again.
   if (imports !== null || plain.length > TARGETS_MAX) return null;
-  // Most subjects that share no plan have only plain subscriptions of clients.
+  // Most subjects with a plan of their own have only plain subscriptions of clients.
   const hasOthers = queues.length + leafs.length + routes.length + gateways.length > 0;
   const others = hasOthers ? serversAndGroups(set, frame, from) : NO_OTHERS;
   if (others === null) return null;

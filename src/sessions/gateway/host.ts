@@ -38,9 +38,6 @@ export interface GatewayHost {
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null;
   /** The connection has identified itself; interest is sent next. */
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
-  /** The first interest has been written to the transport. The log line waits for this: it takes a quarter
-   *  of the time of a handshake. */
-  inboundServed(session: GatewayInbound): void;
   /** Its stream goes on over a new connection. */
   inboundResumed(session: GatewayInbound, now: Millis): void;
   /** Other gateways and their URLs, for gossip. */

@@ -56,7 +56,7 @@ export class GatewayInbound extends ProtocolSession {
   login: GatewayLogin | null = null;
   isVerbose = false;
   readonly #handshake: InboundHandshake;
-  #isServed = false;
+  #isLogged = false;
   #now: Millis;
 
   constructor(
@@ -112,14 +112,20 @@ export class GatewayInbound extends ProtocolSession {
 
   override flushed(now: Millis): void {
     super.flushed(now);
-    if (this.ready && !this.#isServed) {
-      this.#isServed = true;
-      this.host.inboundServed(this);
-    }
+    this.#logOnce();
     if (this.closing === null && !this.#interestSender.isIdle) {
       this.#now = now;
       this.#interestSender.pump();
     }
+  }
+
+  /** Not before the first flush, unless the connection closes: the interest should not wait for the log. */
+  #logOnce(): void {
+    if (!this.ready || this.#isLogged) return;
+    this.#isLogged = true;
+    const { name, gateway, serverId, fields } = this;
+    const line = `${name} - Inbound gateway connection from "${gateway}" (${serverId}) registered`;
+    this.log.info(line, { ...fields, peer: gateway });
   }
 
   /** The first subscription to (account, subject[, queue]) was added, or the last one removed. */
@@ -316,6 +322,7 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   protected onClosing(): void {
+    this.#logOnce();
     this.#interestSender.close();
   }
 
