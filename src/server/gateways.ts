@@ -40,7 +40,7 @@ export class Gateways implements GatewayHost {
   readonly completeWriter: CommandWriter;
   /** Up to date after `countUsage`. */
   readonly usage: WireUsage;
-  /** The last INFO lines, and the options and routes that they show. These two are replaced, never changed. */
+  /** The last INFO lines, with the options and routes that they show. Those are replaced, never changed. */
   #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
 
   constructor(

@@ -26,7 +26,9 @@ const SMALL_BYTES: u32 = 1 << 16;
 export function lookAhead(last: u32): void {
   if (load<u32>(HEAP_USED) <= SMALL_BYTES) return;
   let any: u32 = 0;
-  for (let line = LINES; line < last; line += LINE_BYTES) any |= load<u32>(slotsOf(load<u64>(line, LINE_HASH)));
+  for (let line = LINES; line < last; line += LINE_BYTES) {
+    any |= load<u32>(slotsOf(load<u64>(line, LINE_HASH)));
+  }
   for (let line = LINES; line < last; line += LINE_BYTES) {
     const slot = slotOf(load<u64>(line, LINE_HASH));
     store<u32>(line, slot == 0 ? 0 : load<u32>(slot, SLOT_ENTRY), LINE_ENTRY);
