@@ -13,7 +13,7 @@ import { SUITES, suitesNamed } from "./suites.ts";
 const HELP = `bun run bench [SUITE ...] [options]
 
 Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it runs all
-suites that are not marked "only if named", in about 18 minutes (--quick: three). Prints tables, and writes
+suites that are not marked "only if named", in about 25 minutes (--quick: three). Prints tables, and writes
 bench/out/report.html with plots; with SUITE, bench/out/SUITE.html.
 
 suites

@@ -67,7 +67,7 @@ export function docsText(report: WholeReport, suites: readonly string[] = []): s
 const METHOD = [
   "## Method",
   "",
-  "`bun run bench` runs these benchmarks in about 18 minutes, and",
+  "`bun run bench` runs these benchmarks in about 25 minutes, and",
   '`bun run bench subjects --only "client->gateway 128 B, 100,000 subjects"` runs the cases of one suite that',
   "have this in their name. `bun run bench:compare` compares a run with `bench/baseline.json` and fails if a",
   "ratio fell by more than 15 %.",
