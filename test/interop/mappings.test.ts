@@ -110,13 +110,15 @@ describeWith("Isthmus and nats-server 2.15, with the same mappings", ["isthmus",
     const { client } = world.member(name).ports;
     const all = (await connectRaw(client, { user: "all", pass: "all" })).link;
     await said(all, "SUB bar 1\r\nSUB foo 1\r\nSUB gone 1\r\n");
+    // The messages may arrive before the publisher has its answer.
+    const from = all.text.length;
     const login = { user: who, pass: who };
     const link =
       as === "client" ? (await connectRaw(client, login)).link : await dialAsSpoke(LEAF_PORTS[name], login);
     const verb = as === "client" ? "PUB" : "LMSG";
     const lines = `${verb} ${subject} _INBOX.x 1\r\nx\r\n`.repeat(4);
     const answered = await said(link, `${as === "client" ? "SUB _INBOX.x 1\r\n" : ""}${lines}`);
-    const got = await said(all, "");
+    const got = await said(all, "", from);
     link.close();
     all.close();
     return { answered: answered.replaceAll(/^LS[+-].*\r\n/gm, ""), got };
@@ -143,8 +145,7 @@ describeWith("Isthmus and nats-server 2.15, with the same mappings", ["isthmus",
 });
 
 /** Everything received up to the answer to this text. */
-async function said(link: RawLink, text: string): Promise<string> {
-  const from = link.text.length;
+async function said(link: RawLink, text: string, from = link.text.length): Promise<string> {
   link.send(`${text}PING\r\n`);
   await until("it is answered", () => link.closed || link.text.indexOf("PONG\r\n", from) >= 0);
   return link.text.slice(from).replaceAll("PING\r\n", "").replace("PONG\r\n", "");
