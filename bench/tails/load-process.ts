@@ -40,7 +40,6 @@ const WARM_MILLIS = 1_200;
 const LEAD_MILLIS = 50;
 /** The warm-up has no pauses, so the server cleans up after it for longer than after one disturbance. */
 const SETTLE_MILLIS = 1_000;
-const ROUND_SECONDS_MAX = 60;
 
 const region = new FarRegion(false);
 // Otherwise they would delay the arrival of messages, whichever server is measured.
@@ -70,7 +69,7 @@ answer(async (question: Question): Promise<number | Sample> => {
 });
 
 function started(sender: WireEnd, verb: string, perSecond: number): Live {
-  const live = new Live(sender, verb, perSecond, 1, ROUND_SECONDS_MAX);
+  const live = new Live(sender, verb, perSecond, 1);
   region.accepted!.sink.onMessage = live.arrived;
   live.start();
   return live;
