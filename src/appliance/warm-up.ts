@@ -8,7 +8,7 @@ import { WarmUpRegion } from "./warm-up-region.ts";
 
 /** Maximum duration of the rounds, which delay the start. */
 const WARM_UP_MILLIS: Millis = 300;
-/** After this many, the engine has compiled what a connection needs. */
+/** After this many, further rounds gain little for the time that they take. */
 const ROUNDS_MAX = 80;
 
 /** Small numbers allow many rounds; handshakes are the slowest part at first. */

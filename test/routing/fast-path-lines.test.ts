@@ -111,7 +111,7 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     }
   });
 
-  test("lines of all forms may be in one batch, and the fast path takes them all", () => {
+  test("lines of all forms may be in one batch, and the fast path takes most of them", () => {
     const scene = new Scene(protocol).fillCache();
     // A route names the origin in the prefix of a line, which is the same for a whole run.
     const usual = vectors.filter((one) => isMessage(one) && isUsual(one) && !one.text.startsWith("LMSG E"));

@@ -119,7 +119,7 @@ export function run(
 }
 
 /** Delivers the messages of the records from LINES to `last`, and returns the first one that it does not
- *  deliver. `refusals`: the flags of plans that apply in this run. */
+ *  deliver. `refusals`: the flags of plans that apply in this run. Exported like the functions above. */
 export function deliverLines(last: u32, scope: u32, except: u32, refusals: u32, flushFrom: u32): u32 {
   let line = LINES;
   for (; line < last; line += LINE_BYTES) {
