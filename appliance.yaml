@@ -487,6 +487,8 @@ gateway:
       #deny_imports: "local.>"
       # Subjects that are not sent to the hub. Also: deny_export.
       #deny_exports: ["local.>", "*.secret"]
+      # Reads the cluster's imports over this connection, which logs in to its system account and forwards nothing.
+      #inspect: false
       # Takes the hub role on this link, although this server opens the connection.
       #hub: false
       # Does not report the interest of other leaf nodes on this link. Also: isolate.

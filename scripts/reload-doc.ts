@@ -46,7 +46,7 @@ const OURS = [
   /^(gateway|leafnodes)\.max_pending$/,
   /^gateway\.interest_only_threshold$/,
   /^gateway\.gateways\.\*\.(allow|deny|export|import|accounts|authorization)\b/,
-  /^leafnodes\.remotes\.\*\.(user|password|token)$/,
+  /^leafnodes\.remotes\.\*\.(user|password|token|inspect)$/,
 ];
 
 export type There = "taken" | "refused" | "unknown";

@@ -27,6 +27,7 @@ export interface Finding {
 export type Danger =
   | "anybody"
   | "clear-text"
+  | "imports-unread"
   | "large-payload"
   | "oneself"
   | "own-cluster-unlisted"

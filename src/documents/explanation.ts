@@ -7,6 +7,7 @@ import type {
   ExplainedRegion,
   ExplainedSubject,
   Explainz,
+  KeepingImport,
 } from "./shapes/explainz.ts";
 
 export interface ExplanationLine {
@@ -25,10 +26,20 @@ export function explanationOf(found: Explainz): ExplanationLine {
     below: [
       ...remark(active && `this server is a standby: ask ${active}, which carries the messages`),
       ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
+      ...(found.kept_by ?? []).map(importLine),
       ...receiverLines(found),
       { text: `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire` },
     ],
   };
+}
+
+function importLine({ type, account, subject }: KeepingImport): ExplanationLine {
+  const effect =
+    type === "stream"
+      ? "this account's messages on it do not leave the region"
+      : "this account's messages on it do not enter the region";
+  const fact = `the cluster imports the ${type} "${subject}" from account ${account}`;
+  return { text: `${fact}: ${effect}; they cross only in that account` };
 }
 
 function senderText({ from, leaf }: Explainz): string {

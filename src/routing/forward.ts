@@ -199,7 +199,7 @@ export class Forwarder {
     const { handOverGroups } = this.host;
     return (
       handOverGroups.size > 0 &&
-      handOverGroups.get(frame.account)?.isExclusive === true &&
+      handOverGroups.get(frame.account)?.phase.isExclusive === true &&
       !this.#namesHandOverGroup(frame)
     );
   }

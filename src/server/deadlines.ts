@@ -38,6 +38,7 @@ export function tickAll(core: Core, now: Millis, dialAll: () => void): void {
     }
   }
   attempt(() => core.sidecar.strangers.tick(now));
+  attempt(() => core.sidecar.inspector.tick(now));
   attempt(() => core.region?.tick(now));
   attempt(() => core.operator?.tick(now));
   attempt(() => core.system.tick(now));
@@ -55,6 +56,7 @@ export function deadlineOf(core: Core): Millis {
     earliest,
     core.routes.deadline,
     core.sidecar.strangers.deadline,
+    core.sidecar.inspector.deadline,
     core.region?.deadline ?? NEVER,
   );
   earliest = Math.min(earliest, core.operator?.deadline ?? NEVER, core.lame?.deadline ?? NEVER);

@@ -3,7 +3,8 @@
 //
 // For a moment both carry, as members of one queue group. So the server at which a message is published
 // chooses one of them, and names the group in the message line. Each of them carries only what names the
-// group. What one sends into the cluster does not name it, and so does not come back through the other.
+// group. What one sends into the cluster does not name it, and so does not come back through the other. Each
+// account has a group of its own: a nats-server joins the groups of an exporter and its importers by name.
 //
 // nats-server sends a message to a leaf node once, for the first matching subscription, and drops it if that
 // one has ended since the match (2.15, client.go: addSubToRouteTargets, and isClosed in deliverMsg). Plain
@@ -16,7 +17,13 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Beat } from "../region/beat.ts";
 import type { Situation } from "../region/election.ts";
 import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
-import { type GroupChange, type HandOverGroup, Lines } from "../sessions/common/hand-over-group.ts";
+import {
+  type GroupChange,
+  type HandOverGroup,
+  type HandOverPhase,
+  handOverGroupName,
+  Lines,
+} from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -82,7 +89,7 @@ const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOve
 
 export interface HandOverPlan {
   readonly side: "leaving" | "joining";
-  /** The name of the queue group. */
+  /** What the names of the queue groups begin with. */
   readonly group: string;
   readonly hubs: readonly HubSession[];
   /** For the marks of the heir. */
@@ -94,7 +101,9 @@ export interface HandOverPlan {
 export class HandOver {
   step: HandOverStep;
   readonly group: string;
-  readonly #shared: HandOverGroup;
+  /** By account. */
+  readonly #groups = new Map<number, HandOverGroup>();
+  readonly #phase: HandOverPhase;
   #hubs: readonly HubSession[];
   readonly #isUrgent: boolean;
   /** What the cluster has of our interest. */
@@ -121,23 +130,31 @@ export class HandOver {
   ) {
     const joins = side === "joining";
     this.group = group;
-    this.#shared = {
-      group: bytesOf(group),
-      id: core.queues.intern(group),
-      isExclusive: joins,
-      isSilent: joins,
-    };
+    this.#phase = { prefix: bytesOf(group), isExclusive: joins, isSilent: joins };
     this.#hubs = hubs;
     this.#isUrgent = isUrgent;
     this.#lines = joins ? 0 : Lines.Normal;
     for (const { account, marks, interestSender } of hubs) {
-      interestSender.share(this.#shared.id, joins ? WEIGHT : 1, this.#lines);
-      core.handOverGroups.set(account, this.#shared);
+      const shared = this.#groupOf(account);
+      interestSender.share(shared.id, joins ? WEIGHT : 1, this.#lines);
+      core.handOverGroups.set(account, shared);
       core.stale(account);
       if (joins) marks?.show(term);
     }
     this.step = joins ? "learns" : "shares";
     this.#enter(now);
+  }
+
+  #groupOf(account: number): HandOverGroup {
+    const { accounts, queues } = this.core;
+    const name = handOverGroupName(this.group, accounts.text(account));
+    const shared = this.#groups.get(account) ?? {
+      group: bytesOf(name),
+      id: queues.intern(name),
+      phase: this.#phase,
+    };
+    this.#groups.set(account, shared);
+    return shared;
   }
 
   /** `other`: the recent beat of the other server. */
@@ -192,9 +209,9 @@ export class HandOver {
     this.#hubs = [];
   }
 
-  /** Frees the name of the group. Lists of interest need it for a while after the end. */
+  /** Frees the names of the groups. Lists of interest need them for a while after the end. */
   release(): void {
-    this.core.queues.release(this.#shared.id);
+    for (const { id } of this.#groups.values()) this.core.queues.release(id);
   }
 
   #on(event: HandOverEvent, now: Millis): void {
@@ -214,7 +231,7 @@ export class HandOver {
         this.#tellRegions("add");
         return this.#tellHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
-        this.#shared.isExclusive = true;
+        this.#phase.isExclusive = true;
         // The heir would take the regions' groups for those of the cluster, and send their jobs to no region.
         return this.#tellHubs(Lines.Cover | Lines.Group);
       case "leaves":
@@ -253,7 +270,7 @@ export class HandOver {
       case "ends":
         // Not before: the input may still have messages that the other server has carried. So may a cut link.
         if (this.#haveBothCarried) this.#dropCutRegions(now);
-        this.#shared.isExclusive = false;
+        this.#phase.isExclusive = false;
         this.#tellHubs(Lines.Normal);
         return this.#tellRegions("remove");
       case "ended":
@@ -262,8 +279,8 @@ export class HandOver {
   }
 
   #announce(): void {
-    if (this.#shared.isSilent) this.#tellRegions("announce");
-    this.#shared.isSilent = false;
+    if (this.#phase.isSilent) this.#tellRegions("announce");
+    this.#phase.isSilent = false;
   }
 
   /** Follows the last change: it is written, then read by all peers, and then spreads in their clusters. */
@@ -333,6 +350,6 @@ export class HandOver {
   #tellRegion(region: GatewayInbound, what: GroupChange): void {
     if (!region.ready) return;
     this.#members?.add(region);
-    for (const { account } of this.#hubs) region.tellAs(account, this.#shared.id, what);
+    for (const { account } of this.#hubs) region.tellAs(account, this.#groups.get(account)!.id, what);
   }
 }

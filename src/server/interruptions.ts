@@ -21,7 +21,7 @@ function reconnectsGateway({ gateways }: Core, { gateway: after }: CoreOptions):
 function reconnectsHub({ leafs }: Core, { leaf }: CoreOptions): boolean {
   const enabled = leaf?.remotes.filter(({ disabled }) => !disabled) ?? [];
   const byAccount = Map.groupBy(enabled, ({ account }) => account);
-  return (leafs?.remotes.all ?? []).some(({ session, options }) => {
+  return (leafs?.remotes.ofAccounts ?? []).some(({ session, options }) => {
     const wanted = byAccount.get(options.account);
     return session !== null && wanted !== undefined && !wanted.some((each) => isSameRemote(each, options));
   });

@@ -11,6 +11,7 @@ import type { CloseReason } from "../sessions/common/close.ts";
 import { isPlain, type StreamOptions } from "../sessions/common/stream.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../sessions/leaf/host.ts";
+import { InspectSession } from "../sessions/leaf/inspect-session.ts";
 import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import { RefusedSizes } from "../sessions/leaf/payload-bound.ts";
 import { type LeafDialRequest, LeafRemotes } from "../sessions/leaf/remotes.ts";
@@ -84,7 +85,8 @@ export class Leafs implements LeafHost {
     const instead = fence === null ? {} : { serverName: fence.seat.name, loginCluster: fence.seat.cluster };
     const identity = { ...this.options.identity, ...instead };
     const connection = core.connection(socket, limits.pendingMax, limits.link);
-    const session = new LeafSolicited(connection, { core, host: this, identity, limits }, request);
+    const Session = to.options.inspect === true ? InspectSession : LeafSolicited;
+    const session = new Session(connection, { core, host: this, identity, limits }, request);
     if (fence !== null) return this.#open(session);
     if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
     else session.close("Configuration Changed");

@@ -171,6 +171,7 @@ export class RegionHubs {
       if (hub.fencedTerm !== term) this.#fenceFirst(hub, rivals, now);
       else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
       if (!session.ready && (hub.fencedTerm !== term || this.sidecar.isFencing(session))) continue;
+      if (!session.ready && this.sidecar.inspector.isAwaited(session, now)) continue;
       const takesOver = !session.ready && (this.election.replaced !== null || marks.hasMet);
       this.#withhold(
         hub,

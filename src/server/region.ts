@@ -11,6 +11,7 @@ import { RegionRecord } from "../region/record.ts";
 import { carries, type RegionEvent } from "../region/roles.ts";
 import type { PlannedCause, RegionRole, RegionStatus } from "../region/status.ts";
 import { DOUBT_MILLIS } from "../region/times.ts";
+import { HAND_OVER_PREFIX } from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
@@ -175,7 +176,7 @@ export class Region {
 
   /** Random, so that no client of the cluster can join the group. */
   #newGroup(): string {
-    return `_ISTHMUS_${base62(this.core.random, GROUP_CHARACTERS)}`;
+    return HAND_OVER_PREFIX + base62(this.core.random, GROUP_CHARACTERS);
   }
 
   get #isSharing(): boolean {
@@ -183,7 +184,7 @@ export class Region {
   }
 
   get #reach(): Reach {
-    const remotes = this.core.leafs?.remotes.all ?? [];
+    const remotes = this.core.leafs?.remotes.ofAccounts ?? [];
     const configured = remotes.filter(({ options, state }) => !options.hub && state !== "disabled").length;
     const accountsUp = this.hubs.answering.length;
     return {

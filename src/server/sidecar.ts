@@ -11,6 +11,7 @@ import { DOUBT_MILLIS } from "../region/times.ts";
 import type { SidecarHost } from "../sessions/leaf/host.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
+import { Inspector } from "./inspector.ts";
 import { Strangers } from "./strangers.ts";
 
 const KEY_CHARACTERS = 32;
@@ -28,12 +29,14 @@ export class Sidecar implements SidecarHost {
   /** The connections that have logged in. */
   readonly sessions = new Set<HubSession>();
   readonly strangers: Strangers;
+  readonly inspector: Inspector;
   readonly #fences = new WeakMap<HubSession, { readonly at: Millis; running: number }>();
   #key = "";
 
   constructor(private readonly core: Core) {
     this.random = core.random;
     this.strangers = new Strangers(core, this);
+    this.inspector = new Inspector(core);
   }
 
   get key(): string {
@@ -54,12 +57,17 @@ export class Sidecar implements SidecarHost {
   loggedIn(session: HubSession, now: Millis): void {
     const marks = session.marks!;
     this.sessions.add(session);
+    this.inspector.add(session, now);
     marks.regions = this.core.gateways!.regions.hashesOf(session.account);
     // Without a region, there is nothing that two servers could carry twice.
     if (marks.regions.length === 0) return session.carry(now);
     this.strangers.begin(session);
     marks.ask(now);
     session.probe();
+  }
+
+  inspectorConnected(now: Millis): void {
+    this.inspector.connected(now);
   }
 
   probed(session: HubSession, now: Millis): void {
@@ -82,21 +90,28 @@ export class Sidecar implements SidecarHost {
   closing(session: HubSession): void {
     this.sessions.delete(session);
     this.strangers.forget(session);
+    this.inspector.remove(session);
     this.core.region?.hubs.remove(session);
   }
 
   // ---- called by the server ----
 
-  /** No server of another region carries the connection's account. */
-  cleared(session: HubSession, now: Millis): void {
+  /** No server of another region carries the connection's account. Returns false if it must be called
+   *  again. */
+  cleared(session: HubSession, now: Millis): boolean {
     const { region } = this.core;
-    if (region !== null) return region.hubs.add(session, now);
-    session.marks!.show(0);
-    session.carry(now);
+    if (region !== null) region.hubs.add(session, now);
+    else if (this.inspector.isAwaited(session, now)) return false;
+    else {
+      session.marks!.show(0);
+      session.carry(now);
+    }
+    return true;
   }
 
   /** Call it when a region connects or disconnects, or a reload changes the list of regions. */
   regionsChanged(): void {
+    this.inspector.review();
     for (const { marks, account, ready } of this.sessions) {
       const regions = this.core.gateways!.regions.hashesOf(account);
       if (marks === null || regions.join() === marks.regions.join()) continue;

@@ -56,6 +56,15 @@ export class Strangers {
     return this.#waiting.get(session)?.stranger ?? "";
   }
 
+  /** Connections that carry beside a server which no fence has removed, with its gateway name. That server
+   *  is at another cluster, which leaf nodes join to ours. */
+  *unfenced(now: Millis): Iterable<readonly [HubSession, string]> {
+    for (const [session, since] of this.#contested) {
+      const rival = now - since >= PATIENCE_MILLIS ? this.#claimsAt(session).find(isRival) : undefined;
+      if (rival !== undefined) yield [session, rival.gateway];
+    }
+  }
+
   begin(session: HubSession): void {
     const strangerAt = Number.NEGATIVE_INFINITY;
     this.#waiting.set(session, { oldMarks: new Map(), stranger: "", strangerAt, problem: null });
@@ -112,9 +121,8 @@ export class Strangers {
     const isOpen = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
     if (now < Math.max(session.listedAt + (isOpen ? ANSWER_MILLIS : 0), waiting.strangerAt + WITHDRAW_MILLIS))
       return;
-    this.#waiting.delete(session);
     this.#upgraded.add(session.account);
-    this.sidecar.cleared(session, now);
+    if (this.sidecar.cleared(session, now)) this.#waiting.delete(session);
   }
 
   /** Returns the name of a server of 0.3 that may share a region with this one. Its marks name servers by id,

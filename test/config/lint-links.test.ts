@@ -150,3 +150,16 @@ table("single-url", [
     "gateway: {name: a, gateways: [{name: us/1, url: nats://10.0.0.1}, {name: us/2, url: nats://10.0.0.9}]}",
   ],
 ]);
+
+const sidecar = (...remotes: string[]): string =>
+  `leafnodes: {remotes: [${remotes.map((each) => `{${LEAF_URLS}, ${each}}`).join(", ")}]}\n` +
+  "accounts: [A, B]\ngateway: {name: a}";
+
+table("imports-unread", [
+  [
+    sidecar("account: A", "account: B"),
+    "1:22 leafnodes.remotes: warning: if these accounts import from each other, events arrive twice",
+    sidecar("account: A", "account: B", "inspect: true"),
+  ],
+  [sidecar("account: A", "account: B", "inspect: true, disabled: true"), "1:22", sidecar("account: A")],
+]);

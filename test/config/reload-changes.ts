@@ -199,6 +199,7 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
   ],
   ["leafnodes.compression", within("leafnodes", { compression: { mode: "s2_auto" } })],
   ["leafnodes.remotes.*.url", remote({})],
+  ["leafnodes.remotes.*.inspect", within("leafnodes", { remotes: [{ urls: ["nats://127.0.0.1:9"] }] })],
   ["leafnodes.remotes.*.user", remote({ user: "leaf", password: "l" })],
   ["leafnodes.remotes.*.password", remote({ user: "leaf", password: "l" })],
   ["leafnodes.remotes.*.compression", remote({ compression: { mode: "s2_auto" } })],

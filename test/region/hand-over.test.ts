@@ -1,12 +1,16 @@
 // The two sides of an orderly hand-over, line by line. Tests with nats-servers show that it loses nothing.
 
 import { expect, test } from "bun:test";
+import { handOverGroupName } from "../../src/sessions/common/hand-over-group.ts";
 import { interestIn, markOf, Scene } from "./scene.ts";
+
+/** The group of a hand-over whose beats name "G". */
+const G = handOverGroupName("G", "$G");
 
 /** A server that waits for its heir to join. */
 function leaving(scene = Scene.active()) {
   expect(scene.forget().region.yield("yield", scene.server.now)).toBeNull();
-  return { scene, group: scene.pass(500).beat!.group };
+  return { scene, group: handOverGroupName(scene.pass(500).beat!.group, "$G") };
 }
 
 /** Plays the heir until the server has left. */
@@ -62,20 +66,20 @@ test("the heir joins the group, and carries everything when the other server has
   scene.says = { ...leaver, step: "opens", group: "G" };
   expect(scene.pass(400).beat).toMatchObject({ role: "joining", step: "waits" });
   expect(interestIn(hub.received())).toEqual([
-    "LS+ jobs G 1",
-    "LS+ jobs G 100",
-    "LS+ there G 1",
-    "LS+ there G 100",
+    `LS+ jobs ${G} 1`,
+    `LS+ jobs ${G} 100`,
+    `LS+ there ${G} 1`,
+    `LS+ there ${G} 100`,
   ]);
   expect(interestIn(fromRegion.received())).toEqual([]);
-  hub.send("LS- there G", "LS- there");
+  hub.send(`LS- there ${G}`, "LS- there");
   scene.forget().says = { ...leaver, step: "offers" };
   expect(scene.pass(400).beat?.step).toBe("serves");
-  expect(interestIn(fromRegion.received())).toEqual(["RS+ $G here", "RS+ $G here G 1"]);
+  expect(interestIn(fromRegion.received())).toEqual(["RS+ $G here", `RS+ $G here ${G} 1`]);
   scene.says = { role: "standby", term: 1, cause: "stop" };
   hub.send(`LS- ${markOf()}`);
   expect(scene.pass(600).beat).toMatchObject({ role: "active", term: 2, cause: "stop" });
-  expect(interestIn(hub.received())).toEqual(expect.arrayContaining(["LS+ there", "LS- there G"]));
+  expect(interestIn(hub.received())).toEqual(expect.arrayContaining(["LS+ there", `LS- there ${G}`]));
   expect([scene.server.core.handOverGroups.size, scene.logins()]).toEqual([0, []]);
 
   const { group } = leaving(scene);
@@ -91,8 +95,8 @@ test("an heir whose partner fails before the regions were offered tells them all
   expect(scene.pass(4_000).role).toBe("active");
   expect(interestIn(scene.fromRegion.received())).toEqual([
     "RS+ $G here",
-    "RS+ $G here G 1",
-    "RS- $G here G",
+    `RS+ $G here ${G} 1`,
+    `RS- $G here ${G}`,
   ]);
 });
 
@@ -109,7 +113,7 @@ test("the heir does not carry what the other server has carried, although it rea
   scene.says = { role: "leaving", term: 1, cause: "yield", heir: "A/1", group: "G", step: "offers" };
   scene.pass(600).says = { role: "standby", term: 1, cause: "yield" };
   expect(scene.pass(50).forget().role).toBe("active");
-  scene.fromRegion.send("RMSG $G here 1", "a", "RMSG $G here | G 1", "b");
+  scene.fromRegion.send("RMSG $G here 1", "a", `RMSG $G here | ${G} 1`, "b");
   expect(scene.hub.received()).toEqual(["LMSG here 1", "b"]);
 });
 
@@ -119,7 +123,7 @@ test("without its heir, the server is active again in a later term, and the next
   const lines = ["LS+ jobs q 1", "LS- jobs", `LS- jobs ${group}`, `LS- there ${group}`];
   expect(interestIn(scene.hub.received())).toEqual(lines);
   expect(scene.logins()).toEqual(["two A/2(y)"]);
-  expect([group, ""]).not.toContain(leaving(scene).group);
+  expect([group, handOverGroupName("", "$G")]).not.toContain(leaving(scene).group);
 });
 
 test("the leaving server waits for an heir that is still joining, but not without end", () => {

@@ -103,6 +103,11 @@ const HUB = {
 };
 
 const INTEREST = {
+  inspect: key(
+    flag(),
+    "Reads the cluster's imports over this connection, which logs in to its system account and forwards nothing.",
+    { default: false },
+  ),
   deny_imports: key(subjects(), "Subjects that are not accepted from the hub.", { aliases: ["deny_import"] }),
   deny_exports: key(subjects(), "Subjects that are not sent to the hub.", { aliases: ["deny_export"] }),
   hub: key(flag(), "Takes the hub role on this link, although this server opens the connection.", {
@@ -189,6 +194,21 @@ export function checkRemotes(
     checkLogin(remote, path, accounts, places);
     checkTransport(remote, path, places);
     checkProxy(remote.proxy, path, places);
+  }
+  checkInspect(remotes, places);
+}
+
+function checkInspect(remotes: readonly LeafRemoteSettings[], places: Places): void {
+  const first = remotes.findIndex(({ inspect, disabled }) => inspect && !disabled);
+  for (const [at, remote] of remotes.entries()) {
+    if (!remote.inspect) continue;
+    const path: Path = ["leafnodes", "remotes", at];
+    if (at > first && first >= 0 && !remote.disabled)
+      places.onKey([...path, "inspect"], `only one remote can inspect, and remotes[${first}] does`);
+    for (const other of ["account", "hub", "deny_imports", "deny_exports"].filter((each) =>
+      places.isGiven([...path, each]),
+    ))
+      places.onKey([...path, other], "cannot be combined with inspect: this remote forwards nothing");
   }
 }
 
@@ -283,11 +303,12 @@ export function buildRemote(leaf: LeafSettings, remote: LeafRemoteSettings, inde
   return {
     index,
     urls,
-    account: remote.account ?? GLOBAL_ACCOUNT,
+    account: remote.inspect ? "" : (remote.account ?? GLOBAL_ACCOUNT),
     credentialsFile: remote.credentials ?? null,
     nkeySeed: remote.nkey ?? null,
     denyImports: listOf(remote.deny_imports),
     denyExports: listOf(remote.deny_exports),
+    inspect: remote.inspect,
     hub: remote.hub,
     isolate: remote.isolate_leafnode_interest,
     requestIsolation: remote.request_isolation,

@@ -216,3 +216,14 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, places }: Lin
   places.dangers("single-url", single.gateways, region);
   places.dangers("single-url", single.remotes, hub);
 }
+
+/** Both clusters would apply an import between two accounts that cross. */
+export function lintUnreadImports({ settings: { gateway, leafnodes }, places }: Linted): void {
+  const remotes = (leafnodes?.remotes ?? []).filter(({ disabled, hub }) => !disabled && !hub);
+  if (gateway === undefined || remotes.some(({ inspect }) => inspect)) return;
+  if (new Set(remotes.map(({ account }) => account)).size < 2) return;
+  const message =
+    "if these accounts import from each other, events arrive twice and services run twice; add a remote " +
+    "with inspect: true and a user of the cluster's system account";
+  places.danger("imports-unread", ["leafnodes", "remotes"], message);
+}

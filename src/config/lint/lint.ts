@@ -18,6 +18,7 @@ import {
   lintUnlistedSelf,
   lintUnprovenNames,
   lintUnreachable,
+  lintUnreadImports,
 } from "./links.ts";
 
 /** What every check is given. */
@@ -40,6 +41,7 @@ const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
   "shared-token": lintSharedToken,
   "plain-password": lintPlainPasswords,
   "single-url": lintSingleUrls,
+  "imports-unread": lintUnreadImports,
   "system-account": lintSystemAccount,
   "large-payload": lintLargePayload,
 };

@@ -12,9 +12,18 @@ export interface Explainz extends DocumentHead, ExplainedSubject {
   /** This server is the standby of another one. */
   readonly standby_of?: string;
   readonly reply?: ExplainedReply;
+  /** Imports of the cluster that keep the subject from crossing in this account. */
+  readonly kept_by?: readonly KeepingImport[];
   /** Number of copies, and their bytes before compression and TLS. */
   readonly receivers: number;
   readonly bytes: number;
+}
+
+export interface KeepingImport {
+  readonly type: "stream" | "service";
+  /** The exporting account, by its local name if it has one. */
+  readonly account: string;
+  readonly subject: string;
 }
 
 export interface ExplainedReply {

@@ -96,6 +96,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
     from,
     size,
     ...omitEmpty({ leaf: sender?.remoteName, standby_of: standbyOf(core, name) }),
+    ...omitEmpty({ kept_by: core.sidecar.inspector.keeping(name, bytesOf(subject)) }),
     ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped) }),
     ...found,
     receivers: explainer.cost.receivers,

@@ -82,7 +82,7 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Lea
   const shown = page.items.map(({ link }) => link);
   const lists = options.subs ? yield* peerSubjects(core, shown, subjects, new Budget()) : null;
   const loops = loopsByPeer(core);
-  const all = core.leafs?.remotes.all ?? [];
+  const all = core.leafs?.remotes.ofAccounts ?? [];
   const remotes = all.filter((one) => account === "" || one.options.account === account);
   const indexes = new Map<LeafSession | null, number>(
     all.map(({ session, options }) => [session, options.index]),

@@ -35,7 +35,7 @@ export function* scrapeLeafs(scrape: OwnMetricsWriter, core: Core, past: PastTra
     yield;
   }
   scrape.add("isthmus_metrics_left_out", labelsOf({ what: "leafs" }), links.size - shown.length);
-  for (const remote of (core.leafs?.remotes.all ?? []).slice(0, LEAF_SERIES_MAX)) {
+  for (const remote of (core.leafs?.remotes.ofAccounts ?? []).slice(0, LEAF_SERIES_MAX)) {
     scrapeRemote(scrape, remote);
     yield;
   }

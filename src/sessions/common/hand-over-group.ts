@@ -1,13 +1,30 @@
 // What forwarding and the gateways know of a hand-over between two servers beside one cluster. It is
 // described in src/server/hand-over.ts.
 
+import { hash6 } from "../../lib/digest.ts";
+
+/** The names of all such groups begin with it, in every region. */
+export const HAND_OVER_PREFIX = "_ISTHMUS_";
+
+/** The name of an account's group. `prefix` is that of one hand-over, from the beats. */
+export function handOverGroupName(prefix: string, account: string): string {
+  return `${prefix}_${hash6(account)}`;
+}
+
 /** Which messages between regions and a cluster this server carries while another one takes over from it,
  *  or it from the other one. */
 export interface HandOverGroup {
   /** The name of a queue group, and its id. A message that names it was given to this server. */
   readonly group: Uint8Array;
   readonly id: number;
-  /** Messages that do not name it were given to the other one. */
+  readonly phase: HandOverPhase;
+}
+
+/** What the groups of all accounts share. */
+export interface HandOverPhase {
+  /** Their names begin with it. */
+  readonly prefix: Uint8Array;
+  /** Messages that do not name the group were given to the other one. */
   isExclusive: boolean;
   /** Regions get no new interest: the cluster's may be their own, which it has from the other one. */
   isSilent: boolean;

@@ -44,6 +44,11 @@ export class OwnedRows {
     return true;
   }
 
+  /** `index` must be below `count`. */
+  at(index: number): number {
+    return this.#rows[index]!;
+  }
+
   *[Symbol.iterator](): Generator<number> {
     for (let i = 0; i < this.count; i++) yield this.#rows[i]!;
   }

@@ -139,7 +139,7 @@ export class GatewayInbound extends ProtocolSession {
   ): void {
     if (!this.ready || this.closing !== null) return;
     const { handOverGroups } = this.core;
-    if (added && handOverGroups.size > 0 && handOverGroups.get(account)?.isSilent === true) return;
+    if (added && handOverGroups.size > 0 && handOverGroups.get(account)?.phase.isSilent === true) return;
     const state = this.accounts.state(account);
     if (!state.in.isOpen && !state.in.allowsInterest(subject, from, to)) return;
     // An interest-only account receives every change.

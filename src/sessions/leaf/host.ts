@@ -51,6 +51,8 @@ export interface LeafHost {
 /** Decides when a connection to a hub carries, on a server with gateways. */
 export interface SidecarHost extends MarksContext {
   loggedIn(session: HubSession, now: Millis): void;
+  /** The remote with `inspect` has logged in. */
+  inspectorConnected(now: Millis): void;
   /** The hub has answered the session's probe. */
   probed(session: HubSession, now: Millis): void;
   /** The hub has added or removed interest that looks like a mark. */

@@ -6,15 +6,16 @@ import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HUB_LIST_MILLIS } from "../../lib/limits.ts";
 import { namesServer } from "../../lib/region-name.ts";
-import { isLoopSubject, isOtherDomainApi } from "../../protocol/subject/reserved.ts";
+import { isLoopSubject, isOtherDomainApi, isServersOwn } from "../../protocol/subject/reserved.ts";
 import { HubMarks } from "../../region/hub-marks.ts";
 import { MARK_PREFIX } from "../../region/mark.ts";
 import { OLD_MARK_PREFIX } from "../../region/old-mark.ts";
 import type { Connection } from "../common/session.ts";
 import type { LeafContext } from "./host.ts";
+import { ImportRule } from "./import-rule.ts";
 import { KeptInterest } from "./kept-interest.ts";
 import type { LeafIdentity, LeafRemoteOptions, LeafUrl } from "./options.ts";
-import { type LeafInterestLine, storeInterest } from "./remote-interest.ts";
+import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
 import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
 import { LeafSession } from "./session.ts";
 
@@ -34,8 +35,13 @@ export abstract class HubSession extends LeafSession {
   /** The number of the PING that probes; 0 when it is answered. */
   #probe = 0;
   readonly #kept = new KeptInterest();
-  /** null: nothing is withheld. */
-  #withheld: KeptInterest | null = null;
+  /** What the imports of the cluster keep off this connection. follow() changes it. */
+  rule = ImportRule.NONE;
+  /** Interest that is not stored although the connection carries. */
+  readonly #withheld = new KeptInterest();
+  #withholdsApi = false;
+  /** The subjects for loop detection in the hub's interest: its own, and one for each other leaf node. */
+  #loopSubjects = 0;
 
   constructor(connection: Connection, context: LeafContext, { remote, url }: LeafDialRequest) {
     super(connection, context, remote.options.hub);
@@ -56,6 +62,11 @@ export abstract class HubSession extends LeafSession {
 
   get isStandby(): boolean {
     return !this.ready && this.listedAt !== NEVER;
+  }
+
+  /** Whether the account has further leaf node connections anywhere in the cluster, standbys apart. */
+  get hasOtherLeafs(): boolean {
+    return this.#loopSubjects > 1;
   }
 
   /** The handshake is done. */
@@ -80,10 +91,30 @@ export abstract class HubSession extends LeafSession {
   /** Rule 11: turns on or off that the JetStream API of other domains is withheld. A cluster may have that
    *  interest from another server, on behalf of the regions, which must not get it back. */
   withhold(isOn: boolean): void {
-    const before = this.#withheld;
-    this.#withheld = isOn ? (before ?? new KeptInterest()) : null;
-    if (isOn || before === null) return;
-    for (const line of before.take()) this.#kept.add(line);
+    const wasOn = this.#withholdsApi;
+    this.#withholdsApi = isOn;
+    if (wasOn && !isOn) this.#storeWithheld();
+  }
+
+  /** Applies another rule. If that is not possible now, `rule` stays, and the caller tries again later. */
+  abstract follow(rule: ImportRule): void;
+
+  /** The service imports have changed: withholds the stored interest within them, and stores the rest. */
+  protected reviewInterest(): void {
+    this.#storeWithheld();
+    let at = this.rows.count;
+    this.host.inSlices(() => {
+      // Backwards, because a removal fills its gap with the last row.
+      at = Math.min(at, this.rows.count) - 1;
+      if (at < 0 || this.closing !== null) return false;
+      const line = storedLine(this, this.rows.at(at));
+      if (this.#isImportedService(line) && this.#keeps(line)) removeStored(this, line);
+      return true;
+    });
+  }
+
+  #storeWithheld(): void {
+    for (const line of this.#withheld.take()) this.#kept.add(line);
     if (this.ready) this.#storeKept();
   }
 
@@ -104,9 +135,10 @@ export abstract class HubSession extends LeafSession {
   override takesInterest(line: LeafInterestLine, isThere: boolean): boolean {
     if (this.#takesMark(line, isThere)) return true;
     if (!this.#isSidecar) return false;
+    if (isLoopSubject(line.buf, line.subjectFrom, line.subjectTo)) this.#loopSubjects += isThere ? 1 : -1;
     if (this.#isForeignLoopSubject(line)) return true;
     this.#kept.remove(line);
-    this.#withheld?.remove(line);
+    this.#withheld.remove(line);
     return isThere && this.#keeps(line);
   }
 
@@ -126,14 +158,18 @@ export abstract class HubSession extends LeafSession {
   }
 
   #keeps(line: LeafInterestLine): boolean {
+    if (this.ready && !this.#isImportedService(line) && !this.#isWithheldApi(line)) return false;
     const kept = this.ready ? this.#withheld : this.#kept;
-    if (kept === null || (this.ready && !this.#isOtherDomainApi(line))) return false;
     if (!kept.add(line)) this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
     return true;
   }
 
-  #isOtherDomainApi({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
-    return isOtherDomainApi(buf, from, to, this.ownApi);
+  #isImportedService({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
+    return this.rule.serviceList.covers(buf, from, to) && !isServersOwn(buf, from, to);
+  }
+
+  #isWithheldApi({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
+    return this.#withholdsApi && isOtherDomainApi(buf, from, to, this.ownApi);
   }
 
   /** Sends a PING, whose answer the host learns by probed(). */
@@ -160,7 +196,7 @@ export abstract class HubSession extends LeafSession {
 
   protected override onClosing(): void {
     this.#kept.clear();
-    this.#withheld = null;
+    this.#withheld.clear();
     super.onClosing();
     if (this.marks !== null) this.host.sidecar.closing(this);
   }

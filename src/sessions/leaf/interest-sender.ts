@@ -68,6 +68,13 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     this.#list(0, this.isIdle && this.#group === 0 ? wasSent : null);
   }
 
+  /** Removes what permissions no longer allow, behind the lists that are under way. */
+  removeDenied(): void {
+    this.#removesDenied = true;
+    this.enqueue({ account: this.session.account, before: this.#lines, after: this.#lines, wasSent: null });
+    this.pump();
+  }
+
   /** Begins a hand-over. Before start(), `lines` may be 0: the peer then gets none until tellAs(). */
   share(group: number, weight: number, lines: number): void {
     this.#group = group;

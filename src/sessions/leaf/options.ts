@@ -97,7 +97,7 @@ export interface LeafRemoteOptions {
   /** Its position in the configuration, and its name in log lines. */
   readonly index: number;
   readonly urls: readonly LeafUrl[];
-  /** The local account of the connection. */
+  /** The local account of the connection; "" with `inspect`. */
   readonly account: string;
   readonly credentials: LeafCredentials | null;
   /** The file from which credentials are read again before each connection; absent or null: none. */
@@ -105,6 +105,8 @@ export interface LeafRemoteOptions {
   readonly nkeySeed: string | null;
   readonly denyImports: readonly string[];
   readonly denyExports: readonly string[];
+  /** The connection only reads the imports of the cluster, and belongs to no account. Absent: false. */
+  readonly inspect?: boolean;
   /** This server is the hub although it connects to the remote. */
   readonly hub: boolean;
   /** Does not send the interest of other leaf nodes over this connection. */

@@ -35,9 +35,10 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
   const { buf, subjectFrom: from, subjectTo: to } = frame;
   if (!mayWant(session, buf, from, to)) return;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
-  // The other server of a hand-over is in this group, not a member in the cluster.
-  const { group = NOTHING } = core.handOverGroups.get(session.account) ?? {};
-  if (hasQueue && rangeEquals(buf, frame.queuesFrom, frame.queuesTo, group)) return;
+  // The servers of a hand-over are in these groups, which imports also bring into other accounts.
+  const prefix = core.handOverGroups.get(session.account)?.phase.prefix ?? NOTHING;
+  const prefixTo = Math.min(frame.queuesTo, frame.queuesFrom + prefix.length);
+  if (prefix.length > 0 && rangeEquals(buf, frame.queuesFrom, prefixTo, prefix)) return;
   const queue = hasQueue ? session.groupId(session.account, buf, frame.queuesFrom, frame.queuesTo) : 0;
   const hasNoId = hasQueue && queue === 0;
   const row = hasNoId
@@ -51,14 +52,30 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
 
 /** Handles the LS- in the frame. */
 export function removeInterest(session: LeafSession): void {
+  const { frame } = session.core;
+  if (!session.takesInterest(frame, false)) removeStored(session, frame);
+}
+
+export function removeStored(session: LeafSession, frame: LeafInterestLine): void {
   const { core } = session;
-  const { frame } = core;
   const { buf } = frame;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
-  if (session.takesInterest(frame, false)) return;
   const queue = hasQueue ? core.queues.find(buf, frame.queuesFrom, frame.queuesTo) : 0;
   if (hasQueue && queue === 0) return;
   session.rows.remove(interestOf(session, frame, queue));
+}
+
+/** The line that has added this row of the store. */
+export function storedLine({ core: { store, queues } }: LeafSession, row: number): LeafInterestLine {
+  const group = store.rowGroup(row);
+  const node = store.groupNode(group);
+  const queue = store.groupQueue(group) === 0 ? NOTHING : queues.bytes(store.groupQueue(group));
+  const subjectTo = store.subjectLength(node);
+  const buf = new Uint8Array(subjectTo + queue.length);
+  store.copySubject(node, buf, 0);
+  buf.set(queue, subjectTo);
+  const weight = store.rowWeight(row);
+  return { buf, subjectFrom: 0, subjectTo, queuesFrom: subjectTo, queuesTo: buf.length, weight };
 }
 
 /** Whether to keep the peer's interest. A forbidden literal subject closes a spoke's connection. */

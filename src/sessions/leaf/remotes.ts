@@ -83,6 +83,11 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
     this.all = options.map((each) => new LeafRemote(each, this.random));
   }
 
+  /** Those that connect an account: all but the one with `inspect`. */
+  get ofAccounts(): readonly LeafRemote[] {
+    return this.all.filter(({ options }) => options.inspect !== true);
+  }
+
   /** Applies new remotes; `isSame` decides which of the current ones stay. Returns the removed ones. */
   reconfigure(
     options: readonly LeafRemoteOptions[],

@@ -110,7 +110,7 @@ export abstract class LeafSession extends CompressibleSession {
     counters[Count.InBytes]! += size;
     // A standby has asked for no messages.
     if (!this.ready) return;
-    if (!this.in.isOpen && !this.#mayReceive(buf, subjectFrom, subjectTo)) return;
+    if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
     if (isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo)) {
       this.counters[Count.Refused]!++;
       return;
@@ -118,7 +118,7 @@ export abstract class LeafSession extends CompressibleSession {
     this.core.forwarder.fromLeaf(this, now);
   }
 
-  #mayReceive(buf: Uint8Array, from: number, to: number): boolean {
+  protected mayReceive(buf: Uint8Array, from: number, to: number): boolean {
     if (mayReceive(this, buf, from, to)) return true;
     this.counters[Count.Refused]!++;
     // Only a spoke that connected to us is closed for it, since we have sent it its permissions.

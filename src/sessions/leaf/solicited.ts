@@ -1,14 +1,18 @@
 // A connection that we opened to a hub: the hub's permissions and errors. Source: leafnode.md §5.2, §8.
 
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
+import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LeafInfo } from "../../protocol/leaf-documents.ts";
+import { isServersOwn } from "../../protocol/subject/reserved.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
+import { HAND_OVER_PREFIX } from "../common/hand-over-group.ts";
 import type { Connection } from "../common/session.ts";
 import type { CertificateNames } from "../common/transport.ts";
 import type { Fence } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { HubSession } from "./hub-session.ts";
+import type { ImportRule } from "./import-rule.ts";
 import type { LeafDialRequest } from "./remotes.ts";
 import { LOOP_DELAY_MILLIS, SolicitedHandshake } from "./solicited-handshake.ts";
 
@@ -27,6 +31,8 @@ export class LeafSolicited extends HubSession {
   /** The connection is only an attempt of this fence. */
   readonly fence: Fence | null;
   protected readonly handshake: SolicitedHandshake;
+  /** `in` and `out` without the rule for imports. */
+  #permitted = { in: SubjectFilter.ALL, out: SubjectFilter.ALL };
 
   constructor(
     connection: Connection,
@@ -103,11 +109,48 @@ export class LeafSolicited extends HubSession {
     // Later INFOs without permissions only bring URLs.
     if (this.handshake.isDone && !hasPermissions) return;
     this.hasPermissions = hasPermissions;
-    const before = this.in;
-    this.in = new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports });
-    this.out = new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports });
+    this.#permitted = {
+      in: new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports }),
+      out: new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports }),
+    };
+    const before = this.#setFilters();
     if (!this.ready) return;
-    this.core.stale(this.account);
     this.interestSender.again((...subject) => this.maySendInterest(...subject, before));
+  }
+
+  follow(rule: ImportRule): void {
+    const { interestSender, rule: old } = this;
+    const allowsMore = old.streams.some((subject) => !rule.streams.includes(subject));
+    // Interest can only be added to a complete list: the hub would count a repeated line twice.
+    const isBusy = !interestSender.isIdle || this.core.handOverGroups.has(this.account);
+    if (allowsMore && isBusy) return;
+    this.rule = rule;
+    const before = this.#setFilters();
+    if (!this.ready) return;
+    if (allowsMore) interestSender.again((...subject) => this.maySendInterest(...subject, before));
+    else if (rule.streams.length !== old.streams.length) interestSender.removeDenied();
+    if (rule.services.join() !== old.services.join()) this.reviewInterest();
+  }
+
+  /** Returns the previous `in`. */
+  #setFilters(): SubjectFilter {
+    const before = this.in;
+    this.in = this.#permitted.in.alsoDenying({ deny: this.rule.streams });
+    this.out = this.#permitted.out.alsoDenying({ deny: this.rule.services });
+    if (this.ready) this.core.stale(this.account);
+    return before;
+  }
+
+  /** The hub's copy of an imported message is dropped, and is no loss: the original crosses in the exporting
+   *  account. But for a queue group, the hub has chosen one of the two. */
+  protected override mayReceive(buf: Uint8Array, from: number, to: number): boolean {
+    if (!this.rule.streamList.has(buf, from, to) || isServersOwn(buf, from, to))
+      return super.mayReceive(buf, from, to);
+    const { queuesFrom, queuesTo } = this.core.frame;
+    if (queuesTo === queuesFrom) return false;
+    // The group of a hand-over stands for interest that the exporting account has too.
+    const groups = textOf(buf, queuesFrom, queuesTo).split(" ");
+    const isForGroup = groups.some((name) => !name.startsWith(HAND_OVER_PREFIX));
+    return isForGroup && this.#permitted.in.allows(buf, from, to);
   }
 }

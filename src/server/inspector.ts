@@ -1,0 +1,196 @@
+// Learns the imports of the cluster over the remote with `inspect: true`, and gives each connection to the
+// cluster its rule: src/sessions/leaf/import-rule.ts. A reload of a nats-server has no event, so it polls.
+// When a request fails, the last result holds.
+
+import { isDeepStrictEqual } from "node:util";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import type { AccountDetails } from "../sessions/leaf/account-details.ts";
+import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import { ImportRule, keptAtHome } from "../sessions/leaf/import-rule.ts";
+import { InspectSession } from "../sessions/leaf/inspect-session.ts";
+import type { LeafRemote } from "../sessions/leaf/remotes.ts";
+import type { Core } from "./core.ts";
+
+/** Requests go out in rounds, so that they share a write. */
+const ROUND_MILLIS: Millis = 1_000;
+/** Each account is polled this often, while a round has room for it. With 1,000 accounts it is 40 s. */
+const POLL_MILLIS: Millis = 3_000;
+const ROUND_REQUESTS_MAX = 25;
+/** A new connection waits this long for its first result, and then forwards without one. */
+const FIRST_RESULT_MILLIS: Millis = 3_000;
+
+/** What is known of one account of one cluster. It outlasts connections. */
+export interface InspectedAccount {
+  /** The local name, and that in the cluster. */
+  readonly name: string;
+  readonly clusterName: string;
+  /** The connection; null while there is none. */
+  session: HubSession | null;
+  /** The last result; null before the first one. */
+  details: AccountDetails | null;
+  /** Why the last request failed; null if it did not. */
+  error: string | null;
+  /** null: the connection has not been polled yet. */
+  polledAt: Millis | null;
+  isPending: boolean;
+  readonly waitsUntil: Millis;
+}
+
+export class Inspector {
+  /** By keyOf(). The account that was polled last is last. */
+  readonly #accounts = new Map<string, InspectedAccount>();
+  /** The list of remotes at the last round, and its entry with `inspect`. */
+  #remotes: readonly LeafRemote[] = [];
+  #remote: LeafRemote | null = null;
+  #roundAt: Millis = 0;
+
+  constructor(private readonly core: Core) {}
+
+  /** null if none is configured. */
+  get remote(): LeafRemote | null {
+    const all = this.core.leafs?.remotes.all;
+    if (all === undefined || all === this.#remotes) return this.#remote;
+    this.#remotes = all;
+    this.#remote = all.find(({ options }) => options.inspect === true && !options.disabled) ?? null;
+    const names = new Set(
+      all.filter(({ options }) => !options.disabled).map(({ options }) => options.account),
+    );
+    for (const [key, account] of this.#accounts) {
+      if (this.#remote === null) account.details = account.error = null;
+      if (!names.has(account.name)) this.#accounts.delete(key);
+    }
+    this.review();
+    return this.#remote;
+  }
+
+  get isConnected(): boolean {
+    return this.#link !== null;
+  }
+
+  get accounts(): Iterable<InspectedAccount> {
+    return this.#accounts.values();
+  }
+
+  /** The imports that keep a literal subject of a local account from crossing. */
+  keeping(name: string, subject: Uint8Array) {
+    const { session = null } = this.#accounts.values().find((account) => account.name === name) ?? {};
+    return (session?.rule.matching(subject) ?? []).map(({ exporter, ...rest }) => ({
+      ...rest,
+      account: this.#accounts.get(`${session!.cluster} ${exporter}`)?.name ?? exporter,
+    }));
+  }
+
+  /** A connection to the cluster has logged in. */
+  add(session: HubSession, now: Millis): void {
+    const isInspected = this.remote !== null;
+    const name = session.options.account;
+    const clusterName = session.remoteAccount || name;
+    const known = this.#accounts.get(keyOf(session));
+    const state = { details: known?.details ?? null, error: null, polledAt: null, isPending: false };
+    const waitsUntil = isInspected ? now + FIRST_RESULT_MILLIS : 0;
+    const account = { name, clusterName, session, waitsUntil, ...state };
+    this.#accounts.set(keyOf(session), account);
+    this.#apply(account);
+    if (known === undefined) this.#added(account);
+    if (isInspected) this.#poll(account, now);
+  }
+
+  #added({ name, clusterName }: InspectedAccount): void {
+    for (const [key, other] of this.#accounts) {
+      // The remote led to another cluster or account before.
+      if (other.name === name && other.session === null) this.#accounts.delete(key);
+      // Before an exporter forwards anything, its importers must stop forwarding their copies.
+      if (other.details?.imports.some(({ exporter }) => exporter === clusterName)) this.#apply(other);
+    }
+  }
+
+  /** Call it when the regions that an account reaches may have changed. */
+  review(): void {
+    for (const account of this.#accounts.values()) this.#apply(account);
+  }
+
+  remove(session: HubSession): void {
+    const account = this.#accounts.get(keyOf(session));
+    if (account?.session !== session) return;
+    account.session = null;
+    this.#link?.forget(String(session.id));
+  }
+
+  /** Whether the connection must not forward yet, because its first result is due. It does not wait for an
+   *  `inspect` remote whose last attempt has failed. */
+  isAwaited(session: HubSession, now: Millis): boolean {
+    const account = this.#accounts.get(keyOf(session));
+    if (account === undefined || account.details !== null || account.error !== null) return false;
+    return now < account.waitsUntil && (this.#link !== null || this.remote?.lastError === "");
+  }
+
+  /** The remote with `inspect` has logged in. */
+  connected(now: Millis): void {
+    for (const account of [...this.#accounts.values()]) {
+      account.isPending = false;
+      if (account.details === null) this.#poll(account, now);
+    }
+  }
+
+  get deadline(): Millis {
+    return this.remote === null ? NEVER : this.#roundAt + ROUND_MILLIS;
+  }
+
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.#roundAt = now;
+    this.#link?.checkLiveness(now);
+    const isDue = ({ session, polledAt }: InspectedAccount): boolean =>
+      session !== null && (polledAt === null || now - polledAt >= POLL_MILLIS);
+    const due = this.#accounts.values().filter(isDue).take(ROUND_REQUESTS_MAX).toArray();
+    for (const account of due) {
+      // A change of the rule may have had to wait.
+      this.#apply(account);
+      this.#poll(account, now);
+    }
+  }
+
+  get #link(): InspectSession | null {
+    const session = this.remote?.session;
+    return session instanceof InspectSession && session.isStandby && session.closing === null
+      ? session
+      : null;
+  }
+
+  #poll(account: InspectedAccount, now: Millis): void {
+    const { session } = account;
+    const link = this.#link;
+    if (session === null) return;
+    this.#accounts.delete(keyOf(session));
+    this.#accounts.set(keyOf(session), account);
+    if (account.isPending && link !== null) account.error = "the cluster does not respond";
+    account.polledAt = now;
+    account.isPending = link !== null;
+    const done = (result: AccountDetails | string): void => {
+      account.isPending = false;
+      account.error = typeof result === "string" ? result : null;
+      if (typeof result !== "string") account.details = result;
+      this.#apply(account);
+    };
+    link?.inspect(String(session.id), { server: session.remoteServerId, account: account.clusterName, done });
+  }
+
+  #apply({ session, details }: InspectedAccount): void {
+    if (session === null) return;
+    const imports = keptAtHome(details?.imports ?? [], (exporter) =>
+      this.#crosses(exporter, session.cluster),
+    );
+    if (!isDeepStrictEqual(imports, session.rule.imports)) session.follow(new ImportRule(imports));
+  }
+
+  /** Whether the account has had a connection to the cluster, and the rules let it reach another region. */
+  #crosses(clusterName: string, cluster: string): boolean {
+    const account = this.#accounts.get(`${cluster} ${clusterName}`);
+    const { gateways, accounts } = this.core;
+    return account !== undefined && gateways!.regions.hashesOf(accounts.idOf(account.name)).length > 1;
+  }
+}
+
+function keyOf({ cluster, remoteAccount, options }: HubSession): string {
+  return `${cluster} ${remoteAccount || options.account}`;
+}

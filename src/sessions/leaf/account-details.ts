@@ -1,0 +1,102 @@
+// Reads what a nats-server says of one account: its response to `$SYS.REQ.SERVER.<id>.ACCOUNTZ`. Every field
+// is checked. Source: AccountInfo in server/monitor.go, the same from 2.10 to 2.15.
+
+import { SubjectList } from "../../accounts/subject-list.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { type Fields, flag, membersOf, readObject, text } from "../../protocol/documents.ts";
+import { isValidSubject } from "../../protocol/subject/subject.ts";
+
+/** A larger response is not read: parsing it would delay messages. Usual ones have a few kilobytes. */
+const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
+const ERROR_CHARACTERS_MAX = 200;
+
+export interface ClusterImport {
+  readonly type: "stream" | "service";
+  /** The cluster's name of the exporting account; with an operator, its public key. */
+  readonly exporter: string;
+  /** The subject in the importing account. */
+  readonly subject: string;
+}
+
+export interface AccountDetails {
+  /** The valid ones, sorted. Those from the system account are left out: each server has its own. */
+  readonly imports: readonly ClusterImport[];
+  /** The source of a mapping whose destination matches a source again; null if there is none. */
+  readonly repeatedMapping: string | null;
+  /** A service that the account exports with latency tracking; null if there is none. */
+  readonly trackedService: string | null;
+}
+
+/** Returns the details of `account` in the response buf[from, to), or why there are none. `account` and
+ *  `system` are names in the cluster. */
+export function readAccountDetails(
+  buf: Uint8Array,
+  from: number,
+  to: number,
+  { account, system }: { readonly account: string; readonly system: string },
+): AccountDetails | string {
+  if (to - from > RESPONSE_BYTES_MAX) return `the response has more than ${RESPONSE_BYTES_MAX} bytes`;
+  const response = readObject(buf, from, to);
+  const error = membersOf(response?.get("error"));
+  if (error !== null) return JSON.stringify(text(error, "description").slice(0, ERROR_CHARACTERS_MAX));
+  const detail = membersOf(membersOf(response?.get("data"))?.get("account_detail"));
+  if (detail === null || text(detail, "account_name") !== account)
+    return "the response does not describe the account";
+  const imports = objectsIn(detail.get("imports"))
+    .flatMap(importOf)
+    .filter(({ exporter }) => exporter !== system);
+  const tracked = objectsIn(detail.get("exports")).filter((each) => each.has("service_latency"));
+  return {
+    imports: imports.sort((a, b) => (a.subject < b.subject ? -1 : Number(a.subject > b.subject))),
+    repeatedMapping: repeatedMapping(detail.get("mappings")),
+    trackedService: firstOf(tracked.map((each) => text(each, "subject"))),
+  };
+}
+
+function importOf(fields: Fields): ClusterImport[] {
+  const type = text(fields, "type");
+  const subject = text(fields, "local_subject") || text(fields, "subject");
+  if (flag(fields, "invalid") || (type !== "stream" && type !== "service")) return [];
+  const pattern = patternOf(subject);
+  return isSubject(pattern) ? [{ type, exporter: text(fields, "account"), subject: pattern }] : [];
+}
+
+function repeatedMapping(value: unknown): string | null {
+  // A cluster with a JetStream domain has mappings of its own for the API.
+  const mappings = Object.entries(value ?? {}).filter(
+    ([from]) => isSubject(from) && !from.startsWith("$JS."),
+  );
+  if (mappings.length === 0) return null;
+  const sources = new SubjectList(mappings.map(([from]) => from));
+  const isSource = (destination: Fields): boolean => {
+    const pattern = bytesOf(patternOf(text(destination, "subject")));
+    return sources.overlaps(pattern, 0, pattern.length);
+  };
+  const repeated = mappings.filter(([from, value]) => {
+    const [first, ...others] = objectsIn(value);
+    if (first === undefined) return false;
+    const changesNothing =
+      others.length === 0 && text(first, "subject") === from && first.get("weight") === 100;
+    return !changesNothing && [first, ...others].some(isSource);
+  });
+  return firstOf(repeated.map(([from]) => from));
+}
+
+/** Replaces placeholders, such as `$1` and `{{wildcard(1)}}`, by `*`. */
+function patternOf(destination: string): string {
+  return destination.replace(/(?<=^|\.)(?:\$\d+|\{\{[^{}]*\}\})(?=\.|$)/g, "*");
+}
+
+/** nats-server lists them in a new order each time. */
+function firstOf(subjects: readonly string[]): string | null {
+  return subjects.filter(isSubject).sort()[0] ?? null;
+}
+
+function objectsIn(value: unknown): Fields[] {
+  return Array.isArray(value) ? value.map(membersOf).filter((each) => each !== null) : [];
+}
+
+function isSubject(subject: string): boolean {
+  const bytes = bytesOf(subject);
+  return isValidSubject(bytes, 0, bytes.length);
+}

@@ -1,0 +1,54 @@
+// The subjects that the imports of a cluster keep off the importing account's connection. A nats-server
+// applies a stream import where the subscriber is, and a service import where the publisher is. To it a
+// sidecar is both, so without this rule both clusters would apply each import. See
+// docs/develop/decisions/0029-imports-of-the-cluster.md.
+
+import { SubjectList } from "../../accounts/subject-list.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { matches } from "../../protocol/subject/match.ts";
+import type { ClusterImport } from "./account-details.ts";
+
+/** Flow control and acknowledgements also go to the account's own streams in other regions. */
+const CROSSING_SERVICES = /^\$JS\.(?:FC|ACK)\./;
+
+export class ImportRule {
+  static readonly NONE = new ImportRule([]);
+
+  /** The hub gets no interest within these subjects, and its messages on them are dropped unless they name
+   *  a queue group. They cross in the exporting account. */
+  readonly streams: readonly string[];
+  /** The hub gets no messages on these subjects, and its interest within them is withheld. Requests cross in
+   *  the exporting account. */
+  readonly services: readonly string[];
+  readonly streamList: SubjectList;
+  readonly serviceList: SubjectList;
+
+  /** `imports`: the result of keptAtHome(). */
+  constructor(readonly imports: readonly ClusterImport[]) {
+    const subjectsOf = (type: ClusterImport["type"]): string[] =>
+      imports.filter((each) => each.type === type).map(({ subject }) => subject);
+    this.streams = subjectsOf("stream");
+    this.services = subjectsOf("service");
+    this.streamList = new SubjectList(this.streams);
+    this.serviceList = new SubjectList(this.services);
+  }
+
+  /** The imports that match a literal subject. */
+  matching(subject: Uint8Array): ClusterImport[] {
+    return this.imports.filter((each) => {
+      const pattern = bytesOf(each.subject);
+      return matches(pattern, 0, pattern.length, subject, 0, subject.length);
+    });
+  }
+}
+
+/** Selects the imports to which the rule applies. A stream whose exporter does not cross must cross as the
+ *  importer's copy. A service never does: it would run once in each region. */
+export function keptAtHome(
+  imports: readonly ClusterImport[],
+  crosses: (exporter: string) => boolean,
+): ClusterImport[] {
+  return imports.filter(({ type, exporter, subject }) =>
+    type === "stream" ? crosses(exporter) : !CROSSING_SERVICES.test(subject),
+  );
+}

@@ -1,0 +1,88 @@
+// The connection of a remote with `inspect: true`: a leaf node in the cluster's system account that requests
+// the details of accounts. It never becomes ready, so it belongs to no local account and forwards nothing.
+
+import { bytesOf, textOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { base62 } from "../../lib/random.ts";
+import { type AccountDetails, readAccountDetails } from "./account-details.ts";
+import { LeafSolicited } from "./solicited.ts";
+
+/** Not `_INBOX`: a user that may subscribe there would see the responses to the administrators. */
+const INBOX = "_ISTHMUS";
+const INBOX_CHARACTERS = 22;
+/** Without a PONG for this long, another server of the cluster is tried. */
+const SILENT_MILLIS: Millis = 5_000;
+
+/** A request for the details of one account. */
+export interface Inspection {
+  /** The id of the nats-server that is asked. Another one may not have loaded the account. */
+  readonly server: string;
+  /** The cluster's name of the account. */
+  readonly account: string;
+  /** Called at most once, with the details or with why there are none. */
+  done(result: AccountDetails | string): void;
+}
+
+export class InspectSession extends LeafSolicited {
+  readonly #inbox = `${INBOX}.${base62(this.core.random, INBOX_CHARACTERS)}.`;
+  /** By the last token of their reply, which is the caller's key. */
+  readonly #pending = new Map<string, Inspection>();
+  #probedAt: Millis = 0;
+
+  override joined(now: Millis): void {
+    this.host.remotes.logins?.end(this.request);
+    this.host.remotes.ready(this, now);
+    this.listedAt = now;
+    this.reader.messageFault = null;
+    this.startPings(now, this.limits.pingMillis);
+    const inbox = bytesOf(`${this.#inbox}*`);
+    this.interestSender.write(inbox, 0, inbox.length, 0, 1);
+    this.host.sidecar.inspectorConnected(now);
+  }
+
+  /** Sends the request. It replaces an earlier one with the same key, which is a token of a subject. */
+  inspect(key: string, inspection: Inspection): void {
+    const subject = `$SYS.REQ.SERVER.${inspection.server}.ACCOUNTZ`;
+    const reply = this.#inbox + key;
+    if (!/^\w+$/.test(inspection.server)) return inspection.done("the hub has an invalid server id");
+    // The hub would close the connection for a request that its permissions deny.
+    if (!allows(this.out, subject)) return inspection.done(`the user may not publish to ${subject}`);
+    if (!allows(this.in, reply)) return inspection.done(`the user may not subscribe to ${INBOX}.>`);
+    const body = JSON.stringify({ account: inspection.account });
+    this.#pending.set(key, inspection);
+    this.egress.text(`LMSG ${subject} ${reply} ${bytesOf(body).length}\r\n${body}\r\n`);
+  }
+
+  forget(key: string): void {
+    this.#pending.delete(key);
+  }
+
+  /** Call it with each round of requests. PINGs alone would take minutes to notice a frozen hub. */
+  checkLiveness(now: Millis): void {
+    if (!this.isProbing) {
+      this.#probedAt = now;
+      this.probe();
+    } else if (now - this.#probedAt >= SILENT_MILLIS) this.close("Stale Connection", null, true);
+  }
+
+  protected override onMessage(): void {
+    const { buf, subjectFrom, subjectTo, payloadFrom, headerBytes, size } = this.core.frame;
+    const subject = textOf(buf, subjectFrom, subjectTo);
+    const key = subject.startsWith(this.#inbox) ? subject.slice(this.#inbox.length) : "";
+    const inspection = this.#pending.get(key);
+    if (inspection === undefined) return;
+    this.#pending.delete(key);
+    const names = { account: inspection.account, system: this.remoteAccount };
+    const from = payloadFrom + Math.max(0, headerBytes);
+    inspection.done(readAccountDetails(buf, from, payloadFrom + size, names));
+  }
+
+  override takesInterest(): boolean {
+    return true;
+  }
+}
+
+function allows(filter: LeafSolicited["in"], subject: string): boolean {
+  const bytes = bytesOf(subject);
+  return filter.allows(bytes, 0, bytes.length);
+}
