@@ -11,7 +11,7 @@ import { descriptionOf, FACING, type Layout, socketOf } from "../../examples/pai
 import { Pair } from "../../examples/pair/pair.ts";
 import { regionOf } from "../../src/lib/region-name.ts";
 import { Authority } from "../../test/support/certificates.ts";
-import { monitor } from "../../test/support/gatewayz.ts";
+import { problemsAt } from "../../test/support/gatewayz.ts";
 import { type LeafClusterSpec, type LeafDescription, LeafWorld } from "../../test/support/leaf-world.ts";
 import type { JsonObject, Member } from "../../test/support/member.ts";
 import { until } from "../../test/support/wait.ts";
@@ -120,10 +120,10 @@ export class Topology {
   async whole(withinMillis: number): Promise<void> {
     const isWhole = async (): Promise<boolean> => {
       for (const server of this.isthmuses) {
-        const { details } = await monitor<{ details?: { reason?: string }[] }>(server, "healthz?details=1");
+        const problems = await problemsAt(server);
         // A link is listed as too slow for ten seconds after its last loss.
-        if (details?.some(({ reason }) => reason !== "Link Too Slow"))
-          throw new Error(`${server.name}: ${JSON.stringify(details)}`);
+        if (problems.some(({ kind }) => kind !== "link too slow"))
+          throw new Error(`${server.name}: ${JSON.stringify(problems)}`);
       }
       await this.east.settled();
       return true;

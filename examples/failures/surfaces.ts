@@ -2,6 +2,7 @@
 // metrics, health and dashboard.
 
 import type { Browser, Page } from "playwright-core";
+import type { Problem } from "../../src/documents/shapes/servers.ts";
 import { findChromium, launchBrowser, openPage } from "../../test/support/browser.ts";
 import type { Member } from "../../test/support/member.ts";
 import type { Subject } from "./failures.ts";
@@ -120,14 +121,14 @@ async function metricsSeen(world: TourWorld, subject: Subject): Promise<Seen[]> 
 }
 
 async function healthSeen(world: TourWorld, subject: Subject): Promise<Seen[]> {
-  const health = await read<Ended & { details?: Told[] }>(world.isthmus, "healthz?details=1");
+  const health = await read<Ended & { problems?: Problem[] }>(world.isthmus, "healthz?details=1");
   if (subject.kind === "client" || subject.kind === "spoke") {
     const own = (health.ended_lately ?? []).filter(({ kind }) => kind === kindOf(subject));
     return own.map((told) => shown("/healthz", told, "kind", "reason", "count"));
   }
   const name = nameOf(world, subject);
-  const own = (health.details ?? []).filter(({ gateway, leafnode }) => gateway === name || leafnode === name);
-  return own.map((told) => shown("/healthz", told, "type", "state", "reason"));
+  const own = (health.problems ?? []).filter(({ about }) => about === name);
+  return own.map(({ kind, code = "" }) => ({ code, text: `/healthz ${JSON.stringify({ kind, code })}` }));
 }
 
 function hasReason({ reason }: Told): boolean {

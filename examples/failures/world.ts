@@ -110,7 +110,7 @@ export class TourWorld extends ServerWorld {
       "every link is up",
       async () => {
         const answer = await fetch(`${this.isthmus.monitorUrl}/healthz?details=1`, { keepalive: false });
-        return ((await answer.json()) as { details?: unknown }).details === undefined;
+        return ((await answer.json()) as { problems?: unknown }).problems === undefined;
       },
       30_000,
     );

@@ -12,6 +12,8 @@ import type { Log } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
 import { Stage, type Staged } from "../lib/staged.ts";
 import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
+import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../monitoring/problems/log.ts";
+import { problemsOf } from "../monitoring/problems/problems.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { runAtOnce } from "../monitoring/slices.ts";
@@ -71,6 +73,7 @@ export class IsthmusServer {
   readonly #serverLog: ServerLog;
   readonly #runFiles: RunFiles;
   #adminSocket: AdminSocket | null = null;
+  #problemTimer: Timer | undefined;
   #isReady = false;
   #isLame = false;
   #stopped: Promise<void> | null = null;
@@ -163,6 +166,8 @@ export class IsthmusServer {
     this.#certificates.start();
     this.#gcTrigger.start();
     this.#descriptors.start();
+    const problems = new ProblemLog(log);
+    this.#problemTimer = setInterval(() => problems.check(problemsOf(core)), PROBLEM_CHECK_MILLIS).unref();
     this.#runFiles.stage(configuration, ports, staged.ports).use();
     this.#driver.start();
     this.#isReady = true;
@@ -262,6 +267,7 @@ export class IsthmusServer {
     this.#certificates.stop();
     this.#gcTrigger.stop();
     this.#descriptors.stop();
+    clearInterval(this.#problemTimer);
     if (this.#started !== null) {
       await this.handOver("stop");
       await this.#driver.stop(STOP_GRACE_MILLIS);

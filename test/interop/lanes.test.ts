@@ -90,10 +90,10 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
       60_000,
     );
     expect(await dropped()).toBeGreaterThan(0);
-    const { details } = (await (await fetch(`${monitorUrl}/healthz?details=1`)).json()) as {
-      details: object[];
+    const { problems } = (await (await fetch(`${monitorUrl}/healthz?details=1`)).json()) as {
+      problems: object[];
     };
-    expect(details).toMatchObject([{ type: "GATEWAY", gateway: "PEER", reason: "Link Too Slow" }]);
+    expect(problems).toMatchObject([{ kind: "link too slow", about: "PEER", code: "Link Too Slow" }]);
     const { outbound_gateways: out } = (await (await fetch(`${monitorUrl}/gatewayz`)).json()) as {
       outbound_gateways: Record<string, object>;
     };

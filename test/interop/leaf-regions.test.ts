@@ -3,6 +3,7 @@
 // reports it in both regions until one connection is closed.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { problemsAt } from "../support/gatewayz.ts";
 import { LeafWorld } from "../support/leaf-world.ts";
 import { collect, publishNumbers, reaches, unique } from "../support/messages.ts";
 import { freePort } from "../support/ports.ts";
@@ -55,9 +56,7 @@ describeWith("a cluster linked to two regions", ["isthmus", "2.15"], () => {
 
   /** The leaf nodes that /healthz of a region reports, each with the other region. */
   async function reported(region: string): Promise<string[]> {
-    const answer = await fetch(`${world.member(region).monitorUrl}/healthz?details=1`);
-    const { details = [] } = (await answer.json()) as { details?: { leafnode: string; error: string }[] };
-    return details.map(({ leafnode, error }) => `${leafnode}: ${error}`).sort();
+    return (await problemsAt(world.member(region))).map(({ about, reason }) => `${about}: ${reason}`).sort();
   }
 
   test("is reported in both regions, until one connection is closed", async () => {

@@ -158,7 +158,7 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("a password is 
     await process.logged(/Error connecting to gateway "WEST" .*Authorization Violation/, 20_000, from);
     expect(await connections("gatewayz")).toBe(before);
     const health = await fetch(`${world.member("EAST").monitorUrl}/healthz?details=1`);
-    expect(((await health.json()) as { details?: object[] }).details ?? []).toEqual([]);
+    expect(((await health.json()) as { problems?: object[] }).problems ?? []).toEqual([]);
     await reaches(east, west);
     await change("WEST", "later", "next");
     await process.logged(/Connection to gateway "WEST" logged in again/, 20_000, from);

@@ -38,8 +38,8 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     `isthmus_gateway_up{gateway="${name}",region="${name.slice(0, 4)}",configured="true"}`;
   const run = async (...words: string[]) =>
     (await isthmus(...words, "--url", world.member("east/1").monitorUrl)).out;
-  const detailsOf = async (name: string) =>
-    (await ask<{ details?: object[] }>(name, "/healthz?details=1")).details;
+  const problemsOf = async (name: string) =>
+    (await ask<{ problems?: object[] }>(name, "/healthz?details=1")).problems;
   const scrapeAll = async () =>
     phases.push(
       Object.fromEntries(await Promise.all(SERVERS.map(async (name) => [name, await metricsOf(name)]))),
@@ -68,7 +68,9 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     expect((await ask("east/1")).regions).toEqual({
       west: { state: "up", configured: true, gateways: ["west", "west/1"] },
     });
-    expect(await detailsOf("east/1")).toMatchObject(REGIONS.map((region) => ({ type: "SERVER", region })));
+    expect(await problemsOf("east/1")).toMatchObject(
+      REGIONS.map((region) => ({ kind: "server down", about: expect.stringContaining(region) })),
+    );
   });
 
   test("each region appears once, and only the active server is ready for clients", async () => {
@@ -80,7 +82,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     await scrapeAll();
     const { outbound_gateways } = await ask("east/1", "/gatewayz?gw_name=west");
     expect(Object.keys(outbound_gateways!)).toEqual(["west/1", "west/2"]);
-    expect(await detailsOf("east/2")).toBeUndefined();
+    expect(await problemsOf("east/2")).toBeUndefined();
     expect(await ask<object>("east/2", "/readyz")).toEqual({
       status: "ok",
       region: { name: "east", role: "standby", active: "east/1" },
@@ -98,12 +100,9 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     await shows("west/1", 'isthmus_region_standbys{region="west"} 0');
     for (const name of SERVERS.slice(0, 3)) await shows(name, `${gatewayUp("west/2")} 0`);
     await scrapeAll();
-    const missing = { type: "SERVER", region: "west", gateway: "west/2" };
-    expect(await detailsOf("east/1")).toMatchObject([missing]);
-    expect(await detailsOf("west/1")).toMatchObject([
-      { type: "REGION", error: "there is no standby" },
-      missing,
-    ]);
+    const missing = { kind: "server down", about: "west/2" };
+    expect(await problemsOf("east/1")).toMatchObject([missing]);
+    expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
     const top = await run("top", "--once", "--interval", "0.1");
     expect(top).toContain("\nregion east: east/1 active; east/2 standby\n");
     expect(top.match(/^\S+ +gateway .*/gm)).toEqual([
@@ -117,7 +116,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     await shows("east/2", 'isthmus_region_up{region="west",own_region="east"} 0');
     await scrapeAll();
     expect((await ask("east/1")).regions).toMatchObject({ west: { state: "down" } });
-    expect(await detailsOf("east/1")).toMatchObject([{ type: "GATEWAY" }, { type: "GATEWAY" }]);
+    expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down" }, { kind: "region down" }]);
   });
 
   test.skipIf(PROMTOOL === undefined)(

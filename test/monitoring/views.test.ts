@@ -260,7 +260,6 @@ describe("/healthz", () => {
   test("is ok while listeners accept connections, whatever the state of remotes", () => {
     const instance = subscribed();
     expect(ask(instance, "")).toEqual({ status: 200, document: { status: "ok" } });
-    const refused = { reason: "Dial Failed", error: "connection refused" };
     const began = dateText(instance.now);
     instance.core.dialFailed(
       instance.dials.find(({ remote }) => remote === "WEST")!,
@@ -271,14 +270,14 @@ describe("/healthz", () => {
       status: 200,
       document: {
         status: "ok",
-        details: [
+        problems: [
           {
-            type: "GATEWAY",
-            region: "WEST",
-            gateway: "WEST",
-            state: "waiting",
-            ...refused,
-            down_since: began,
+            kind: "region down",
+            about: "WEST",
+            reason: "not connected to WEST: connection refused",
+            remedy: "look up the code in the troubleshooting guide",
+            code: "Dial Failed",
+            since: began,
           },
         ],
       },
@@ -296,27 +295,27 @@ describe("/healthz", () => {
     expect(ask(instance, "")).toEqual({ status: 200, document: { status: "ok" } });
     const hub = instance.hub("east");
     instance.core.leafDialFailed(instance.leafDials.shift()!, "connection refused", instance.now);
-    const name = { type: "LEAFNODE", leafnode: "hub.example:7422" };
+    const name = { kind: "account down", about: "hub.example:7422" };
     const down = {
       ...name,
       account: "SHOP",
-      state: "waiting",
-      reason: "Dial Failed",
-      error: "connection refused",
-      down_since: dateText(instance.now),
+      reason: "not connected to hub.example:7422: connection refused",
+      remedy: "look up the code in the troubleshooting guide",
+      code: "Dial Failed",
+      since: dateText(instance.now),
     };
-    const document = { status: "ok", details: [down] };
+    const document = { status: "ok", problems: [down] };
     expect(ask(instance, "details=true")).toEqual({ status: 200, document });
     hub.lost("Read Error", instance.now);
-    const other = { ...name, account: "$G", state: "waiting", reason: "Read Error" };
-    expect(ask(instance, "details=true").document).toMatchObject({ status: "ok", details: [other, down] });
+    const other = { ...name, account: "$G", code: "Read Error" };
+    expect(ask(instance, "details=true").document).toMatchObject({ status: "ok", problems: [other, down] });
     const lately = [{ kind: "leaf", reason: "Read Error", count: 1 }];
     expect(ask(instance, "details=true").document).toMatchObject({ ended_lately: lately });
     instance.now += 10_000;
     instance.core.tick(instance.now);
     instance.hub("east");
     instance.hub("west");
-    expect(ask(instance, "details=true").document).not.toHaveProperty("details");
+    expect(ask(instance, "details=true").document).not.toHaveProperty("problems");
     instance.now += 5 * 60_000;
     expect(ask(instance, "details=true")).toEqual({ status: 200, document: { status: "ok" } });
   });

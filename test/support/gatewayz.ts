@@ -1,5 +1,6 @@
 // Gateway connections as a server's monitoring shows them; tests wait for these instead of fixed times.
 
+import type { Problem } from "../../src/documents/shapes/servers.ts";
 import type { Member } from "./member.ts";
 import { until } from "./wait.ts";
 
@@ -39,6 +40,12 @@ export async function monitor<T>(member: Member, path: string): Promise<T> {
   const answer = await fetch(`${member.monitorUrl}/${path}`, { keepalive: false });
   if (!answer.ok) throw new Error(`${member.name} /${path}: ${answer.status} ${await answer.text()}`);
   return (await answer.json()) as T;
+}
+
+/** The list of problems, also of a server that is not healthy. */
+export async function problemsAt(member: Member): Promise<Problem[]> {
+  const answer = await fetch(`${member.monitorUrl}/healthz?details=1`, { keepalive: false });
+  return ((await answer.json()) as { problems?: Problem[] }).problems ?? [];
 }
 
 export function gatewayz(member: Member, query = ""): Promise<Gatewayz> {

@@ -61,3 +61,18 @@ export interface Healthz {
   readonly status: string;
   readonly error?: string;
 }
+
+/** An entry of `problems` in /healthz?details=1. docs/operate/problems.md lists the kinds. */
+export interface Problem {
+  readonly kind: string;
+  /** Absent: it is not the problem of one account. */
+  readonly account?: string;
+  /** What it is about: a region, a server, a file, a subject. */
+  readonly about?: string;
+  /** Both are sentences without a full stop. */
+  readonly reason: string;
+  readonly remedy: string;
+  /** For a connection: its reason in docs/operate/troubleshooting.md, and when the problem began. */
+  readonly code?: string;
+  readonly since?: string;
+}

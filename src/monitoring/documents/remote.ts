@@ -1,5 +1,5 @@
 // State, last error and history of configured remotes, gateways and hubs, which nats-server does not report.
-// /gatewayz, /leafz and /healthz include them.
+// /gatewayz and /leafz include them.
 
 import type { HistoryEntry, RemoteFields } from "../../documents/shapes/parts.ts";
 import { type Clock, NEVER } from "../../lib/clock.ts";
@@ -25,12 +25,12 @@ export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["sta
 
 /** Why the remote is not connected, one of the reasons in docs/operate/troubleshooting.md. Empty while it is
  *  connected. */
-export function remoteReason(remote: GatewayRemote | LeafRemote): { reason?: DownReason } {
+function remoteReason(remote: GatewayRemote | LeafRemote): { reason?: DownReason } {
   return remoteState(remote) === "connected" ? {} : { reason: remote.reason };
 }
 
 /** Since when it is down, however often it was tried since. Nothing while it is connected. */
-export function downSince(clock: Clock, remote: GatewayRemote | LeafRemote): { down_since?: string } {
+function downSince(clock: Clock, remote: GatewayRemote | LeafRemote): { down_since?: string } {
   const { since } = remote.outage;
   return since === null || remoteState(remote) === "connected" ? {} : { down_since: timeText(clock, since) };
 }

@@ -27,6 +27,7 @@ const PROCESS = {
     "Always 1. The labels identify this server.",
   ),
   isthmus_ready: gauge("", "1 while all listeners accept connections, else 0. /readyz has the reason."),
+  isthmus_problems: gauge("kind", "Problems that the server cannot cure. /healthz?details=1 lists them."),
   isthmus_start_time_seconds: gauge("", "Start time of the server, as Unix time."),
   isthmus_config_load_time_seconds: gauge("", "Time at which the configuration was loaded, as Unix time."),
   isthmus_config_reload_failed: gauge(

@@ -9,6 +9,7 @@ import { OwnMetricsWriter } from "./catalogue.ts";
 import { ExporterScrape } from "./exporter.ts";
 import { scrapeGateways, shownLinks } from "./gateways.ts";
 import { scrapeLeafs } from "./leafs.ts";
+import { scrapeProblems } from "./problems.ts";
 import { scrapeProcess } from "./process.ts";
 import { scrapeRegions } from "./regions.ts";
 import { scrapeRoutes } from "./routes.ts";
@@ -44,6 +45,8 @@ export function* metrics(
     const own = new OwnMetricsWriter(text);
     yield;
     scrapeProcess(own, source, listener, removedRemotes);
+    yield;
+    scrapeProblems(own, core);
     yield;
     scrapeRegions(own, core);
     yield* scrapeAccounts(own, core, removedRemotes, yield* scrapeGateways(own, core, removedRemotes));

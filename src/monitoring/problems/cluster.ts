@@ -1,0 +1,71 @@
+// Problems of the cluster beside a sidecar: settings of its accounts with which regions do not behave as they
+// would with nats-server's gateways.
+
+import type { Core } from "../../server/core.ts";
+import { InterestKind } from "../../sessions/common/kind.ts";
+import type { HubSession } from "../../sessions/leaf/hub-session.ts";
+import type { Found } from "./kinds.ts";
+import { outageOf } from "./links.ts";
+
+/** The search for a queue group ends after this many rows of one account's interest. */
+const SEARCHED_ROWS_MAX = 2_000;
+
+export const CLUSTER_CHECKS = [importsUnknown, accountSettings, leafNodesNotPreferred];
+
+function* importsUnknown(core: Core): Iterable<Found> {
+  const { remote, isConnected, accounts } = core.sidecar.inspector;
+  if (remote === null) return;
+  if (!isConnected) return yield { kind: "imports unknown", ...outageOf(core, remote) };
+  for (const { name: account, error, session } of accounts) {
+    if (error === null || session === null) continue;
+    yield { kind: "imports unknown", account, reason: `its imports cannot be read: ${error}` };
+  }
+}
+
+function* accountSettings({ sidecar }: Core): Iterable<Found> {
+  for (const { name: account, details, session } of sidecar.inspector.accounts) {
+    if (details === null || session === null) continue;
+    const { repeatedMapping, trackedService } = details;
+    const all = session.rule.imports.find(({ subject }) => subject === ">");
+    if (all !== undefined) {
+      const reason = `it imports the ${all.type} ">", so none of its own messages cross in both directions`;
+      yield { kind: "import of all subjects", account, reason };
+    }
+    if (repeatedMapping !== null) {
+      const reason = `the destination of the mapping "${repeatedMapping}" is mapped again in the receiving region`;
+      yield { kind: "mapping applied twice", account, about: repeatedMapping, reason };
+    }
+    if (trackedService !== null) {
+      const reason = `the service "${trackedService}" gets no latency samples from responders in other regions`;
+      yield { kind: "latency not tracked", account, about: trackedService, reason };
+    }
+  }
+}
+
+/** A nats-server prefers its own clients in a queue group, but treats all its leaf nodes alike. */
+function* leafNodesNotPreferred(core: Core): Iterable<Found> {
+  for (const session of core.sidecar.sessions) {
+    if (!session.ready || !session.hasOtherLeafs || core.handOverGroups.size > 0) continue;
+    const about = groupInOtherRegion(core, session);
+    if (about === null) continue;
+    const reason = `members of the queue group "${about}" at leaf nodes of the cluster get no more messages than those in other regions`;
+    yield { kind: "leaf nodes not preferred", account: session.options.account, about, reason };
+  }
+}
+
+/** A queue group with members both in the cluster and in a region; null if none is found. */
+function groupInOtherRegion(
+  { store, queues, outbounds }: Core,
+  { rows, account }: HubSession,
+): string | null {
+  if (!outbounds.some(({ accounts }) => (accounts.get(account)?.queueRows ?? 0) > 0)) return null;
+  for (let at = 0; at < Math.min(rows.count, SEARCHED_ROWS_MAX); at++) {
+    const own = store.rowGroup(rows.at(at));
+    const queue = store.groupQueue(own);
+    if (queue === 0) continue;
+    for (let group = store.nodeFirstGroup(store.groupNode(own)); group !== 0; group = store.nextGroup(group))
+      if (store.groupClass(group) === InterestKind.Gateway && store.groupQueue(group) === queue)
+        return queues.text(queue);
+  }
+  return null;
+}

@@ -1,0 +1,33 @@
+// The kinds of problems, and what an operator does about each. docs/operate/problems.md explains them.
+
+import type { Problem } from "../../documents/shapes/servers.ts";
+
+export const REMEDIES = {
+  "name conflict":
+    "name the servers beside one cluster region/1 and region/2; if the other server is beside another " +
+    "cluster, remove the leaf node connections that join the two clusters",
+  "no active server": "check that a server of this region reaches the cluster",
+  "no standby": "start the other server of this region, or read its problems",
+  "cluster partitioned": "check the routes between the nats-servers",
+  "standby hidden":
+    "turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
+  "region down": "look up the code in the troubleshooting guide",
+  "server down": "look up the code in the troubleshooting guide",
+  "account down": "look up the code in the troubleshooting guide",
+  "duplicate link": "remove one of the two connections",
+  "link too slow": "send less, or give the link more bandwidth",
+  loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",
+  "imports unknown":
+    "give the remote with inspect a user of the system account that may publish to " +
+    "$SYS.REQ.SERVER.*.ACCOUNTZ and subscribe to _ISTHMUS.>",
+  "import of all subjects": "give the import a prefix or a narrower subject, or use a bridge",
+  "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
+  "latency not tracked": "measure in the requester, or use nats-server's gateways",
+  "leaf nodes not preferred":
+    "give the group a member in the cluster itself, or give each region a group of its own",
+} as const;
+
+/** What a check has found. `kind`, `account` and `about` identify it; the reason may change meanwhile. */
+export interface Found extends Omit<Problem, "remedy"> {
+  readonly kind: keyof typeof REMEDIES;
+}

@@ -1,0 +1,97 @@
+// Problems of connections: to the other server of this region, to other regions, and to hubs.
+
+import { regionOf } from "../../lib/region-name.ts";
+import type { Core } from "../../server/core.ts";
+import { regionStates } from "../../server/region-states.ts";
+import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
+import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
+import { timeText } from "../documents/format.ts";
+import { remoteState } from "../documents/remote.ts";
+import type { Found } from "./kinds.ts";
+
+export const LINK_CHECKS = [nameConflict, ownRegion, gatewaysDown, accountsDown, loops, duplicates, tooSlow];
+
+function* nameConflict({ sidecar }: Core): Iterable<Found> {
+  const reason = sidecar.strangers.problem;
+  if (reason !== null) yield { kind: "name conflict", reason };
+}
+
+/** Only the worst problem of our own region. */
+function* ownRegion({ region }: Core): Iterable<Found> {
+  if (region === null) return;
+  const { name: about, active, marks, standbys, servers } = region.status;
+  if (active === "") yield { kind: "no active server", about, reason: "no server is active" };
+  else if (marks === "lost")
+    yield { kind: "cluster partitioned", about, reason: "the cluster seems to be cut in two" };
+  else if (marks === "hidden") {
+    const reason = "the standby does not see the active server at the cluster";
+    yield { kind: "standby hidden", about, reason };
+  } else if (standbys === 0 && servers.length > 1)
+    yield { kind: "no standby", about, reason: "there is no standby" };
+}
+
+function* gatewaysDown(core: Core): Iterable<Found> {
+  const regions = regionStates(core);
+  for (const remote of core.remotes?.all.values() ?? []) {
+    if (!remote.explicit || remoteState(remote) === "connected") continue;
+    const isReached = (regions.get(regionOf(remote.name))?.state ?? "up") === "up";
+    yield { kind: isReached ? "server down" : "region down", ...outageOf(core, remote) };
+  }
+}
+
+/** Disabled remotes and standbys are as they should be. */
+function* accountsDown(core: Core): Iterable<Found> {
+  for (const remote of core.leafs?.remotes.ofAccounts ?? []) {
+    if (["connected", "standby", "disabled"].includes(remoteState(remote))) continue;
+    yield { kind: "account down", account: remote.options.account, ...outageOf(core, remote) };
+  }
+}
+
+export function outageOf({ world }: Core, remote: GatewayRemote | LeafRemote): Omit<Found, "kind"> {
+  const { name, reason: code, lastError, outage } = remote;
+  const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
+  return { about: name, reason: `not connected to ${name}: ${lastError || code}`, code, ...since };
+}
+
+function* loops(core: Core): Iterable<Found> {
+  for (const [{ options }, about] of core.sidecar.strangers.unfenced(core.now())) {
+    const reason = `leaf nodes also join this cluster to that of "${about}", so messages circle`;
+    yield { kind: "loop", account: options.account, about, reason };
+  }
+}
+
+/** Hubs and leaf nodes whose messages also arrive by another connection. */
+function* duplicates({ leafs, accounts }: Core): Iterable<Found> {
+  if (leafs === null) return;
+  const found = (about: string, account: string, cluster: string, how: string): Found => {
+    const reason = `messages of cluster "${cluster}" arrive twice, also by ${how}`;
+    return { kind: "duplicate link", account, about, reason };
+  };
+  for (const { session, name, options } of leafs.remotes.all) {
+    const twin = session?.ready === true ? leafs.duplicates.find(session) : undefined;
+    if (twin === undefined) continue;
+    const how = `the link of account "${accounts.text(twin.account)}" to "${twin.remoteName}"`;
+    yield found(name, options.account, twin.cluster, how);
+  }
+  for (const [{ remoteName, account, cluster }, region] of leafs.duplicates.regions)
+    yield found(remoteName, accounts.text(account), cluster, `its connection to region "${region}"`);
+}
+
+/** Links that drop messages, because these come faster than the link takes them. */
+function* tooSlow(core: Core): Iterable<Found> {
+  for (const session of [...core.outbounds, ...(core.leafs?.all ?? [])]) {
+    const period = session.egress.lanes?.lossPeriod;
+    if (period === undefined || period.since === null) continue;
+    const whose =
+      "remoteName" in session
+        ? { account: core.accounts.text(session.account), about: session.remoteName }
+        : { about: session.gateway };
+    yield {
+      kind: "link too slow",
+      ...whose,
+      reason: `the link to ${whose.about} is slower than messages come: ${period.messages} were dropped`,
+      code: "Link Too Slow",
+      since: timeText(core.world.clock, period.since),
+    };
+  }
+}

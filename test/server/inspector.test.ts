@@ -1,0 +1,159 @@
+// A sidecar with an `inspect` remote, in virtual time. The test plays a cluster that is slow, refuses, or
+// responds with nonsense. test/interop/cluster-imports.test.ts has real ones.
+
+import { expect, test } from "bun:test";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import type { LeafSession } from "../../src/sessions/leaf/session.ts";
+import { interestIn } from "../region/scene.ts";
+import type { Peer } from "../support/peer.ts";
+import { complete, leafInfoOf, start, TestServer, url } from "../support/test-server.ts";
+
+const HUB = { scheme: "nats", host: "east", port: 7422, path: "", user: "u", password: "p" } as const;
+const SERVICE = { type: "service", account: "OTHER", local_subject: "svc.>" };
+const STREAM = { type: "stream", account: "APP", local_subject: "ev.>" };
+
+function responseOf(...imports: readonly object[]): string {
+  return JSON.stringify({ data: { account_detail: { account_name: "APP", imports } } });
+}
+
+class Cluster {
+  readonly server = new TestServer({
+    gateway: { remotes: [{ name: "B", urls: [url("b")] }] },
+    leaf: {
+      remotes: [
+        { index: 0, account: "", inspect: true, urls: [HUB] },
+        { index: 1, account: "$G", urls: [HUB] },
+      ],
+    },
+  });
+  readonly fromRegion = this.server.inbound("B");
+  readonly toRegion = this.server.outbound("B");
+  readonly inspector: Peer<LeafSession> | null = null;
+  readonly hub: Peer<LeafSession>;
+
+  /** `permissions`: those of the inspecting user; null if its dial fails. */
+  constructor(permissions: object | null = {}) {
+    const { server } = this;
+    this.toRegion.send(start("B", "$G"), "RS+ $G ev.x", "RS+ $G >", complete("B", "$G"));
+    if (permissions === null) server.core.leafDialFailed(server.leafDials.shift()!, "refused", server.now);
+    else this.inspector = server.hub("east", {}, { remote_account: "SYS", ...permissions });
+    this.hub = server.rawHub();
+    const welcome = leafInfoOf("east", { connect_info: true, remote_account: "APP" });
+    this.hub.send(leafInfoOf("east"), welcome, "LS+ svc.>", "LS+ *.x");
+  }
+
+  /** Waits for the next request, and responds to it. */
+  respond(body: string): void {
+    let request: string | undefined;
+    for (let waited = 0; request === undefined && waited < 5_000; waited += 100) {
+      request = this.inspector!.received().findLast((line) => line.startsWith("LMSG"));
+      if (request === undefined) this.server.wait(100);
+    }
+    expect(request).toStartWith("LMSG $SYS.REQ.SERVER.Neast.ACCOUNTZ _ISTHMUS.");
+    this.inspector!.send(`LMSG ${request!.split(" ")[2]} ${body.length}`, body);
+    this.server.wait(100);
+  }
+
+  /** The subjects on which a region's messages reach the hub. */
+  get entering(): string[] {
+    this.hub.received();
+    this.fromRegion.send("RMSG $G svc.x 0", "", "RMSG $G own.x 0", "");
+    return subjectsIn(this.hub.received(), 1);
+  }
+
+  get problems(): string[] {
+    return problemsOf(this.server.core).map(({ kind, reason }) => `${kind}: ${reason}`);
+  }
+}
+
+function subjectsIn(lines: readonly string[], at: number): string[] {
+  return lines.filter((line) => /^[LR]MSG /.test(line)).map((line) => line.split(" ")[at]!);
+}
+
+test("a connection reports no interest before the first result, and then none that the imports keep", () => {
+  const cluster = new Cluster();
+  cluster.server.wait(1_000);
+  expect([interestIn(cluster.hub.received()), interestIn(cluster.fromRegion.received())]).toEqual([[], []]);
+  cluster.respond(responseOf(SERVICE, STREAM));
+  expect(interestIn(cluster.hub.received())).toEqual(["LS+ >"]);
+  expect(interestIn(cluster.fromRegion.received())).toEqual(["RS+ $G *.x"]);
+  expect([cluster.entering, cluster.problems]).toEqual([["own.x"], []]);
+});
+
+test("interest is removed and restored once when imports come and go", () => {
+  const cluster = new Cluster();
+  const changes = () => interestIn([...cluster.hub.received(), ...cluster.fromRegion.received()]);
+  cluster.respond(responseOf());
+  changes();
+  cluster.respond(responseOf(SERVICE, STREAM));
+  expect(changes()).toEqual(["LS- ev.x", "RS- $G svc.>"]);
+  cluster.respond(responseOf(STREAM, SERVICE));
+  expect(changes()).toEqual([]);
+  cluster.respond(responseOf());
+  expect(changes()).toEqual(["LS+ ev.x", "RS+ $G svc.>"]);
+});
+
+test("imports that are invalid or from the system account change nothing", () => {
+  const cluster = new Cluster();
+  const odd = [7, null, { ...SERVICE, local_subject: "a..b" }, { ...SERVICE, type: "other" }];
+  cluster.respond(
+    responseOf({ ...SERVICE, invalid: true }, { ...SERVICE, account: "SYS" }, ...(odd as object[])),
+  );
+  expect([cluster.entering, cluster.problems]).toEqual([["svc.x", "own.x"], []]);
+});
+
+test.each([
+  ["no JSON", "nonsense", "the response does not describe the account"],
+  ["another account", responseOf().replace("APP", "X"), "the response does not describe the account"],
+  ["deep nesting", "[".repeat(100_000), "the response does not describe the account"],
+  ["an error", '{"error":{"description":"no such\\naccount"}}', '"no such\\naccount"'],
+  ["megabytes", responseOf() + " ".repeat(3_000_000), "the response has more than 2097152 bytes"],
+])("after a response with %s the last result holds, and a problem is listed", (_, body, why) => {
+  const cluster = new Cluster();
+  cluster.respond(responseOf(SERVICE));
+  cluster.respond(body);
+  expect(cluster.entering).toEqual(["own.x"]);
+  expect(cluster.problems).toEqual([`imports unknown: its imports cannot be read: ${why}`]);
+  cluster.respond(responseOf(SERVICE));
+  expect(cluster.problems).toEqual([]);
+});
+
+test("messages flow without any response, and a problem is listed", () => {
+  const cluster = new Cluster();
+  cluster.server.wait(4_100);
+  expect(cluster.entering).toEqual(["svc.x", "own.x"]);
+  expect(cluster.problems).toEqual([
+    "imports unknown: its imports cannot be read: the cluster does not respond",
+  ]);
+});
+
+test("a frozen hub is left after seconds, and the last result holds", () => {
+  const cluster = new Cluster();
+  cluster.respond(responseOf(SERVICE));
+  cluster.inspector!.answersPings = false;
+  cluster.server.wait(7_000);
+  expect([cluster.inspector!.ended, cluster.entering]).toEqual(["Stale Connection", ["own.x"]]);
+  expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: Stale Connection"]);
+});
+
+test.each([
+  [null, "not connected to east:7422: refused"],
+  [{ export: { allow: ["x"] } }, "the user may not publish to $SYS.REQ.SERVER.Neast.ACCOUNTZ"],
+  [{ import: { allow: ["x"] } }, "the user may not subscribe to _ISTHMUS.>"],
+])("with a remote that cannot inspect (%j), messages flow at once", (permissions, why) => {
+  const cluster = new Cluster(permissions);
+  cluster.server.wait(100);
+  expect([cluster.entering, cluster.problems]).toEqual([["svc.x", "own.x"], [expect.stringContaining(why)]]);
+});
+
+test("the inspecting connection forwards no message and no interest", () => {
+  const cluster = new Cluster();
+  cluster.respond(responseOf());
+  cluster.fromRegion.received();
+  cluster.inspector!.send("LS+ secret", "LMSG ev.x 0", "");
+  cluster.fromRegion.send("RMSG $G secret 0", "");
+  const received = [cluster.fromRegion, cluster.toRegion, cluster.inspector!].flatMap((peer) =>
+    peer.received(),
+  );
+  expect(received.filter((line) => /secret|ev\.x/.test(line))).toEqual([]);
+});
