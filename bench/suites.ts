@@ -1,6 +1,7 @@
 // All suites by name, in the order in which they run.
 
 import { run as capacity, text as capacityText } from "./capacity/capacity.ts";
+import { run as polling, text as pollingText } from "./capacity/polling.ts";
 import { run as cores, text as coresText } from "./cores/cores.ts";
 import { run as interest, text as interestText } from "./interest/interest.ts";
 import { run as latency, text as latencyText } from "./latency/latency.ts";
@@ -77,6 +78,12 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions (only if named)",
     capacity,
     capacityText,
+    false,
+  ),
+  polling: suite(
+    "CPU time that a sidecar needs to poll the imports of 1,000 accounts (only if named)",
+    polling,
+    pollingText,
     false,
   ),
   link: suite(

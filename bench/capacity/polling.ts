@@ -1,0 +1,70 @@
+// What does it cost a sidecar to poll the imports of 1,000 accounts? Two idle sidecars run at the same time,
+// each beside a nats-server of its own. Only one has a remote with `inspect`.
+
+import { withRemotes } from "../../examples/pair/layout.ts";
+import { Regions } from "../../test/interop/cluster-imports/regions.ts";
+import { SHAPES } from "../../test/interop/cluster-imports/shapes.ts";
+import { problemsAt } from "../../test/support/gatewayz.ts";
+import type { JsonObject } from "../../test/support/member.ts";
+import { until } from "../../test/support/wait.ts";
+import { machineNotes, machineText } from "../lib/machine.ts";
+import { cpuMicros } from "../lib/process.ts";
+import type { Report, SuiteOptions } from "../lib/report.ts";
+
+const ACCOUNTS = 1_000;
+const SECONDS = 60;
+const QUICK_DIVISOR = 10;
+
+export interface PollingReport extends Report {
+  readonly accounts: number;
+  /** Percent of one core. */
+  readonly polling: number;
+  readonly notPolling: number;
+}
+
+export async function run({ quick }: SuiteOptions): Promise<PollingReport> {
+  const [accounts, seconds] = [ACCOUNTS, SECONDS].map((full) => full / (quick ? QUICK_DIVISOR : 1)) as [
+    number,
+    number,
+  ];
+  // A shape has two accounts, one of which imports from the other.
+  const regions = await Regions.start(Array.from({ length: accounts / 2 }, () => SHAPES[0]!));
+  try {
+    const servers = ["east", "west"].flatMap((region) => regions.sidecars(region));
+    await servers[1]!.reload(
+      withRemotes((all: JsonObject[]) => all.filter(({ inspect }) => !inspect)),
+      60_000,
+    );
+    const isUp = async () => (await Promise.all(servers.map(problemsAt))).flat().length === 0;
+    await until("all accounts are connected", isUp, 120_000);
+    // The compiler is still at work after the start.
+    await Bun.sleep(seconds * 500);
+    const before = servers.map(({ process }) => cpuMicros(process.pid));
+    await Bun.sleep(seconds * 1_000);
+    const [polling, notPolling] = servers.map(
+      ({ process }, at) => (cpuMicros(process.pid) - before[at]!) / seconds / 1e4,
+    ) as [number, number];
+    const failures = (await isUp()) ? [] : ["a sidecar lists problems"];
+    return {
+      suite: "polling",
+      machine: machineNotes(null),
+      ratios: [],
+      failures,
+      accounts,
+      polling,
+      notPolling,
+    };
+  } finally {
+    await regions.close();
+  }
+}
+
+export function text({ machine, accounts, polling, notPolling, failures = [] }: PollingReport): string {
+  const figures = `${polling.toFixed(2)} % of a core with inspect, ${notPolling.toFixed(2)} % without`;
+  return [
+    "",
+    machineText(machine),
+    `An idle sidecar with ${accounts} accounts: ${figures}`,
+    ...failures,
+  ].join("\n");
+}
