@@ -11,6 +11,10 @@
 // subscriptions come first. So the leaving server keeps a plain one for each subject until it has left the
 // group: the cover. While the cover is there, the heir cannot tell the cluster's interest from the regions'.
 // So the messages of the cluster change over first, and then those of the regions.
+//
+// A push consumer with a deliver group pauses while the cluster has no member of that group, and its
+// `inactive_threshold` runs (consumer.go: updateDeliveryInterest). So the heir restores the regions' queue
+// groups as soon as it alone gets the cluster's messages.
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -178,6 +182,8 @@ export class HandOver {
     this.#haveBothCarried ||= step !== "";
     if (heir !== null) this.#dropCutRegions(now);
     if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
+    const isOnlyMember = this.step === "waits" && (step === "lingers" || step === "offers");
+    if (isOnlyMember && this.#lines === Lines.Group) this.#tellHubs(Lines.Group | Lines.Queues);
     if (isWaiting || step === "offers") this.#on(step, now);
   }
 
@@ -238,7 +244,9 @@ export class HandOver {
         return this.#tellHubs(Lines.Cover | Lines.Replies);
       case "lingers":
         this.#answeredAt = this.core.forwarder.replyRouter.responsesDueUntil;
-        return;
+        return this.#withholdGroups();
+      case "offers":
+        return this.#withholdGroups();
       case "uncovers":
         // It still carries requests of regions, whose interest in the reply the heir may not have yet.
         return this.#tellHubs(Lines.Replies);
@@ -276,6 +284,11 @@ export class HandOver {
       case "ended":
         return this.end();
     }
+  }
+
+  /** Rule 11: the heir is about to restore the regions' queue groups at the cluster. */
+  #withholdGroups(): void {
+    for (const hub of this.#hubs) hub.withhold(true, true);
   }
 
   #announce(): void {

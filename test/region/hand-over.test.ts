@@ -60,7 +60,7 @@ test("a region that connects during the hand-over gets the lines of the group", 
 });
 
 test("the heir joins the group, and carries everything when the other server has left", () => {
-  const scene = Scene.standby([markOf(), "there", "there G 1"]).forget();
+  const scene = Scene.standby([markOf(), "there", `there ${G} 1`]).forget();
   const { hub, fromRegion } = scene;
   const leaver = { role: "leaving", term: 1, cause: "stop", heir: "A/1" } as const;
   scene.says = { ...leaver, step: "opens", group: "G" };
@@ -88,6 +88,33 @@ test("the heir joins the group, and carries everything when the other server has
   ]);
 });
 
+test("the heir restores the regions' queue groups while the other server waits for responses", () => {
+  const scene = Scene.standby([markOf(), "both q 1"]);
+  scene.toRegion.send("RS+ $G both q 1");
+  const leaver = { role: "leaving", term: 1, cause: "stop", heir: "A/1" } as const;
+  scene.says = { ...leaver, step: "opens", group: "G" };
+  scene.pass(400).forget().says = { ...leaver, step: "leaves" };
+  expect(interestIn(scene.pass(400).hub.received())).toEqual([]);
+  scene.says = { ...leaver, step: "lingers" };
+  expect(interestIn(scene.pass(400).hub.received())).toEqual(["LS+ jobs q 1"]);
+  scene.hub.send(`LMSG jobs | q ${G} 1`, "a");
+  expect(scene.toRegion.received()).toEqual(["RMSG $G jobs | q 1", "a"]);
+});
+
+test("the leaving server does not send those groups back to the regions, unless it stays", () => {
+  const scene = Scene.active();
+  scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
+  const { group } = leaving(scene);
+  scene.says = { role: "joining", term: 1, step: "waits" };
+  expect(scene.pass(600).beat?.step).toBe("lingers");
+  scene.forget().hub.send("LS+ jobs q 1", "LS+ new q 1");
+  expect(interestIn(scene.fromRegion.received())).toEqual([`RS+ $G new ${group} 1`, "RS+ $G new q 1"]);
+  scene.says = null;
+  scene.link!.disconnect();
+  scene.pass(100).logins();
+  expect(interestIn(scene.pass(1_500).fromRegion.received())).toContain("RS+ $G jobs q 1");
+});
+
 test("an heir whose partner fails before the regions were offered tells them all interest", () => {
   const scene = Scene.standby().forget();
   scene.says = { role: "leaving", term: 1, cause: "stop", heir: "A/1", step: "opens", group: "G" };
@@ -109,7 +136,7 @@ test("the leaving server wants the replies of the regions' requests until it has
 });
 
 test("the heir does not carry what the other server has carried, although it reads that after the last beat", () => {
-  const scene = Scene.standby([markOf(), "there G 1"]);
+  const scene = Scene.standby([markOf(), `there ${G} 1`]);
   scene.says = { role: "leaving", term: 1, cause: "yield", heir: "A/1", group: "G", step: "offers" };
   scene.pass(600).says = { role: "standby", term: 1, cause: "yield" };
   expect(scene.pass(50).forget().role).toBe("active");

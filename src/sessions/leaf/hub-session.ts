@@ -10,6 +10,7 @@ import { isLoopSubject, isOtherDomainApi, isServersOwn } from "../../protocol/su
 import { HubMarks } from "../../region/hub-marks.ts";
 import { MARK_PREFIX } from "../../region/mark.ts";
 import { OLD_MARK_PREFIX } from "../../region/old-mark.ts";
+import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
 import type { LeafContext } from "./host.ts";
 import { ImportRule } from "./import-rule.ts";
@@ -40,6 +41,7 @@ export abstract class HubSession extends LeafSession {
   /** Interest that is not stored although the connection carries. */
   readonly #withheld = new KeptInterest();
   #withholdsApi = false;
+  #withholdsGroups = false;
   /** The subjects for loop detection in the hub's interest: its own, and one for each other leaf node. */
   #loopSubjects = 0;
 
@@ -89,8 +91,10 @@ export abstract class HubSession extends LeafSession {
   }
 
   /** Rule 11: turns on or off that the JetStream API of other domains is withheld. A cluster may have that
-   *  interest from another server, on behalf of the regions, which must not get it back. */
-  withhold(isOn: boolean): void {
+   *  interest from another server, on behalf of the regions, which must not get it back.
+   *  `withGroups`: also the queue groups that a region has. */
+  withhold(isOn: boolean, withGroups = false): void {
+    this.#withholdsGroups = withGroups;
     const wasOn = this.#withholdsApi;
     this.#withholdsApi = isOn;
     if (wasOn && !isOn) this.#storeWithheld();
@@ -158,7 +162,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   #keeps(line: LeafInterestLine): boolean {
-    if (this.ready && !this.#isImportedService(line) && !this.#isWithheldApi(line)) return false;
+    if (this.ready && !this.#isImportedService(line) && !this.#mayBeOfRegions(line)) return false;
     const kept = this.ready ? this.#withheld : this.#kept;
     if (!kept.add(line)) this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
     return true;
@@ -168,8 +172,11 @@ export abstract class HubSession extends LeafSession {
     return this.rule.serviceList.covers(buf, from, to) && !isServersOwn(buf, from, to);
   }
 
-  #isWithheldApi({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
-    return this.#withholdsApi && isOtherDomainApi(buf, from, to, this.ownApi);
+  #mayBeOfRegions({ buf, subjectFrom: from, subjectTo: to, queuesFrom, queuesTo }: LeafInterestLine) {
+    if (!this.#withholdsApi) return false;
+    if (isOtherDomainApi(buf, from, to, this.ownApi)) return true;
+    const queue = this.#withholdsGroups ? this.core.queues.find(buf, queuesFrom, queuesTo) : 0;
+    return queue !== 0 && this.core.store.count(this.account, buf, from, to, queue, COLUMNS.region) > 0;
   }
 
   /** Sends a PING, whose answer the host learns by probed(). */

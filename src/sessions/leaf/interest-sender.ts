@@ -123,6 +123,8 @@ export class LeafInterestSender extends InterestSender<LeafList> {
       if (queue === 0) isPlain = true;
       else if (has(was ^ now, Lines.Normal))
         this.write(subject, 0, length, queue, has(now, Lines.Normal) ? weight : 0);
+      else if (has(now & ~was, Lines.Queues) && this.core.store.groupOf(node, queue, session.holder) === 0)
+        this.write(subject, 0, length, queue, weight);
     }
     if (!isWanted || (isAllowed && wasSent?.(subject, 0, length))) return;
     this.#changeShared(subject, length, was, now, isPlain);
