@@ -212,3 +212,12 @@ export const REFUSED_SIZES_MAX = 1_024;
 
 /** How long they are remembered, in milliseconds: the peer's max_payload may be raised. */
 export const REFUSED_SIZE_MILLIS = 3_600_000;
+
+/** How long equal JetStream names stay apart after the subscription of one has ended, in milliseconds. It
+ *  covers the election of a leader and the restart of a nats-server, while clients still acknowledge. */
+export const CLASH_MILLIS = 300_000;
+
+/** Maximum number of such clashes that are remembered, in all and in one account; a bucket counts twice.
+ *  Beyond it, subjects stay apart only while both subscriptions exist, and replies are not checked. */
+export const CLASHES_MAX = 5_000;
+export const ACCOUNT_CLASHES_MAX = 1_000;

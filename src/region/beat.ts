@@ -16,6 +16,9 @@ export interface Reach {
   readonly accountsDown: number;
 }
 
+/** Equal JetStream names, and how long they are still remembered; see src/server/clash-watch.ts. */
+export type ReportedClash = readonly [account: string, pattern: string, left: Millis, ...regions: string[]];
+
 /** What a server says of itself. */
 export interface Standing extends Reach, HubLogin {
   readonly role: RegionRole;
@@ -30,6 +33,8 @@ export interface Standing extends Reach, HubLogin {
   readonly step: string;
   /** Proves its marks. Random, and new with each start. */
   readonly key: string;
+  /** Active: a part of its list. */
+  readonly clashes?: readonly ReportedClash[];
 }
 
 export interface Beat extends Standing {
@@ -42,6 +47,8 @@ export interface Beat extends Standing {
 const isText = (value: unknown): value is string => typeof value === "string";
 const isTexts = (value: unknown): boolean => Array.isArray(value) && value.every(isText);
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+const isClash = (value: unknown): boolean =>
+  Array.isArray(value) && isCount(value[2]) && isTexts(value.toSpliced(2, 1));
 
 const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
   role: (value) => isText(value) && Object.hasOwn(ROLES, value),
@@ -57,6 +64,7 @@ const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
   name: isText,
   cluster: isText,
   key: isText,
+  clashes: (value) => value === undefined || (Array.isArray(value) && value.every(isClash)),
   time: Number.isFinite,
   echo: (value) => value === null || Number.isFinite(value),
 };

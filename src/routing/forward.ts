@@ -103,6 +103,7 @@ export class Forwarder {
     if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
+    if (this.host.clashes.stopsReply(frame, now)) return;
     if (prefixBytes > 0) return this.routeByPrefix(frame, Source.Gateway, null, now);
     if (this.#isForPartner(frame)) this.#deliverRest(from, Source.Gateway, frame, now);
     else this.#forward(from, Source.Gateway, frame, true, now);
@@ -170,7 +171,7 @@ export class Forwarder {
     const gateways =
       isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from) : set.gateways;
     this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
-    if (gateways.length > 0) {
+    if (gateways.length > 0 && !this.host.clashes.stopsReply(frame, now)) {
       // During a hand-over the hub names only the hand-over's group, which stands for all groups of regions.
       const isForAllGroups = isLeaf && this.#namesHandOverGroup(frame);
       const prefixes = this.replyRouter.prefixesFor(frame, now);
@@ -262,6 +263,7 @@ export class Forwarder {
         this.#stripPrefixAndDeliver(frame, now);
         break;
       case "region":
+        if (this.host.clashes.stopsReply(frame, now)) break;
         delivery.toGateways(frame, view, [destination.target], replyRouter.prefixesFor(frame, now), false);
         break;
       case "route":
@@ -313,6 +315,7 @@ export class Forwarder {
     if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
     const set = known ?? this.#resolver.resolve(account, source, buf, subjectFrom, subjectTo);
+    if (typeof set.stoppedBy === "object") set.stoppedBy.stoppedAt = this.host.now();
     if (this.fastPath?.offer(from, source, frame, set) !== true && known === undefined)
       this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set);
     return set;

@@ -7,6 +7,7 @@ import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { FastPathMemory } from "./fast-path/memory.ts";
 import type { ImportTable } from "./imports/import-table.ts";
+import type { NameClashes } from "./name-clashes.ts";
 import type { ReplyWindow } from "./routed-replies/reply-window.ts";
 import type { SystemSubscriptions } from "./system-subscriptions.ts";
 import type { RouteTable } from "./targets.ts";
@@ -18,6 +19,7 @@ export interface RoutingHost extends SessionCore {
   readonly outbounds: readonly GatewayOutbound[];
   readonly traffic: ImportTable;
   readonly system: SystemSubscriptions;
+  readonly clashes: NameClashes;
   /** null: there is no fast path, and the slow path forwards every message. */
   readonly fastPathMemory: FastPathMemory | null;
   readonly world: {

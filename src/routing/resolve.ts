@@ -9,7 +9,7 @@ import { behindPrefixes, isAnsweredInAccount, isSystemSubject } from "../protoco
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription } from "../sessions/client/subscriptions.ts";
 import { InterestKind, Kind, Source } from "../sessions/common/kind.ts";
-import { type Holders, hasHolder, RECEIVERS, receiversOf } from "../sessions/common/receivers.ts";
+import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../sessions/common/receivers.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
@@ -31,6 +31,7 @@ import {
 
 const DOLLAR = 0x24;
 const IMPORTERS: Holders = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
+const ALL_HOLDERS: Holders = -1;
 const NO_NAMES = new Uint8Array(0);
 
 /** The state while one subject is resolved. */
@@ -144,6 +145,9 @@ export class Resolver {
     const { groups, leafs, routes, plainRegions, regionGroups } = this.#tables;
     for (const table of [groups, leafs, routes, plainRegions, regionGroups])
       if (table.size > 0) table.clear();
+    set.stoppedBy = this.host.clashes.stops(account, source, buf, from, to);
+    const apart = source === Source.Gateway ? ALL_HOLDERS : COLUMNS.region;
+    const { messages } = receiversOf(source, bridgingOf(this.host, account, buf, from, to));
     const work: Work = {
       account,
       set,
@@ -152,7 +156,7 @@ export class Resolver {
       routes,
       plainRegions,
       regionGroups,
-      receivers: receiversOf(source, bridgingOf(this.host, account, buf, from, to)).messages & ~omitted,
+      receivers: messages & ~omitted & ~(set.stoppedBy === false ? 0 : apart),
       buf,
       from,
       to,

@@ -9,6 +9,7 @@ import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { InterestSource } from "../sessions/route/remote-interest.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import type { ServiceImport } from "./imports/imports.ts";
+import type { Clash } from "./name-clashes.ts";
 import type { Handler } from "./system-subscriptions.ts";
 
 /** A connection from which messages come. */
@@ -172,6 +173,8 @@ export class TargetSet {
   suppressed: readonly OutboundAccount[] = NONE;
   /** Gateways to which a rule denies the subject. */
   refused: readonly Refusal[] = NONE;
+  /** The result of NameClashes.stops(). */
+  stoppedBy: Clash | boolean = false;
   /** Regions have received plain interest that matches, so they must not get "no interest" for the subject.
    *  Also true if the subscriber may not get this message. */
   isAnnounced = false;

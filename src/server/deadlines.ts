@@ -39,6 +39,7 @@ export function tickAll(core: Core, now: Millis, dialAll: () => void): void {
   }
   attempt(() => core.sidecar.strangers.tick(now));
   attempt(() => core.sidecar.inspector.tick(now));
+  attempt(() => core.clashWatch.tick(now));
   attempt(() => core.region?.tick(now));
   attempt(() => core.operator?.tick(now));
   attempt(() => core.system.tick(now));

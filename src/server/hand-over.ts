@@ -31,7 +31,7 @@ import {
 import type { Session } from "../sessions/common/session.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
 
 /** Time in which a change of interest reaches the other servers of a cluster, after one has read it. On busy
@@ -259,7 +259,7 @@ export class HandOver {
         // It draws no message yet: a job for a group that it has not stored would go to a region as well.
         for (const hub of this.#hubs) {
           // Rule 11, for a region that connects meanwhile and gets a list.
-          hub.withhold(true);
+          hub.withhold(Echo.Api | Echo.Names);
           hub.carry(now);
         }
         return;
@@ -269,7 +269,7 @@ export class HandOver {
         this.#asks.hubs = true;
         return;
       case "announces":
-        for (const hub of this.#hubs) hub.withhold(false);
+        for (const hub of this.#hubs) hub.withhold(0);
         return this.#announce();
       case "replaces":
         this.#announce();
@@ -288,7 +288,7 @@ export class HandOver {
 
   /** Rule 11: the heir is about to restore the regions' queue groups at the cluster. */
   #withholdGroups(): void {
-    for (const hub of this.#hubs) hub.withhold(true, true);
+    for (const hub of this.#hubs) hub.withhold(Echo.Groups);
   }
 
   #announce(): void {

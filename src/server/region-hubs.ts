@@ -6,7 +6,7 @@ import type { Election } from "../region/election.ts";
 import { type Claim, type HubMarks, isCredible } from "../region/hub-marks.ts";
 import { carries } from "../region/roles.ts";
 import { BEAT_MILLIS, DOUBT_MILLIS, FORGET_MILLIS } from "../region/times.ts";
-import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
 import type { FenceTarget, Sidecar } from "./sidecar.ts";
 
 /** Questions go out in this many accounts. */
@@ -34,6 +34,8 @@ interface WatchedHub {
   /** Since when the mark of another active server is there. */
   rivalSince: Millis;
   withholdsUntil: Millis;
+  /** When a partner's mark was last there. Behind a cut route, its interest stays as long. */
+  markedAt: Millis;
   /** Monitoring shows it as a standby. */
   standsBy: boolean;
 }
@@ -54,7 +56,7 @@ export class RegionHubs {
 
   add(session: HubSession, now: Millis): void {
     const probe = { probedAt: now, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER, round: 0 };
-    const fence = { fencedTerm: 0, rivalSince: NEVER, withholdsUntil: 0 };
+    const fence = { fencedTerm: 0, rivalSince: NEVER, withholdsUntil: 0, markedAt: -FORGET_MILLIS };
     this.#hubs.set(session, { session, marks: session.marks!, ...probe, ...fence, standsBy: false });
     this.#list = null;
     this.changed();
@@ -156,9 +158,12 @@ export class RegionHubs {
   }
 
   #withhold(hub: WatchedHub, until: Millis, now: Millis): void {
-    const { session } = hub;
+    const { session, marks } = hub;
     hub.withholdsUntil = until;
-    session.withhold(now < hub.withholdsUntil);
+    if (marks.claims.some((claim) => isCredible(claim) && this.sidecar.isPartner(claim.gateway)))
+      hub.markedAt = now;
+    if (now < until) session.withhold(Echo.Api | Echo.Names);
+    else session.withhold(now < hub.markedAt + FORGET_MILLIS ? Echo.Names : 0);
   }
 
   /** For the active server: each connection carries as soon as its fence is done. */

@@ -219,7 +219,9 @@ export class Region {
     const group = handOver?.step === "opens" ? handOver.group : "";
     const steps = { heir: heir?.name ?? "", group, step: handOver?.step ?? "" };
     const login = { name: serverName, cluster: loginCluster };
-    return { role, term, cause, ...reach, ...steps, ...login, key: this.core.sidecar.key };
+    const { report } = this.core.clashWatch;
+    const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
+    return { role, term, cause, ...reach, ...steps, ...login, ...clashes, key: this.core.sidecar.key };
   }
 
   // ---- partners ----
@@ -249,6 +251,7 @@ export class Region {
     if (!this.#links.received(session, beat)) return;
     const before = this.election.partners.get(gateway)?.beat;
     this.election.onBeat(gateway, beat, now);
+    if (this.election.role !== "active") this.core.clashWatch.heard(beat.clashes ?? [], now);
     if (before?.key !== sidecar.keyOf(gateway)) for (const { marks } of sidecar.sessions) marks?.proveAgain();
     if (now >= this.#pausesUntil || before?.role !== beat.role) this.tick(now);
     else this.stepSoon();

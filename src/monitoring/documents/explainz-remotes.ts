@@ -27,6 +27,7 @@ const REASONS = {
   optimistic: "optimistic mode: it has not reported its interest yet",
   "one-hop": "messages from a gateway are not sent to other gateways",
   refused: "denied by rule",
+  "equal-names": "this region or two others have a JetStream consumer or object store of this name",
   muted: "it reported no interest in this subject",
   "no-account": "it reported no interest in this account",
   "no-interest": "no interest",
@@ -58,7 +59,7 @@ export function explainGateways(
     const target = set.gateways.find((each) => each.session === session);
     if (target === undefined) {
       const refusedBy = state?.out.names[state.out.denyingRule(subject, 0, subject.length)] ?? "";
-      const reason = reasonNotSent(source, refusedBy, mode, by.length > 0);
+      const reason = reasonNotSent(source, set, refusedBy, mode, by.length > 0);
       return shown(remote.name, reason, { ...fields, rule: reason === "refused" ? refusedBy : "" });
     }
     const queues = target.queues === null ? "" : textOf(target.queues);
@@ -98,9 +99,16 @@ function connected(core: Core, { session }: GatewayRemote): GatewayOutbound | nu
   return session !== null && core.outbounds.includes(session) ? session : null;
 }
 
-function reasonNotSent(source: Source, refusedBy: string, mode: OutboundMode, hasRows: boolean): Reason {
+function reasonNotSent(
+  source: Source,
+  set: TargetSet,
+  refusedBy: string,
+  mode: OutboundMode,
+  hasRows: boolean,
+): Reason {
   if (source === Source.Gateway) return "one-hop";
   if (refusedBy !== "") return "refused";
+  if (set.stoppedBy !== false) return "equal-names";
   if (mode === "NoInterest") return "no-account";
   if (hasRows) return "served-nearer";
   return mode === "Optimistic" ? "muted" : "no-interest";

@@ -10,7 +10,7 @@ import { outageOf } from "./links.ts";
 /** The search for a queue group ends after this many rows of one account's interest. */
 const SEARCHED_ROWS_MAX = 2_000;
 
-export const CLUSTER_CHECKS = [importsUnknown, accountSettings, leafNodesNotPreferred];
+export const CLUSTER_CHECKS = [importsUnknown, accountSettings, equalNames, leafNodesNotPreferred];
 
 function* importsUnknown(core: Core): Iterable<Found> {
   const { remote, isConnected, accounts } = core.sidecar.inspector;
@@ -40,6 +40,10 @@ function* accountSettings({ sidecar }: Core): Iterable<Found> {
       yield { kind: "latency not tracked", account, about: trackedService, reason };
     }
   }
+}
+
+function* equalNames({ clashWatch }: Core): Iterable<Found> {
+  for (const found of clashWatch.problems()) yield { kind: "equal JetStream names", ...found };
 }
 
 /** A nats-server prefers its own clients in a queue group, but treats all its leaf nodes alike. */

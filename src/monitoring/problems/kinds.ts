@@ -22,6 +22,7 @@ export const REMEDIES = {
     "$SYS.REQ.SERVER.*.ACCOUNTZ and subscribe to _ISTHMUS.>",
   "import of all subjects": "give the import a prefix or a narrower subject, or use a bridge",
   "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
+  "equal JetStream names": "give it another name in each region, or turn on js_ack_fc_v2 for consumers",
   "latency not tracked": "measure in the requester, or use nats-server's gateways",
   "leaf nodes not preferred":
     "give the group a member in the cluster itself, or give each region a group of its own",

@@ -96,7 +96,8 @@ const SYSTEM = bytesOf("$SYS.");
  *  streams, results of assignments. Source: raft.go, jetstream_cluster.go of nats-server. */
 const RAFT = bytesOf("$NRG.");
 const CLUSTER_OWN = ["$NRG.", "$JSC.", "$SYS.JSC."];
-/** API requests without a domain, and the key-value and object stores. */
+/** API requests without a domain, and key-value stores. nats-server denies `$OBJ.` too, but object stores use
+ *  `$O.`, which must reach other domains; see jetstream-name.ts. */
 const DOMAIN_OWN = ["$JS.API.", "$KV.", "$OBJ."];
 const JETSTREAM_OWN = [...CLUSTER_OWN, ...DOMAIN_OWN].map(bytesOf);
 /** Replies to mirrors and sources, whose stream may be in another domain. Source: infoReplySubject of

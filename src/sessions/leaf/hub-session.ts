@@ -6,6 +6,7 @@ import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HUB_LIST_MILLIS } from "../../lib/limits.ts";
 import { namesServer } from "../../lib/region-name.ts";
+import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { isLoopSubject, isOtherDomainApi, isServersOwn } from "../../protocol/subject/reserved.ts";
 import { HubMarks } from "../../region/hub-marks.ts";
 import { MARK_PREFIX } from "../../region/mark.ts";
@@ -19,6 +20,16 @@ import type { LeafIdentity, LeafRemoteOptions, LeafUrl } from "./options.ts";
 import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
 import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
 import { LeafSession } from "./session.ts";
+
+/** Interest of the regions that a cluster may show as its own, as bits. */
+export const Echo = {
+  /** The JetStream API of other domains. */
+  Api: 1,
+  /** Consumers and buckets that a region has. They would look like a clash of names. */
+  Names: 2,
+  /** Queue groups that a region has. */
+  Groups: 4,
+} as const;
 
 export abstract class HubSession extends LeafSession {
   readonly solicited = true;
@@ -40,8 +51,7 @@ export abstract class HubSession extends LeafSession {
   rule = ImportRule.NONE;
   /** Interest that is not stored although the connection carries. */
   readonly #withheld = new KeptInterest();
-  #withholdsApi = false;
-  #withholdsGroups = false;
+  #echoes = 0;
   /** The subjects for loop detection in the hub's interest: its own, and one for each other leaf node. */
   #loopSubjects = 0;
 
@@ -90,14 +100,12 @@ export abstract class HubSession extends LeafSession {
     this.#storeKept();
   }
 
-  /** Rule 11: turns on or off that the JetStream API of other domains is withheld. A cluster may have that
-   *  interest from another server, on behalf of the regions, which must not get it back.
-   *  `withGroups`: also the queue groups that a region has. */
-  withhold(isOn: boolean, withGroups = false): void {
-    this.#withholdsGroups = withGroups;
-    const wasOn = this.#withholdsApi;
-    this.#withholdsApi = isOn;
-    if (wasOn && !isOn) this.#storeWithheld();
+  /** Rule 11: sets the kinds of `Echo` that are withheld. A cluster may have that interest from another
+   *  server, on behalf of the regions, which must not get it back. */
+  withhold(echoes: number): void {
+    if (echoes === this.#echoes) return;
+    this.#echoes = echoes;
+    this.#storeWithheld();
   }
 
   /** Applies another rule. If that is not possible now, `rule` stays, and the caller tries again later. */
@@ -173,10 +181,15 @@ export abstract class HubSession extends LeafSession {
   }
 
   #mayBeOfRegions({ buf, subjectFrom: from, subjectTo: to, queuesFrom, queuesTo }: LeafInterestLine) {
-    if (!this.#withholdsApi) return false;
-    if (isOtherDomainApi(buf, from, to, this.ownApi)) return true;
-    const queue = this.#withholdsGroups ? this.core.queues.find(buf, queuesFrom, queuesTo) : 0;
-    return queue !== 0 && this.core.store.count(this.account, buf, from, to, queue, COLUMNS.region) > 0;
+    const withholds = (echo: number): boolean => (this.#echoes & echo) !== 0;
+    if (withholds(Echo.Api) && isOtherDomainApi(buf, from, to, this.ownApi)) return true;
+    const { queues, store } = this.core;
+    const isPlain = queuesTo === queuesFrom;
+    const queue = isPlain ? 0 : queues.find(buf, queuesFrom, queuesTo);
+    const isCandidate = isPlain
+      ? withholds(Echo.Names) && jetStreamNameOf(buf, from, to) !== null
+      : withholds(Echo.Groups) && queue !== 0;
+    return isCandidate && store.count(this.account, buf, from, to, queue, COLUMNS.region) > 0;
   }
 
   /** Sends a PING, whose answer the host learns by probed(). */

@@ -1,0 +1,89 @@
+// The server's part in keeping equal JetStream names apart (src/routing/name-clashes.ts): it has the clashes
+// reviewed, tells the standbys of them, and lists them as problems. A standby cannot find them itself: the
+// cluster shows it the regions' interest as its own.
+
+import type { Millis } from "../lib/clock.ts";
+import { CLASH_MILLIS } from "../lib/limits.ts";
+import { regionOf } from "../lib/region-name.ts";
+import type { ReportedClash } from "../region/beat.ts";
+import { shownName } from "../routing/name-clashes.ts";
+import type { Core } from "./core.ts";
+
+const TICK_MILLIS: Millis = 1_000;
+/** The beats of one second repeat about this many bytes of the list, and then go on to the next part. */
+const REPORT_BYTES = 2_000;
+/** A consumer is a problem for this long after a message was stopped. With `js_ack_fc_v2` none is, although
+ *  nats-server still subscribes to the old subjects. */
+const LISTED_MILLIS: Millis = 3_600_000;
+const LISTED_COUNT_MAX = 20;
+
+export class ClashWatch {
+  /** What the next beats say. */
+  report: readonly ReportedClash[] = [];
+  #unreported: Iterator<ReportedClash, void> | null = null;
+  #nextAt: Millis = 0;
+
+  constructor(private readonly core: Core) {}
+
+  tick(now: Millis): void {
+    if (now < this.#nextAt) return;
+    this.#nextAt = now + TICK_MILLIS;
+    const { clashes, leafs, remotes } = this.core;
+    const accounts = leafs?.remotes.all.filter(isDown).map(({ options }) => options.account);
+    const regions = [...(remotes?.all.values() ?? [])].map(({ name }) => regionOf(name));
+    const down = { accounts: new Set(accounts), regions: new Set(regions) };
+    for (const { gateway } of this.core.outbounds) down.regions.delete(regionOf(gateway));
+    clashes.review(now, (account, region) =>
+      region === clashes.ownRegion ? down.accounts.has(account) : down.regions.has(region),
+    );
+    this.report = this.#nextPart();
+  }
+
+  #nextPart(): ReportedClash[] {
+    const part: ReportedClash[] = [];
+    this.#unreported ??= this.#remembered();
+    for (let bytes = 0; bytes < REPORT_BYTES && this.#unreported !== null; ) {
+      const { done, value } = this.#unreported.next();
+      if (done === true) this.#unreported = null;
+      else bytes += JSON.stringify(part[part.push(value) - 1]).length;
+    }
+    return part;
+  }
+
+  *#remembered(): Generator<ReportedClash, void> {
+    for (const [account, clashes] of this.core.clashes.accounts) {
+      for (const { pattern, regions, until } of clashes.values())
+        if (until > 0) yield [account, pattern, Math.max(0, Math.floor(until - this.core.now())), ...regions];
+    }
+  }
+
+  /** Handles the report in a beat of the active server. */
+  heard(report: readonly ReportedClash[], now: Millis): void {
+    const { accounts, clashes } = this.core;
+    for (const [name, pattern, leftMillis, ...regions] of report) {
+      const account = accounts.idOf(name);
+      if (account !== 0) clashes.learn(account, pattern, regions, now + Math.min(leftMillis, CLASH_MILLIS));
+    }
+  }
+
+  *problems(): Iterable<{ account: string; about: string; reason: string }> {
+    const now = this.core.now();
+    for (const [account, clashes] of this.core.clashes.accounts) {
+      const listed = new Set<string>();
+      for (const clash of clashes.values()) {
+        const { kind, regions, stoppedAt } = clash;
+        if (kind === "consumer" && (stoppedAt === null || now - stoppedAt >= LISTED_MILLIS)) continue;
+        const about = shownName(clash);
+        if (listed.has(about)) continue;
+        const where = regions.map((region) => `"${region}"`).join(" and ");
+        const reason = `the ${kind} "${about}" exists in the regions ${where}, so no other region can use it`;
+        yield { account, about, reason };
+        if (listed.add(about).size === LISTED_COUNT_MAX) break;
+      }
+    }
+  }
+}
+
+function isDown({ state }: { readonly state: string }): boolean {
+  return state === "waiting" || state === "dialing";
+}
