@@ -93,6 +93,16 @@ test("interest is removed and restored once when imports come and go", () => {
   expect(changes()).toEqual(["LS+ ev.x", "RS+ $G svc.>"]);
 });
 
+test("under an import of acknowledgements, only those for the account's own consumers enter", () => {
+  const cluster = new Cluster();
+  cluster.hub.send("LS+ $JS.ACK.>", "LS+ $JS.ACK.OWN.worker.*.*.*.*.*");
+  cluster.respond(responseOf({ ...SERVICE, local_subject: "$JS.ACK.>" }));
+  cluster.hub.received();
+  for (const stream of ["OWN", "OTHER"])
+    cluster.fromRegion.send(`RMSG $G $JS.ACK.${stream}.worker.1.2.3.4.5 0`, "");
+  expect(subjectsIn(cluster.hub.received(), 1)).toEqual(["$JS.ACK.OWN.worker.1.2.3.4.5"]);
+});
+
 test("imports that are invalid or from the system account change nothing", () => {
   const cluster = new Cluster();
   const odd = [7, null, { ...SERVICE, local_subject: "a..b" }, { ...SERVICE, type: "other" }];

@@ -22,20 +22,27 @@ export class ImportRule {
   readonly services: readonly string[];
   readonly streamList: SubjectList;
   readonly serviceList: SubjectList;
+  /** The hub gets a message on these subjects only for a consumer of this account. For any other consumer
+   *  it crosses in the exporting account, where equal names are kept apart. */
+  readonly consumerList: SubjectList;
 
   /** `imports`: the result of keptAtHome(). */
   constructor(readonly imports: readonly ClusterImport[]) {
     const subjectsOf = (type: ClusterImport["type"]): string[] =>
       imports.filter((each) => each.type === type).map(({ subject }) => subject);
     this.streams = subjectsOf("stream");
-    this.services = subjectsOf("service");
+    this.services = subjectsOf("service").filter((subject) => !CROSSING_SERVICES.test(subject));
     this.streamList = new SubjectList(this.streams);
     this.serviceList = new SubjectList(this.services);
+    this.consumerList = new SubjectList(
+      subjectsOf("service").filter((subject) => CROSSING_SERVICES.test(subject)),
+    );
   }
 
-  /** The imports that match a literal subject. */
+  /** The imports that keep a literal subject from crossing. */
   matching(subject: Uint8Array): ClusterImport[] {
     return this.imports.filter((each) => {
+      if (each.type === "service" && CROSSING_SERVICES.test(each.subject)) return false;
       const pattern = bytesOf(each.subject);
       return matches(pattern, 0, pattern.length, subject, 0, subject.length);
     });
@@ -48,7 +55,5 @@ export function keptAtHome(
   imports: readonly ClusterImport[],
   crosses: (exporter: string) => boolean,
 ): ClusterImport[] {
-  return imports.filter(({ type, exporter, subject }) =>
-    type === "stream" ? crosses(exporter) : !CROSSING_SERVICES.test(subject),
-  );
+  return imports.filter(({ type, exporter }) => type === "service" || crosses(exporter));
 }

@@ -4,9 +4,11 @@ import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LeafInfo } from "../../protocol/leaf-documents.ts";
+import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { isServersOwn } from "../../protocol/subject/reserved.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import { HAND_OVER_PREFIX } from "../common/hand-over-group.ts";
+import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
 import type { CertificateNames } from "../common/transport.ts";
 import type { Fence } from "./fence.ts";
@@ -139,6 +141,14 @@ export class LeafSolicited extends HubSession {
     this.out = this.#permitted.out.alsoDenying({ deny: this.rule.services });
     if (this.ready) this.core.stale(this.account);
     return before;
+  }
+
+  override maySend(buf: Uint8Array, from: number, to: number): boolean {
+    const name = this.rule.consumerList.has(buf, from, to) ? jetStreamNameOf(buf, from, to) : null;
+    if (name === null) return super.maySend(buf, from, to);
+    const pattern = Buffer.from(name.pattern, "latin1");
+    const isOwn = this.core.store.count(this.account, pattern, 0, pattern.length, 0, COLUMNS.hub) > 0;
+    return isOwn && super.maySend(buf, from, to);
   }
 
   /** The hub's copy of an imported message is dropped, and is no loss: the original crosses in the exporting
