@@ -743,7 +743,7 @@ listen: 127.0.0.1:4222
       # Maximum number of subscriptions per connection (default or -1: the server's limit). Also:
       # max_subs.
       #max_subscriptions: 5000
-      # Maximum size of a message (default or -1: the server's limit). Also: max_pay.
+      # Maximum size of a message, also to a hub (default or -1: the server's limit). Also: max_pay.
       #max_payload: 64KB
       # Maximum number of leaf node connections (default or -1: no limit). Also: max_leafs.
       #max_leafnodes: 20

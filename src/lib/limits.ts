@@ -24,8 +24,8 @@ export const PATTERN_BYTES_MAX = 64 * KIB;
 /** Maximum length in bytes of a control line before authentication: enough for one CONNECT or INFO. */
 export const UNKNOWN_LINE_BYTES = 16 * KIB;
 
-/** Maximum size in bytes of a message from a gateway. nats-server has no limit there, but its own messages
- *  stay below this. */
+/** Maximum size in bytes of a message from a gateway, a route or a hub; a larger one is dropped. It is the
+ *  largest max_payload that nats-server accepts with its default max_pending. */
 export const SERVER_PAYLOAD_BYTES = 64 * MIB;
 
 /**
@@ -187,6 +187,10 @@ export const HUB_LIST_MILLIS = 10_000;
 /** Maximum bytes of one hub's interest that a standby keeps. Further interest is refused. */
 export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;
 
+/** Maximum bytes of interest that one hub has refused, and that is kept to send it again. If there was more,
+ *  the connection is renewed when the hub has taken the kept part. */
+export const REFUSED_INTEREST_BYTES_MAX = 64 * MIB;
+
 /** Maximum number of other servers whose marks are stored for one hub. */
 export const MARKS_MAX = 32;
 
@@ -204,7 +208,7 @@ export const ANSWERS_MAX = 65_536;
 export const IMPORT_DEPTH_MAX = 16;
 
 /** Over this size in bytes each message to a leaf link is checked by itself, so that refused sizes are known.
- *  A smaller max_payload that a peer does not announce is not found out. */
+ *  Smaller ones are checked after the peer has refused one of them. */
 export const WATCHED_PAYLOAD_BYTES = 64 * KIB;
 
 /** The number of leaf links for which refused sizes are remembered. */

@@ -2,7 +2,7 @@
 // lines with compiled code; test/support/line-vectors.ts has lines that both must read alike.
 
 import type { Arena } from "../lib/arena.ts";
-import { PIPE, PLUS } from "../lib/ascii.ts";
+import { PIPE, PLUS, SP } from "../lib/ascii.ts";
 import { parseDecimal } from "../lib/decimal.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import type { NameTable } from "../lib/intern.ts";
@@ -53,12 +53,25 @@ export class LineReader extends Scanner {
     if (to === -2) return this.broken("line-too-long", this.at);
     const verb = this.#verbOf(to);
     if (verb === undefined) return this.broken("verb-unknown", this.at);
+    if (!this.isPlain && this.lineEnd - 1 - this.at > this.lineMax) return this.#skipLine(verb);
     if (verb.sizes > 0) return this.#message(verb);
     const { counts } = verb;
     if (counts.length > 0 && !counts.includes(this.frame.tokenCount))
       return this.broken("arguments-miscounted", this.at);
     if (verb.names > 0) this.#setInterest(verb);
     return this.lineDone(verb.op);
+  }
+
+  /** Only lines with a subject are left out. A message may have more arguments than the frame has slots. */
+  #skipLine({ names, sizes }: Verb): Op {
+    if (names === 0) return this.broken("line-too-long", this.at);
+    if (sizes === 0) return this.skip("line-too-long", -1);
+    if (this.messageFault !== null) return this.broken(this.messageFault, this.at);
+    const { buf, lineFrom, lineTo } = this.frame;
+    let from = lineTo;
+    while (from > lineFrom && buf[from - 1]! > SP) from--;
+    const size = parseDecimal(buf, from, lineTo);
+    return size < 0 ? this.broken("size-unreadable", from) : this.skip("line-too-long", size);
   }
 
   /** @hot Returns the row of the verb that ends at `to`, in any case. */

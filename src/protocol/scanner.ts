@@ -28,6 +28,9 @@ export abstract class Scanner {
   lineMax = SERVER_LINE_BYTES;
   /** Maximum size of a payload in bytes. A larger one is the fault "payload-too-large". */
   payloadMax = 0;
+  /** When set, a message or interest line over these limits is no fault: it is left out, and reported here. A
+   *  line must still fit into the window. */
+  onSkipped: ((isMessage: boolean) => void) | null = null;
   /** When set, every message is rejected with this fault before its payload arrives. */
   messageFault: FaultName | null = null;
 
@@ -46,6 +49,8 @@ export abstract class Scanner {
   #scannedBytes = 0;
   /** Bytes received before the start of the window. */
   #offset = 0;
+  /** Bytes of a skipped payload that have not arrived yet. The window is empty meanwhile. */
+  #skippedBytes = 0;
 
   constructor(
     readonly frame: Frame,
@@ -82,6 +87,7 @@ export abstract class Scanner {
     this.at = 0;
     this.#need = 0;
     bytes[this.end] = 0; // End mark: it stops every loop over a word.
+    this.#skipPayload();
   }
 
   /** Returns the next frame. Its slots are valid until the next call. */
@@ -200,7 +206,8 @@ export abstract class Scanner {
     const buf = this.buf;
     let i = this.at + this.#scannedBytes;
     while (i < this.end && buf[i] !== LF) i++;
-    if (i - this.at > this.lineMax || i - this.at >= this.arena.inputBytes) return -2;
+    if ((i - this.at > this.lineMax && this.onSkipped === null) || i - this.at >= this.arena.inputBytes)
+      return -2;
     if (i >= this.end) {
       this.#scannedBytes = this.end - this.at;
       return -1;
@@ -246,7 +253,7 @@ export abstract class Scanner {
   protected payload(from: number): Op {
     const frame = this.frame;
     if (this.messageFault !== null) return this.broken(this.messageFault, this.at);
-    if (frame.size > this.payloadMax) return this.broken("payload-too-large", this.at);
+    if (frame.size > this.payloadMax) return this.skip("payload-too-large", frame.size);
     const to = from + frame.size;
     const end = to + CRLF_BYTES;
     if (end > this.end) {
@@ -259,6 +266,24 @@ export abstract class Scanner {
     frame.end = end;
     this.at = end;
     return Op.Message;
+  }
+
+  /** Leaves out the line just parsed, which is over a limit, and continues with the next frame. `size`: that
+   *  of its payload, which is never stored; -1 if it is no message. */
+  protected skip(fault: FaultName, size: number): Op {
+    if (this.onSkipped === null) return this.broken(fault, this.at);
+    this.onSkipped(size >= 0);
+    this.at = this.lineEnd;
+    this.#skippedBytes = size < 0 ? 0 : size + CRLF_BYTES;
+    this.#skipPayload();
+    return this.scan();
+  }
+
+  /** Runs as soon as bytes are in the window, because the fast path would take them for lines. */
+  #skipPayload(): void {
+    const bytes = Math.min(this.#skippedBytes, this.end - this.at);
+    this.at += bytes;
+    this.#skippedBytes -= bytes;
   }
 
   /** Moves more of the chunk into the window. Returns false at its end, and stores an incomplete frame. */
@@ -284,6 +309,7 @@ export abstract class Scanner {
     this.end = rest + taken;
     bytes[this.end] = 0; // End mark: it stops every loop over a word.
     if (this.#rest.length > REST_KEPT_BYTES) this.#rest = EMPTY;
+    this.#skipPayload();
     return true;
   }
 

@@ -1,6 +1,8 @@
 // The leaf node connections of the server, by account, and the calls that their sessions make.
 
 import { isDeepStrictEqual } from "node:util";
+import { readClaims } from "../accounts/jwt/claims.ts";
+import { isRefusal } from "../accounts/jwt/refusal.ts";
 import type { Credentials, LoginAnswer } from "../accounts/login.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -23,7 +25,7 @@ import type { Core, OpenSocket } from "./core.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 import type { AskPassword } from "./password-checks.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
-import { admitted } from "./review-users.ts";
+import { admitted, boundsOf } from "./review-users.ts";
 import type { Sidecar } from "./sidecar.ts";
 
 /** Characters after `$LDS.`. */
@@ -109,6 +111,7 @@ export class Leafs implements LeafHost {
     for (const session of this.all) {
       session.setLimits(pendingMax, pingMillis, pingMax, now);
       session.egress.lanes?.configure(link);
+      this.#limitPayload(session);
       if (session instanceof LeafAccepted) this.#sendUrls(session, listen, this.#listen);
     }
   }
@@ -199,7 +202,8 @@ export class Leafs implements LeafHost {
   leafReady(session: LeafSession, now: Millis): void {
     const { account } = session;
     if (this.#closesLoop(session)) return session.closeForLoop();
-    this.#refusedSizes.apply(peerOf(session), session.payload, now);
+    this.#refusedSizes.apply(peerOf(session), session, now);
+    this.#limitPayload(session);
     if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
     this.#ready.get(account)!.add(session);
     this.remotes.ready(session, now);
@@ -212,6 +216,17 @@ export class Leafs implements LeafHost {
     this.duplicates.joined(session);
     this.core.gateways?.leafJoined(account);
     this.core.system.loggingIn(session);
+  }
+
+  /** nats-server announces neither the max_payload of an account nor that of a user. So what we send to a hub
+   *  keeps to that of our own account, and of our credentials. */
+  #limitPayload(session: LeafSession): void {
+    if (!(session instanceof LeafSolicited)) return;
+    const { core } = this;
+    const { payload } = boundsOf(core.options.accounts, core.accounts.text(session.account));
+    const user = readClaims(session.options.credentials?.jwt ?? "", "user");
+    const ofUser = isRefusal(user) ? -1 : user.claims.rights.payload;
+    if (session.payload.configure(payload, ofUser)) core.stale(session.account);
   }
 
   /** A leaf node whose cluster is also reached by a gateway closes a loop: `$LDS` interest does not cross

@@ -39,9 +39,11 @@ export function closeOlderInbounds(session: GatewayInbound, others: Iterable<Gat
   }
 }
 
-/** Returns the same text for each leaf node connection of one process, login and account. */
+/** Returns the same text for each leaf node connection of one process, login and account. The hubs of one
+ *  cluster count as one process: they have the same accounts. */
 export function peerOf(session: LeafSession): string {
-  return `${session.account} ${leafLoginOf(session)} ${session.remoteServerId}`;
+  const { account, solicited, cluster, remoteServerId } = session;
+  return `${account} ${leafLoginOf(session)} ${solicited && cluster !== "" ? cluster : remoteServerId}`;
 }
 
 /** "" for a hub that we dialed: it does not log in. */

@@ -120,6 +120,6 @@ function reviewBounds(core: Core, before: AccountsOptions): void {
   }
 }
 
-function boundsOf({ bounds }: AccountsOptions, account: string): AccountBounds {
+export function boundsOf({ bounds }: AccountsOptions, account: string): AccountBounds {
   return bounds?.get(account) ?? NO_BOUNDS;
 }

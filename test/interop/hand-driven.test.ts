@@ -230,7 +230,7 @@ describeWith("a scripted gateway", ["isthmus"], () => {
     ["RMSG with too few words", `${opening()}RMSG $G 1\r\nx\r\n`, undefined],
     ["RMSG with a size that is none", `${opening()}RMSG $G a.b 1x\r\nx\r\n`, undefined],
     ["HMSG with headers longer than the whole", `${opening()}HMSG $G a.b 5 1\r\nx\r\n`, undefined],
-    ["a line without end", `${opening()}RMSG $G ${"a".repeat(70_000)}`, "maximum control line exceeded"],
+    ["a line without end", `${opening()}RMSG $G ${"a".repeat(2 ** 20)}`, "maximum control line exceeded"],
     ["RS+ from the dialer", `${opening()}RS+ $G a.b\r\n`, undefined],
   ];
   test.each(WRONG)("%s closes only the connection that sent it", async (_, bytes, refusal) => {

@@ -25,7 +25,7 @@ const OFFENCES = [
   ["bytes that are no text", "\u0001\u0000\r\n", "Unknown Protocol Operation"],
   ["interest with two words", "LS+ foo bar\r\n", null],
   ["headers that are longer than the whole", "HMSG foo 20 10\r\n0123456789\r\n", null],
-  ["a line of 70,000 bytes", `LS+ ${"a".repeat(70_000)}\r\n`, "maximum control line exceeded"],
+  ["an INFO of 70,000 bytes", `INFO ${"a".repeat(70_000)}\r\n`, "maximum control line exceeded"],
 ] as const;
 
 /** Errors of a hub after which the spoke must wait half a minute. */

@@ -105,7 +105,10 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     const scene = new Scene(protocol);
     const usual = vectors.find(isUsual)!;
     for (const { text, result } of vectors.filter(isFault)) {
-      const { close } = FAULTS[result.split(" at ")[0] as FaultName];
+      const fault = result.split(" at ")[0] as FaultName;
+      // The rest of the input is then the payload that is left out.
+      const isSkipped = fault === "payload-too-large" && (protocol === "gateway" || protocol === "route");
+      const close = isSkipped ? null : FAULTS[fault].close;
       const { heard, ended } = scene.send(usual.text.repeat(4) + text + usual.text);
       expect([text, heard, ended]).toEqual([text, delivered(usual).repeat(4), close]);
     }

@@ -76,9 +76,13 @@ const LIMITS = block({
     "Maximum number of subscriptions per connection (default or -1: the server's limit).",
     { aliases: ["max_subs"] },
   ),
-  max_payload: key(size(BOUND), "Maximum size of a message (default or -1: the server's limit).", {
-    aliases: ["max_pay"],
-  }),
+  max_payload: key(
+    size(BOUND),
+    "Maximum size of a message, also to a hub (default or -1: the server's limit).",
+    {
+      aliases: ["max_pay"],
+    },
+  ),
   max_leafnodes: key(
     count("leafs", BOUND),
     "Maximum number of leaf node connections (default or -1: no limit).",

@@ -17,6 +17,9 @@ export const REMEDIES = {
   "duplicate link": "remove one of the two connections",
   "link too slow": "send less, or give the link more bandwidth",
   loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",
+  "subscription refused":
+    "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
+  "message too large": "give all clusters and accounts the same max_payload, or send smaller messages",
   "imports unknown":
     "give the remote with inspect a user of the system account that may publish to " +
     "$SYS.REQ.SERVER.*.ACCOUNTZ and subscribe to _ISTHMUS.>",

@@ -5,11 +5,16 @@ import type { Problem } from "../../documents/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import { CLUSTER_CHECKS } from "./cluster.ts";
 import { type Found, REMEDIES } from "./kinds.ts";
+import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
 
 /** A check reads state that others keep. It must be quick with 1,000 accounts, and yield a bounded number of
  *  entries for each. Those that stop messages come first. */
-const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [...LINK_CHECKS, ...CLUSTER_CHECKS];
+const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
+  ...LINK_CHECKS,
+  ...LIMIT_CHECKS,
+  ...CLUSTER_CHECKS,
+];
 
 export function problemsOf(core: Core): Problem[] {
   const found = CHECKS.flatMap((check) => [...check(core)]);

@@ -2,6 +2,7 @@
 // client-and-auth.md §1.3.
 
 import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
+import { isLiteral } from "./subject.ts";
 
 const ROUTING_PREFIX = bytesOf("_GR_.");
 const OLD_ROUTING_PREFIX = bytesOf("$GR.");
@@ -116,10 +117,12 @@ export function isSystemSubject(buf: Uint8Array, from: number, to: number): bool
   return buf[from] === DOLLAR && startsWith(buf, from, to, SYSTEM);
 }
 
-/** Reports whether servers exchange the subject regardless of permissions: loop detection, routed replies,
- *  and responses to service imports. */
-export function isServersOwn(buf: Uint8Array, from: number, to: number): boolean {
-  return isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to) || isServiceReply(buf, from, to);
+/** Reports whether servers exchange interest in the subject regardless of permissions: loop detection, routed
+ *  replies, and responses to service imports. A hub does check a literal subject of the last kind, and closes
+ *  the connection. Source: leafnode.md §3. */
+export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub: boolean): boolean {
+  if (isServiceReply(buf, from, to)) return !isForHub || !isLiteral(buf, from, to);
+  return isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to);
 }
 
 /**

@@ -96,7 +96,11 @@ export abstract class InterestSender<List extends { readonly account: number }> 
     if (bytes > SERVER_LINE_BYTES) return;
     const at = egress.reserve(bytes);
     egress.commitLines(writeInterest(line, subject, from, to, egress.buf, at));
+    this.written(at);
   }
+
+  /** A line was written to the open block of the output, from `at` to its end. */
+  protected written(_at: number): void {}
 
   /** Call it before each plain line about subject[from, to). Returns true if the line must be left out,
    *  because a change was ahead of a list. `scope` tells apart lines with the same subject. */

@@ -2,7 +2,13 @@
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { CONTROL_SLACK_BYTES, FIRST_PING_MILLIS, HELD_BYTES_MAX } from "../../lib/limits.ts";
+import {
+  CONTROL_SLACK_BYTES,
+  FIRST_PING_MILLIS,
+  HELD_BYTES_MAX,
+  SERVER_LINE_BYTES,
+  SERVER_PAYLOAD_BYTES,
+} from "../../lib/limits.ts";
 import { readObject } from "../../protocol/documents.ts";
 import { FAULTS, type FaultName, WireError } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -10,6 +16,7 @@ import { LineReader } from "../../protocol/line-reader.ts";
 import { OP_VERBS, Op } from "../../protocol/op.ts";
 import type { Verb } from "../../protocol/verbs.ts";
 import type { SessionCore } from "./core.ts";
+import { Count } from "./counters.ts";
 import { FastPathBackoff } from "./fast-path-backoff.ts";
 import { HeldInput } from "./held-input.ts";
 import { type Connection, type PingOptions, Session } from "./session.ts";
@@ -70,6 +77,19 @@ export abstract class ProtocolSession extends Session {
       }
       this.stopIfOutOfTime();
     }
+  }
+
+  /** The peer is a server that has logged in, or that we have dialed. It forwards what its own limits allow,
+   *  and knows nothing of ours. So a message over them is dropped, and the connection stays. */
+  useServerLimits(lineMax = SERVER_LINE_BYTES): void {
+    this.reader.lineMax = lineMax;
+    this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
+    this.reader.onSkipped = (isMessage) => {
+      this.tooLargeAt = this.lastActivity;
+      if (!isMessage) return;
+      this.counters[Count.Dropped]!++;
+      this.counters[Count.TooLarge]!++;
+    };
   }
 
   /** Call it after each line. */

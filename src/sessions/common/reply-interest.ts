@@ -7,6 +7,7 @@ import { AgedMap } from "../../lib/aged-map.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
+import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { SessionCore } from "./core.ts";
 
 interface Expected {
@@ -27,8 +28,10 @@ export class ReplyInterest {
     private readonly tell: (account: number, subject: Uint8Array, weight: 0 | 1) => void,
   ) {}
 
-  /** Sends interest in the reply subject buf[from, to). */
+  /** Sends interest in the reply subject buf[from, to). A client may name any text as its reply, and servers
+   *  close the connection for interest in an invalid subject. */
   add(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void {
+    if (!isValidSubject(buf, from, to)) return;
     const key = keyOf(account, buf, from, to);
     const isNew = !this.#expected.delete(key);
     if (isNew && !this.#expected.hasRoom(to - from)) return;

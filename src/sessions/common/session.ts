@@ -8,7 +8,7 @@ import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { Op } from "../../protocol/op.ts";
 import type { CloseReason } from "./close.ts";
-import { makeCounters } from "./counters.ts";
+import { Count, makeCounters } from "./counters.ts";
 import type { Egress } from "./egress.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import type { HeldInput } from "./held-input.ts";
@@ -105,6 +105,9 @@ export abstract class Session {
   undecoded = 0;
   /** Since when the transport has taken nothing although bytes are pending. Set and cleared by the driver. */
   blockedSince: Millis = NEVER;
+  /** When a message or an interest line was last dropped for its size, in either direction. */
+  tooLargeAt: Millis = Number.NEGATIVE_INFINITY;
+  #tooLargeSeen = 0;
   /** null: input is read as it arrives. */
   protected held: HeldInput | null = null;
   protected observer: Observer | null = null;
@@ -203,6 +206,8 @@ export abstract class Session {
   /** Records what only monitoring and the log need. Must be called several times a second. */
   observeOutput(now: Millis): void {
     this.pendingAge.record(this.egress, now);
+    if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
+    this.#tooLargeSeen = this.counters[Count.TooLarge]!;
     const said = this.egress.lanes?.lossPeriod.update(now) ?? null;
     if (said !== null) this.log.warn(`${this.name} - ${said}`, { ...this.fields, reason: "Link Too Slow" });
   }
@@ -305,7 +310,7 @@ export abstract class Session {
     this.heartbeat.sent();
   }
 
-  protected ping(): void {
+  ping(): void {
     this.egress.text("PING\r\n");
     this.heartbeat.asked();
   }

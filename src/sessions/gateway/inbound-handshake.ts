@@ -2,7 +2,6 @@
 // gateway.md §1.2, §1.4.
 
 import type { Millis } from "../../lib/clock.ts";
-import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
@@ -97,7 +96,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     session.peerInterestOnly = info.interestOnly;
     session.ready = true;
     session.reader.messageFault = null;
-    session.reader.lineMax = Math.max(UNKNOWN_LINE_BYTES, 65_536);
+    session.useServerLimits();
     session.host.inboundReady(session, info, now);
     session.announceAll();
   }

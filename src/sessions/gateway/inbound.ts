@@ -3,7 +3,7 @@
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { accountRemoveLine, gossipLine } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
@@ -69,7 +69,6 @@ export class GatewayInbound extends ProtocolSession {
     const { egress } = connection;
     this.#now = connection.now;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
-    this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.rules = rulesOf(options, "", core.accounts);
     this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.rules.in(account)));
     const listed = (account: number, what: ListContent) => this.#listSent(account, what);

@@ -64,6 +64,7 @@ export class GatewayOutbound extends ProtocolSession {
   ) {
     super(connection, options, core, GATEWAY);
     this.reader.messageFault = "message-from-acceptor";
+    this.useServerLimits();
     this.isPartner = isOwnRegion(options.identity.gateway, gateway);
     const rules = rulesOf(options, gateway, core.accounts);
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id));

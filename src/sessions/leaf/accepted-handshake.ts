@@ -55,7 +55,7 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
     if (fields === null) return;
     const { compression, maxPayload } = leafInfo(fields);
     // A leaf node without compression never sends it.
-    if (maxPayload > 0) session.payload.max = maxPayload;
+    session.payload.announce(maxPayload);
     const agreed = session.agreeOn(mode, compression ?? "");
     if (agreed === null || agreed === "off") return;
     session.compress(session.options.compression, agreed, now);

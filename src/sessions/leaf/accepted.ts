@@ -182,7 +182,7 @@ export class LeafAccepted extends LeafSession {
       host: options.host,
       port: options.port,
       headers: true,
-      maxPayload: own.maxPayload,
+      maxPayload: this.reader.payloadMax,
       cluster: own.cluster,
       clientId: this.id,
       nonce: this.nonce,

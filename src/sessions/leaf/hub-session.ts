@@ -172,12 +172,12 @@ export abstract class HubSession extends LeafSession {
   #keeps(line: LeafInterestLine): boolean {
     if (this.ready && !this.#isImportedService(line) && !this.#mayBeOfRegions(line)) return false;
     const kept = this.ready ? this.#withheld : this.#kept;
-    if (!kept.add(line)) this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
+    if (!kept.add(line)) this.refuseInterest();
     return true;
   }
 
   #isImportedService({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
-    return this.rule.serviceList.covers(buf, from, to) && !isServersOwn(buf, from, to);
+    return this.rule.serviceList.covers(buf, from, to) && !isServersOwn(buf, from, to, false);
   }
 
   #mayBeOfRegions({ buf, subjectFrom: from, subjectTo: to, queuesFrom, queuesTo }: LeafInterestLine) {

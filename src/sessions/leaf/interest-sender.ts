@@ -179,6 +179,10 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     const name = this.queueName(queue);
     this.line({ verb: "LS", origin: null, account: null, queue: name, weight }, subject, from, to);
   }
+
+  protected override written(at: number): void {
+    this.session.refusedInterest?.written(this.egress.buf.subarray(at, this.egress.to));
+  }
 }
 
 function forReplies(lines: number): number {

@@ -1,26 +1,72 @@
 // The maximum message size that the peer of a leaf node connection accepts. Servers close the connection over
 // a larger message, and some do not announce their max_payload: leaf nodes without a leaf node listener, and
-// hubs for users with a smaller limit. In these cases it is learned from refused messages.
+// hubs for accounts and users with a smaller limit. Unless our own files have it, it is learned from refused
+// messages.
 
 import { AgedMap } from "../../lib/aged-map.ts";
-import type { Millis } from "../../lib/clock.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REFUSED_SIZE_MILLIS, REFUSED_SIZES_MAX, WATCHED_PAYLOAD_BYTES } from "../../lib/limits.ts";
+import type { LeafSession } from "./session.ts";
+
+const ANY_SIZE = Number.MAX_SAFE_INTEGER;
+
+/** A size that the peer does not accept, and until when we assume that. */
+interface Refusal {
+  readonly size: number;
+  readonly until: Millis;
+}
+
+const NO_REFUSAL: Refusal = { size: Number.POSITIVE_INFINITY, until: NEVER };
 
 /** The limit of one connection. Sizes are in bytes and include headers. */
 export class PayloadBound {
   /** The largest message that may be sent. */
-  max = Number.MAX_SAFE_INTEGER;
-  /** The largest size for which `takes` returned true. */
+  max = ANY_SIZE;
+  #announced = ANY_SIZE;
+  #configured = ANY_SIZE;
+  #refusal = NO_REFUSAL;
+  /** The largest size for which `accepts` returned true. */
   #largest = 0;
 
   /** Messages up to this size need no check. */
   get unchecked(): number {
-    return Math.min(this.max, WATCHED_PAYLOAD_BYTES);
+    return Math.min(
+      this.max,
+      this.#refusal.size > WATCHED_PAYLOAD_BYTES ? WATCHED_PAYLOAD_BYTES : this.#largest,
+    );
   }
 
-  /** The size that the peer refuses for certain, once it has refused a message; 0: unknown. */
+  /** The size that the peer refuses for certain, once it has refused a message. */
   get refused(): number {
-    return this.#largest > WATCHED_PAYLOAD_BYTES ? this.#largest : 0;
+    return Math.max(this.#largest, this.unchecked);
+  }
+
+  /** Takes `max_payload` of an INFO; 0: it has none. Returns true if `max` has changed. */
+  announce(bytes: number): boolean {
+    if (bytes > 0) this.#announced = bytes;
+    return this.#update();
+  }
+
+  /** The same for limits from our own files; 0 and less: none. */
+  configure(...limits: readonly number[]): boolean {
+    this.#configured = Math.min(ANY_SIZE, ...limits.filter((bytes) => bytes > 0));
+    return this.#update();
+  }
+
+  assume(refusal: Refusal): void {
+    this.#refusal = refusal;
+    this.#update();
+  }
+
+  /** Forgets an old refusal. The caller's PINGs make it run often enough. */
+  expire(now: Millis): void {
+    if (now >= this.#refusal.until) this.assume(NO_REFUSAL);
+  }
+
+  #update(): boolean {
+    const before = this.max;
+    this.max = Math.min(this.#announced, this.#configured, this.#refusal.size - 1);
+    return this.max !== before;
   }
 
   /** @hot */
@@ -33,10 +79,7 @@ export class PayloadBound {
 
 /** Sizes that peers refused, kept for their next connections. */
 export class RefusedSizes {
-  readonly #sizes = new AgedMap<string, { size: number; until: Millis }>(
-    REFUSED_SIZES_MAX,
-    (peer) => peer.length,
-  );
+  readonly #sizes = new AgedMap<string, Refusal>(REFUSED_SIZES_MAX, (peer) => peer.length);
 
   add(peer: string, { refused: size }: PayloadBound, now: Millis): void {
     if (size === 0) return;
@@ -47,9 +90,11 @@ export class RefusedSizes {
     if (this.#sizes.hasRoom(peer.length)) this.#sizes.set(peer, { size, until: now + REFUSED_SIZE_MILLIS });
   }
 
-  /** Limits messages to less than the size that the peer refused recently. */
-  apply(peer: string, bound: PayloadBound, now: Millis): void {
+  /** Limits messages to less than the size that the peer refused recently, and lists that as a problem. */
+  apply(peer: string, session: LeafSession, now: Millis): void {
     const known = this.#sizes.get(peer);
-    if (known !== undefined && now < known.until) bound.max = Math.min(bound.max, known.size - 1);
+    if (known === undefined || now >= known.until) return;
+    session.payload.assume(known);
+    session.tooLargeAt = known.until - REFUSED_SIZE_MILLIS;
   }
 }

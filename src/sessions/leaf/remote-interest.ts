@@ -44,7 +44,7 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
   const row = hasNoId
     ? "full"
     : session.rows.add(interestOf(session, frame, queue), frame.weight, session.interestMax);
-  if (row === "full") session.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
+  if (row === "full") session.refuseInterest();
   // A changed weight is no recent interest: that would keep requests on the slow path.
   if (row === "new" && core.hasGateways)
     core.recentInterest(session.account, buf, from, to, session.lastActivity);

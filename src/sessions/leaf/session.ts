@@ -28,6 +28,7 @@ import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
 import { PayloadBound } from "./payload-bound.ts";
 import { mayReceive, maySend } from "./permits.ts";
+import type { RefusedInterest } from "./refused-interest.ts";
 import { addInterest, type LeafInterestLine, removeInterest } from "./remote-interest.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -64,6 +65,10 @@ export abstract class LeafSession extends CompressibleSession {
   answers: ResponsePermissions | null = null;
   /** Maximum number of the peer's subscriptions. */
   interestMax = LEAF_INTEREST_MAX;
+  /** The number of the peer's subscriptions that we have refused. It does not send them again. */
+  ignoredInterestCount = 0;
+  /** What the peer has refused of our interest; null if it has connected to us. */
+  readonly refusedInterest: RefusedInterest | null = null;
   readonly limits: LeafLimits;
   readonly host: LeafHost;
   readonly rows: OwnedRows;
@@ -158,6 +163,12 @@ export abstract class LeafSession extends CompressibleSession {
     return false;
   }
 
+  /** There is no room for the peer's LS+. */
+  refuseInterest(): void {
+    this.ignoredInterestCount++;
+    this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
+  }
+
   /** The kind of holder under which the store has the peer's interest. */
   get holder(): InterestKind {
     return this.isHub ? InterestKind.Spoke : InterestKind.Hub;
@@ -195,7 +206,7 @@ export abstract class LeafSession extends CompressibleSession {
 
   /** Whether our interest in this subject may be sent to the peer. */
   maySendInterest(subject: Uint8Array, from: number, to: number, filter = this.in): boolean {
-    if (isServersOwn(subject, from, to)) return true;
+    if (isServersOwn(subject, from, to, !this.isHub)) return true;
     // It sends us none of these, and closes the connection. Source: leafnode.md §14.
     const { ownApi } = this;
     if (ownApi.length > 0 && rangeEquals(subject, from, Math.min(to, from + ownApi.length), ownApi))
@@ -234,6 +245,7 @@ export abstract class LeafSession extends CompressibleSession {
     if (this.ready) {
       this.#replyInterest.expire(now);
       this.#awayQueues.tick(now);
+      this.payload.expire(now);
       this.checkHeartbeat(now);
     } else if (now >= this.handshakeDeadline) this.onHandshakeDue(now);
   }

@@ -180,7 +180,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     if (info.domain !== "") session.ownApi = bytesOf(`$JS.${info.domain}.API.`);
     session.setOrigin();
     session.headers = info.headers;
-    if (info.maxPayload > 0) session.payload.max = info.maxPayload;
+    session.payload.announce(info.maxPayload);
   }
 
   #requestStream(version: number, earlier: LeafSession | null): void {
@@ -194,6 +194,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
   update(now: Millis): void {
     const info = this.#readInfo();
     if (info === null) return;
+    if (this.session.payload.announce(info.maxPayload)) this.session.core.stale(this.session.account);
     this.session.permit(info);
     this.#discover(info, false);
     if (info.connectInfo) this.on("Welcomed", now);

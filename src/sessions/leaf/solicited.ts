@@ -3,6 +3,7 @@
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import type { LeafInfo } from "../../protocol/leaf-documents.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { isServersOwn } from "../../protocol/subject/reserved.ts";
@@ -15,6 +16,7 @@ import type { Fence } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { HubSession } from "./hub-session.ts";
 import type { ImportRule } from "./import-rule.ts";
+import { RefusedInterest } from "./refused-interest.ts";
 import type { LeafDialRequest } from "./remotes.ts";
 import { LOOP_DELAY_MILLIS, SolicitedHandshake } from "./solicited-handshake.ts";
 
@@ -32,6 +34,7 @@ export class LeafSolicited extends HubSession {
   delayMillis: Millis = 0;
   /** The connection is only an attempt of this fence. */
   readonly fence: Fence | null;
+  override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
   protected readonly handshake: SolicitedHandshake;
   /** `in` and `out` without the rule for imports. */
   #permitted = { in: SubjectFilter.ALL, out: SubjectFilter.ALL };
@@ -42,13 +45,12 @@ export class LeafSolicited extends HubSession {
     readonly request: LeafDialRequest,
   ) {
     super(connection, context, request);
-    const { options, identity, limits } = this;
+    const { options, limits } = this;
     this.fence = request.fence ?? null;
     this.handshake = new SolicitedHandshake(this);
     this.imports = SubjectFilter.ALL.alsoDenying({ deny: options.denyImports });
     this.isolated = options.isolate;
-    this.reader.payloadMax = identity.maxPayload;
-    this.reader.lineMax = limits.maxControlLine;
+    this.useServerLimits(Math.max(SERVER_LINE_BYTES, limits.maxControlLine));
     this.bind(context.core.accounts.idOf(options.account));
   }
 
@@ -79,7 +81,13 @@ export class LeafSolicited extends HubSession {
   }
 
   protected onError(text: string): void {
+    const isRepeated = text === this.lastError;
     this.lastError = text;
+    if (/maximum subscriptions exceeded/i.test(text)) {
+      this.refusedInterest.refused();
+      // There is one for each line and attempt. The list of problems says how long it lasts.
+      if (isRepeated) return;
+    }
     const reason = reasonOfError(text);
     const fields = reason === null ? this.fields : { ...this.fields, reason };
     this.log.error(`${this.name} - Leafnode Error ${text}`, fields);
@@ -89,6 +97,25 @@ export class LeafSolicited extends HubSession {
     this.close(reason);
   }
 
+  protected override pong(now: Millis): void {
+    super.pong(now);
+    this.refusedInterest.answered(now);
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    this.refusedInterest.flushed();
+  }
+
+  override get deadline(): Millis {
+    return Math.min(super.deadline, this.refusedInterest.deadline);
+  }
+
+  override tick(now: Millis): void {
+    this.refusedInterest.tick(now);
+    super.tick(now);
+  }
+
   override joined(now: Millis): void {
     this.host.remotes.logins?.end(this.request);
     super.joined(now);
@@ -96,6 +123,7 @@ export class LeafSolicited extends HubSession {
 
   protected override onClosing(): void {
     super.onClosing();
+    this.refusedInterest.clear();
     this.fence?.attemptEnded(this.handshake.isDone);
   }
 
@@ -154,7 +182,7 @@ export class LeafSolicited extends HubSession {
   /** The hub's copy of an imported message is dropped, and is no loss: the original crosses in the exporting
    *  account. But for a queue group, the hub has chosen one of the two. */
   protected override mayReceive(buf: Uint8Array, from: number, to: number): boolean {
-    if (!this.rule.streamList.has(buf, from, to) || isServersOwn(buf, from, to))
+    if (!this.rule.streamList.has(buf, from, to) || isServersOwn(buf, from, to, false))
       return super.mayReceive(buf, from, to);
     const { queuesFrom, queuesTo } = this.core.frame;
     if (queuesTo === queuesFrom) return false;

@@ -5,7 +5,7 @@ import { loginFor } from "../../accounts/passwords.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
-import { ROUTE_WAITING_BYTES_MAX, SERVER_LINE_BYTES } from "../../lib/limits.ts";
+import { ROUTE_WAITING_BYTES_MAX } from "../../lib/limits.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
 import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
@@ -169,7 +169,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     const { session } = this;
     session.ready = true;
     session.reader.messageFault = null;
-    session.reader.lineMax = SERVER_LINE_BYTES;
+    session.useServerLimits();
     if (session.solicited !== null) session.heartbeat.start(now, 0);
     session.interestSender.list(session.core.ownAccounts);
   }

@@ -4,7 +4,7 @@
 import { SubjectFilter } from "../../accounts/permission.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { SERVER_PAYLOAD_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { Op } from "../../protocol/op.ts";
 import {
@@ -97,7 +97,6 @@ export class RouteSession extends CompressibleSession {
     super(connection, options, core, ROUTE);
     this.share = new PoolShare(core.accounts, options.dedicated, options.poolSize, solicited?.slot ?? 0);
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
-    this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.in = new SubjectFilter(options.import);
     this.out = new SubjectFilter(options.export);
     this.interest = new RouteInterest(core, host, this);

@@ -90,13 +90,14 @@ test("a gateway without CONNECT uses at most one line of memory", () => {
   }
 });
 
-test("a message over the size limit is refused before its payload is received", () => {
+test("a message over the size limit is dropped, and its payload is not stored", () => {
   const server = new TestServer();
   const dialer = server.inbound("B");
   dialer.received();
   dialer.sendRaw("RMSG $G foo 999999999\r\n");
-  expect(dialer.ended).toBe("Maximum Message Payload Exceeded");
-  expect(dialer.received()).toEqual(["-ERR 'Maximum Payload Violation'"]);
+  dialer.sendRaw(new Uint8Array(3_000_000));
+  expect([dialer.ended, dialer.received(), server.dropped]).toEqual([null, [], 1]);
+  expect(dialer.session.reader.heldBytes).toBeLessThan(1_000);
 });
 
 test("a message larger than max_payload is accepted from a gateway", () => {

@@ -160,7 +160,7 @@ const REFUSALS: [string, TestServerOptions, string[], string | null][] = [
   [
     "an endless line",
     {},
-    [CONNECT, infoOf("B"), `RMSG $G ${"x".repeat(70_000)}`],
+    [CONNECT, infoOf("B"), `RMSG $G ${"x".repeat(1_100_000)}`],
     "maximum control line exceeded",
   ],
 ];

@@ -81,7 +81,7 @@ const REFUSALS: [string, string[], string | null][] = [
   ["one argument of RS-", [infoOf("B"), "RS- $G"], null],
   ["an invalid subject", [infoOf("B"), "RS+ $G foo..bar"], null],
   ["CONNECT", [infoOf("B"), 'CONNECT {"gateway":"B"}'], "Unknown Protocol Operation"],
-  ["an endless line", [infoOf("B"), `RS+ $G ${"x".repeat(70_000)}`], "maximum control line exceeded"],
+  ["an endless line", [infoOf("B"), `RS+ $G ${"x".repeat(1_100_000)}`], "maximum control line exceeded"],
 ];
 
 for (const [what, lines, answer] of REFUSALS) {

@@ -2,8 +2,10 @@
 // to it, but all smaller ones are.
 
 import { expect, test } from "bun:test";
+import { createUser } from "@nats-io/nkeys";
 import { REFUSED_SIZE_MILLIS } from "../../../src/lib/limits.ts";
-import { TestServer } from "../../support/test-server.ts";
+import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
+import { connectOf, TestServer } from "../../support/test-server.ts";
 
 const REFUSED = "-ERR 'Maximum Payload Violation'";
 
@@ -38,4 +40,55 @@ test("message sizes that a leaf node refused are not sent on its next connection
   expect([...server.core.leafsOf(server.core.accounts.idOf("$G"))][0]?.payload.max).toBe(
     Number.MAX_SAFE_INTEGER,
   );
+});
+
+/** A server with a hub that wants all messages. */
+function beside(remote: Partial<LeafRemoteOptions> = {}) {
+  const server = new TestServer({ gateway: null, fastPath: true, leaf: { remotes: [remote] } });
+  const client = server.client();
+  const joins = (second: object = {}) => {
+    server.wait(2_000);
+    const hub = server.hub("H", {}, second);
+    hub.send("LS+ big");
+    const sent = (...sizes: number[]): number[] => {
+      for (const size of sizes) client.send(`PUB big ${size}`, "x".repeat(size));
+      return hub.received().flatMap((line) => (line.startsWith("LMSG ") ? [Number(line.split(" ")[2])] : []));
+    };
+    return { hub, sent };
+  };
+  return { server, joins };
+}
+
+test("a small limit of a hub is learned too, and forgotten on a connection that stays", () => {
+  const { server, joins } = beside();
+  for (let i = 0; i < 2; i++) {
+    const { hub, sent } = joins();
+    expect(sent(10, 10, 10, 2_000)).toEqual([10, 10, 10, 2_000]);
+    hub.send(REFUSED);
+  }
+  const { sent } = joins();
+  expect(sent(10, 10, 10, 2_000, 1_999)).toEqual([10, 10, 10, 1_999]);
+  server.wait(REFUSED_SIZE_MILLIS + 120_000);
+  expect(sent(2_000)).toEqual([2_000]);
+});
+
+test("the limit in the INFO that follows CONNECT applies", () => {
+  expect(beside().joins({ max_payload: 100 }).sent(100, 100, 100, 101, 1)).toEqual([100, 100, 100, 1]);
+});
+
+test("the limit of the user in our credentials applies", () => {
+  const user = createUser();
+  const claims = { sub: user.getPublicKey(), nats: { type: "user", version: 2, payload: 100 } };
+  const parts = [JSON.stringify({ typ: "JWT", alg: "ed25519-nkey" }), JSON.stringify(claims), "s".repeat(64)];
+  const jwt = parts.map((part) => Buffer.from(part).toString("base64url")).join(".");
+  const { joins } = beside({ credentials: { jwt, seed: Buffer.from(user.getSeed()).toString() } });
+  expect(joins().sent(100, 101, 1)).toEqual([100, 1]);
+});
+
+test("a leaf node is told the limit of its account", () => {
+  const bounds = new Map([["$G", { connections: -1, leafs: -1, subs: -1, payload: 100 }]]);
+  const leaf = new TestServer({ accounts: { bounds } }).rawLeaf();
+  leaf.received();
+  leaf.send(connectOf("edge"));
+  expect(leaf.received()[0]).toContain('"max_payload":100,');
 });

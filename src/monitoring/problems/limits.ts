@@ -1,0 +1,57 @@
+// Problems of limits: what is lost because of a limit of a peer, or of this server.
+
+import type { Millis } from "../../lib/clock.ts";
+import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
+import type { Core } from "../../server/core.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { Found } from "./kinds.ts";
+
+/** A dropped message is a problem for this long. */
+const RECENT_MILLIS: Millis = 60_000;
+
+export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages];
+
+/** One entry for each account with leaf node connections, each region, and all routes. */
+function largeMessages(core: Core): Found[] {
+  const since = core.now() - RECENT_MILLIS;
+  const drops = ({ tooLargeAt }: Session): boolean => tooLargeAt > since;
+  const entry = (peer: string, bytes = SERVER_PAYLOAD_BYTES) => ({
+    kind: "message too large" as const,
+    reason:
+      `the connection with ${peer} has dropped a message of more than ${Math.min(bytes, SERVER_PAYLOAD_BYTES)} ` +
+      `bytes in the last minute, or a line of more than ${SERVER_LINE_BYTES}`,
+  });
+  const leafs = new Map(
+    core.leafs?.all
+      .values()
+      .filter(drops)
+      .map((leaf) => [leaf.account, leaf] as const),
+  );
+  const regions = new Set([...core.inbounds, ...core.outbounds].filter(drops).map(({ gateway }) => gateway));
+  return [
+    ...leafs.values().map(({ account, remoteName, payload }) => ({
+      ...entry(`"${remoteName}"`, payload.max),
+      account: core.accounts.text(account),
+    })),
+    ...regions.values().map((about) => ({ ...entry(`"${about}"`), about })),
+    ...(core.routes.ready.some(drops) ? [{ ...entry("a server of this cluster"), about: "routes" }] : []),
+  ];
+}
+
+function* refusedSubscriptions({ leafs, accounts }: Core): Iterable<Found> {
+  const kind = "subscription refused";
+  for (const { session } of leafs?.remotes.ofAccounts ?? []) {
+    if (session === null || session.closing !== null) continue;
+    const { remoteName, refusedInterest, ignoredInterestCount } = session;
+    const refusedCount = refusedInterest?.count ?? 0;
+    const account = accounts.text(session.account);
+    if (refusedCount > 0) {
+      const reason = `"${remoteName}" has refused ${refusedCount} subscriptions, whose messages stay there`;
+      yield { kind, account, about: "by the cluster", reason };
+    }
+    if (ignoredInterestCount > 0) {
+      const fact = `this server had no room for ${ignoredInterestCount} subscriptions of "${remoteName}"`;
+      yield { kind, account, about: "by this server", reason: `${fact}; only a new connection brings them` };
+    }
+  }
+}

@@ -1,0 +1,217 @@
+// Finds out which interest a hub has refused for its max_subscriptions, and sends it again when there may be
+// room. Source: leafnode.md §3; docs/develop/decisions/0030-limits-of-peers.md has the reasons.
+//
+// The error names no subject. So lines are kept until the PONG behind them, in batches. A full hub refuses
+// each LS+ until it reads an LS-: n errors in a batch without an LS- in between mean its last n lines.
+
+import { LF } from "../../lib/ascii.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { grown } from "../../lib/grown.ts";
+import { REFUSED_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
+import type { LeafSession } from "./session.ts";
+
+/** A PING follows this many bytes of lines. It bounds the doubt about a batch that has an LS- in between. */
+const BATCH_BYTES = 4_096;
+/** Maximum number of lines that are sent again at a time. */
+const RETRIED_MAX = 1_024;
+/** One line is tried at this interval: the hub's limit may have been raised. */
+const RETRY_MILLIS: Millis = 1_000;
+/** About what a refused line takes beside its text. */
+const ENTRY_BYTES = 128;
+
+interface Batch {
+  readonly lines: Uint8Array;
+  /** The number of the PING behind it. */
+  readonly ping: number;
+}
+
+export class RefusedInterest {
+  /** The lines since the last PING are #open[0, #openBytes). */
+  #open = new Uint8Array(0);
+  #openBytes = 0;
+  #openPing = 0;
+  #unconfirmed: Batch[] = [];
+  #unconfirmedBytes = 0;
+  /** Errors since the last PONG. */
+  #errors = 0;
+  /** Refused lines by subject and queue group. Those below `$LDS.` go first: the election needs them. */
+  readonly #urgent = new Map<string, string>();
+  readonly #others = new Map<string, string>();
+  #refusedBytes = 0;
+  /** More lines were refused than can be kept. */
+  #hasForgotten = false;
+  /** The number of lines for which the hub may have room. */
+  #room = 0;
+  #retry: Batch | null = null;
+  #retryAt: Millis = 0;
+
+  constructor(private readonly session: LeafSession) {}
+
+  /** The number of lines that the hub lacks, or may lack. */
+  get count(): number {
+    return this.#urgent.size + this.#others.size;
+  }
+
+  get deadline(): Millis {
+    return this.count > 0 && this.#retry === null ? this.#retryAt : NEVER;
+  }
+
+  /** Call it for each LS+ and LS-, right after it was written. */
+  written(line: Uint8Array): void {
+    this.#sealAfterPing();
+    const end = this.#openBytes + line.length;
+    if (end > this.#open.length) this.#open = grown(this.#open, end);
+    this.#open.set(line, this.#openBytes);
+    this.#openBytes = end;
+    this.#openPing = this.session.heartbeat.pings + 1;
+    if (end >= BATCH_BYTES) this.#confirm();
+  }
+
+  /** The hub has refused a line. */
+  refused(): void {
+    this.#errors++;
+    this.#sealAfterPing();
+    if (this.#unconfirmed.length === 0) this.#confirm();
+  }
+
+  /** The transport took bytes. While lines wait for room, the hub confirms each change at once. */
+  flushed(): void {
+    if (this.count > 0 && this.#unconfirmed.length === 0) this.#confirm();
+  }
+
+  /** Call it after each PONG. */
+  answered(now: Millis): void {
+    this.#sealAfterPing();
+    while ((this.#unconfirmed[0]?.ping ?? Infinity) <= this.session.heartbeat.pongs)
+      this.#settle(this.#unconfirmed.shift()!, now);
+    this.#errors = 0;
+    this.#sendAgain();
+    this.flushed();
+  }
+
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.#room = 1;
+    this.#sendAgain();
+  }
+
+  clear(): void {
+    this.#unconfirmed = [];
+    this.#urgent.clear();
+    this.#others.clear();
+    this.#openBytes = this.#unconfirmedBytes = this.#refusedBytes = 0;
+    this.#hasForgotten = false;
+  }
+
+  #confirm(): void {
+    this.#sealAfterPing();
+    if (this.#openBytes === 0) return;
+    this.session.ping();
+    this.#sealAfterPing();
+  }
+
+  /** Any PING of the connection ends a batch. */
+  #sealAfterPing(): void {
+    if (this.#openBytes === 0 || this.session.heartbeat.pings < this.#openPing) return;
+    const lines = this.#open.slice(0, this.#openBytes);
+    this.#openBytes = 0;
+    this.#await({ lines, ping: this.#openPing });
+  }
+
+  #await(batch: Batch): void {
+    const { session } = this;
+    this.#unconfirmed.push(batch);
+    this.#unconfirmedBytes += batch.lines.length;
+    if (this.#unconfirmedBytes > session.egress.pendingMax + REFUSED_INTEREST_BYTES_MAX)
+      session.close("Slow Consumer (Pending Bytes)", null, true);
+  }
+
+  #settle(batch: Batch, now: Millis): void {
+    const errors = this.#errors;
+    const isRetry = batch === this.#retry;
+    this.#errors = 0;
+    this.#unconfirmedBytes -= batch.lines.length;
+    if (isRetry) this.#retry = null;
+    if (errors === 0 && this.count === 0) return;
+    if (isRetry || this.count === 0) this.#retryAt = now + RETRY_MILLIS;
+    const lines = linesOf(batch.lines);
+    const isExact = lines.findLastIndex(isRemoval) < lines.findIndex((line) => !isRemoval(line));
+    const acceptedCount = errors === 0 || isExact ? lines.length - errors : 0;
+    for (const [at, line] of lines.entries()) {
+      this.#forget(line);
+      if (isRemoval(line)) this.#room++;
+      else if (at >= acceptedCount) this.#keep(line);
+    }
+    if (isRetry) this.#room = errors === 0 ? this.#room + 2 * lines.length : 0;
+  }
+
+  #sendAgain(): void {
+    const { session } = this;
+    if (this.#retry !== null || this.#room === 0) return;
+    this.#confirm();
+    // A later line about the same interest replaces the refused one.
+    for (const batch of this.#unconfirmed) for (const line of linesOf(batch.lines)) this.#forget(line);
+    const count = Math.min(this.#room, RETRIED_MAX);
+    const lines = [...this.#urgent.values().take(count), ...this.#others.values().take(count)].slice(
+      0,
+      count,
+    );
+    this.#room = lines.length === 0 ? 0 : this.#room - lines.length;
+    // Only a new connection gets all interest.
+    if (lines.length === 0 && this.#hasForgotten) session.close("Maximum Subscriptions Exceeded");
+    if (lines.length === 0) return;
+    // The hub may have a doubtful plain line, and would count it twice. It ignores an LS- for the others.
+    const removals = lines.filter(isPlain).map((line) => `LS- ${keyOf(line)}\r\n`);
+    const additions = Buffer.from(lines.map((line) => `${line}\r\n`).join(""), "latin1");
+    session.egress.bytes(Buffer.concat([Buffer.from(removals.join(""), "latin1"), additions]));
+    session.ping();
+    this.#retry = { lines: additions, ping: session.heartbeat.pings };
+    this.#await(this.#retry);
+  }
+
+  #keep(line: string): void {
+    if (this.#refusedBytes >= REFUSED_INTEREST_BYTES_MAX) this.#hasForgotten = true;
+    else {
+      this.#linesLike(line).set(keyOf(line), line);
+      this.#refusedBytes += line.length + ENTRY_BYTES;
+    }
+  }
+
+  #forget(line: string): void {
+    const lines = this.#linesLike(line);
+    const kept = lines.get(keyOf(line));
+    if (kept === undefined) return;
+    lines.delete(keyOf(line));
+    this.#refusedBytes -= kept.length + ENTRY_BYTES;
+  }
+
+  #linesLike(line: string): Map<string, string> {
+    return line.startsWith("$LDS.", "LS+ ".length) ? this.#urgent : this.#others;
+  }
+}
+
+/** Returns the lines without their CRLF. Each is a copy, so a kept one does not hold its batch. */
+function linesOf(bytes: Uint8Array): string[] {
+  const lines: string[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const end = bytes.indexOf(LF, at);
+    if (end < 0) break;
+    lines.push(latin1TextOf(bytes, at, end - 1));
+    at = end + 1;
+  }
+  return lines;
+}
+
+function isRemoval(line: string): boolean {
+  return line.startsWith("LS-");
+}
+
+function isPlain(line: string): boolean {
+  return !keyOf(line).includes(" ");
+}
+
+/** Returns `subject` or `subject queue`. */
+function keyOf(line: string): string {
+  return line.split(" ", 3).slice(1).join(" ");
+}
