@@ -71,6 +71,11 @@ export class Inspector {
     return this.#accounts.values();
   }
 
+  /** The last result for the connection's account; null if there is none. */
+  detailsOf(session: HubSession): AccountDetails | null {
+    return this.#accounts.get(keyOf(session))?.details ?? null;
+  }
+
   /** The imports that keep a literal subject of a local account from crossing. */
   keeping(name: string, subject: Uint8Array) {
     const { session = null } = this.#accounts.values().find((account) => account.name === name) ?? {};
@@ -169,8 +174,11 @@ export class Inspector {
     const done = (result: AccountDetails | string): void => {
       account.isPending = false;
       account.error = typeof result === "string" ? result : null;
-      if (typeof result !== "string") account.details = result;
+      if (typeof result === "string") return;
+      const hasNewLimit = result.payloadMax !== account.details?.payloadMax;
+      account.details = result;
       this.#apply(account);
+      if (hasNewLimit) this.core.leafs?.limitPayload(session);
     };
     link?.inspect(String(session.id), { server: session.remoteServerId, account: account.clusterName, done });
   }

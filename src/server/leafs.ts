@@ -111,7 +111,7 @@ export class Leafs implements LeafHost {
     for (const session of this.all) {
       session.setLimits(pendingMax, pingMillis, pingMax, now);
       session.egress.lanes?.configure(link);
-      this.#limitPayload(session);
+      this.limitPayload(session);
       if (session instanceof LeafAccepted) this.#sendUrls(session, listen, this.#listen);
     }
   }
@@ -203,7 +203,7 @@ export class Leafs implements LeafHost {
     const { account } = session;
     if (this.#closesLoop(session)) return session.closeForLoop();
     this.#refusedSizes.apply(peerOf(session), session, now);
-    this.#limitPayload(session);
+    this.limitPayload(session);
     if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
     this.#ready.get(account)!.add(session);
     this.remotes.ready(session, now);
@@ -219,14 +219,15 @@ export class Leafs implements LeafHost {
   }
 
   /** nats-server announces neither the max_payload of an account nor that of a user. So what we send to a hub
-   *  keeps to that of our own account, and of our credentials. */
-  #limitPayload(session: LeafSession): void {
+   *  keeps to that of our own account, of our credentials, and of the account's JWT in the cluster. */
+  limitPayload(session: LeafSession): void {
     if (!(session instanceof LeafSolicited)) return;
     const { core } = this;
     const { payload } = boundsOf(core.options.accounts, core.accounts.text(session.account));
     const user = readClaims(session.options.credentials?.jwt ?? "", "user");
     const ofUser = isRefusal(user) ? -1 : user.claims.rights.payload;
-    if (session.payload.configure(payload, ofUser)) core.stale(session.account);
+    const ofCluster = this.sidecar.inspector.detailsOf(session)?.payloadMax ?? -1;
+    if (session.payload.configure(payload, ofUser, ofCluster)) core.stale(session.account);
   }
 
   /** A leaf node whose cluster is also reached by a gateway closes a loop: `$LDS` interest does not cross

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { socketOf } from "../../examples/pair/layout.ts";
 import { isthmus } from "../support/admin.ts";
+import { problemsAt } from "../support/gatewayz.ts";
 import { describeWith } from "../support/sides.ts";
 import { until } from "../support/wait.ts";
 import { interestIsKnown } from "./cluster-imports/measure.ts";
@@ -128,4 +129,24 @@ describeWith("pairs beside clusters with imports", ["2.15"], () => {
     expect(await explain("B1", "svc.x")).toContain('the cluster imports the service "svc.>" from account A1');
     expect(await explain("B0", "other")).not.toContain("imports");
   });
+});
+
+describeWith("an account whose JWT has a lower max_payload in one region", ["2.15"], () => {
+  test("gets all but the message that is too large, over the same connection", async () => {
+    const limits = (region: string) => (region === "west" ? { payload: 1_000 } : {});
+    const regions = await Regions.start([{ ...STREAM, limits }], { hasOperator: true });
+    try {
+      const sizes: number[] = [];
+      const [east, west] = [await regions.client("east", "A0"), await regions.client("west", "A0")];
+      west.subscribe("data", { callback: (_, { data }) => void sizes.push(data.length) });
+      await interestIsKnown(regions);
+      for (const size of [1_000, 1_001, 1]) east.publish("data", new Uint8Array(size));
+      await until("the last message arrives", () => sizes.includes(1));
+      const sidecar = regions.sidecars("west")[0]!;
+      expect([sizes, sidecar.log.includes("Maximum Payload")]).toEqual([[1_000, 1], false]);
+      await until("it is listed", async () => (await problemsAt(sidecar))[0]?.kind === "message too large");
+    } finally {
+      await regions.close();
+    }
+  }, 60_000);
 });

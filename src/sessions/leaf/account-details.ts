@@ -3,7 +3,7 @@
 
 import { SubjectList } from "../../accounts/subject-list.ts";
 import { bytesOf } from "../../lib/bytes.ts";
-import { type Fields, flag, membersOf, readObject, text } from "../../protocol/documents.ts";
+import { type Fields, flag, membersOf, number, readObject, text } from "../../protocol/documents.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 
 /** A larger response is not read: parsing it would delay messages. Usual ones have a few kilobytes. */
@@ -25,6 +25,8 @@ export interface AccountDetails {
   readonly repeatedMapping: string | null;
   /** A service that the account exports with latency tracking; null if there is none. */
   readonly trackedService: string | null;
+  /** The max_payload in the account's JWT, in bytes; 0 and less: none. No INFO has it. */
+  readonly payloadMax: number;
 }
 
 /** Returns the details of `account` in the response buf[from, to), or why there are none. `account` and
@@ -46,7 +48,9 @@ export function readAccountDetails(
     .flatMap(importOf)
     .filter(({ exporter }) => exporter !== system);
   const tracked = objectsIn(detail.get("exports")).filter((each) => each.has("service_latency"));
+  const claims = membersOf(membersOf(detail.get("decoded_jwt"))?.get("nats"));
   return {
+    payloadMax: number(membersOf(claims?.get("limits")) ?? new Map(), "payload"),
     imports: imports.sort((a, b) => (a.subject < b.subject ? -1 : Number(a.subject > b.subject))),
     repeatedMapping: repeatedMapping(detail.get("mappings")),
     trackedService: firstOf(tracked.map((each) => text(each, "subject"))),

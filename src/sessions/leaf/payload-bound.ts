@@ -47,7 +47,7 @@ export class PayloadBound {
     return this.#update();
   }
 
-  /** The same for limits from our own files; 0 and less: none. */
+  /** The same for limits that no INFO has; 0 and less: none. */
   configure(...limits: readonly number[]): boolean {
     this.#configured = Math.min(ANY_SIZE, ...limits.filter((bytes) => bytes > 0));
     return this.#update();

@@ -220,7 +220,10 @@ function claimsOf({ shape, id, exports, imports }: Traffic, region: string, keys
       local_subject: prefix === undefined ? to : `${prefix}.${subject}`,
     })),
     mappings: Object.fromEntries(mappings.map(([from, subject]) => [from, [{ subject }]])),
-    limits: shape.mirror && { mem_storage: -1, disk_storage: -1, streams: -1, consumer: -1 },
+    limits: {
+      ...(shape.mirror && { mem_storage: -1, disk_storage: -1, streams: -1, consumer: -1 }),
+      ...shape.limits?.(region),
+    },
   };
   return JSON.parse(JSON.stringify(claims)) as JsonObject;
 }

@@ -33,6 +33,8 @@ export interface Shape {
   readonly stays?: string;
   readonly responses?: number;
   readonly mappings?: (region: string) => JsonObject;
+  /** With an operator: further limits of the accounts in a region. */
+  readonly limits?: (region: string) => JsonObject;
   /** B in east mirrors a stream in this region: one of A, or with `isOwn` one of B. */
   readonly mirror?: { readonly origin: string; readonly isOwn?: boolean };
 }
