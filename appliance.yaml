@@ -471,7 +471,7 @@ gateway:
       # Maximum bytes that are sent and not confirmed by the other side (default: 64MB).
       #max_bytes: 64MB
 
-  # Hubs that this server connects to as a leaf node. Each entry connects one account.
+  # Hubs that this server connects to as a leaf node. Each entry connects one account, or a folder of them.
   #remotes:
     # URLs of servers in one hub cluster. They are tried one after the other.
     #- urls: ["nats-leaf://hub1.example.org:7422", "nats-leaf://hub2.example.org:7422"]
@@ -481,7 +481,8 @@ gateway:
       #user: leaf
       # Password of user. Also: pass.
       #password: "secret"
-      # Credentials file (.creds) for the login at the hub. Also: creds.
+      # Credentials file (.creds) for the hub, or a folder (creds/) with a file ACCOUNT.creds for each account.
+      # Also: creds.
       #credentials: leaf.creds
       # Subjects that are not accepted from the hub. Also: deny_import.
       #deny_imports: "local.>"
@@ -693,7 +694,7 @@ listen: 127.0.0.1:4222
 
 # ── Accounts and users ───────────────────────────────────────────────────────────────────────────────
 
-# Accounts. Messages of one account are not visible in others. Example:
+# Accounts, whose messages are not visible in others (default: those of leafnodes.remotes). Example:
 #accounts:
   #ORDERS:
     # Users of this account.

@@ -10,7 +10,7 @@ import { CHECKS_AGAIN } from "../config/schema/schema.ts";
 import { dateOf, type Millis, SystemClock } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
-import { Stage, type Staged } from "../lib/staged.ts";
+import { Stage } from "../lib/staged.ts";
 import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
 import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../monitoring/problems/log.ts";
 import { problemsOf } from "../monitoring/problems/problems.ts";
@@ -25,15 +25,14 @@ import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/sockets.ts";
 import type { PlannedCause } from "../region/status.ts";
 import { Core } from "../server/core.ts";
 import { wouldInterrupt } from "../server/interruptions.ts";
-import type { CoreOptions } from "../server/options.ts";
-import type { AccountFile } from "../server/resolver.ts";
 import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
 import { handOverBeforeReload } from "./before-reload.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";
-import { withFreshCredentials } from "./credentials-file.ts";
+import type { CredentialsSet } from "./credentials.ts";
+import { CredentialsWatch } from "./credentials-watch.ts";
 import { DescriptorWatch } from "./descriptor-watch.ts";
 import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
@@ -66,6 +65,7 @@ export class IsthmusServer {
   readonly #serverId = makeServerId(this.#random);
   #tls: TlsContexts;
   #certificates: CertificateWatch;
+  readonly #credentials = new CredentialsWatch(this);
   readonly #gcTrigger = new GcTrigger();
   readonly #driver: Driver;
   readonly #descriptors: DescriptorWatch;
@@ -123,16 +123,14 @@ export class IsthmusServer {
     for (const { message, path } of warnings) log.warn(`${path}: ${message}`);
     const { ports, use } = this.#listeners.stage(configuration, this.#tls);
     use();
-    const core = new Core(coreOptions(withPorts(configuration, ports), this.#serverId), {
+    const credentials = this.#credentials.read(configuration);
+    const core = new Core(coreOptions(withPorts(configuration, ports), this.#serverId, credentials), {
       clock: this.#clock,
       random: this.#random,
       log,
       dial: (request) => this.#driver.dial(request),
       dialRoute: (remote) => this.#driver.dialRoute(remote),
-      dialLeaf: (request) => {
-        request.remote.options = withFreshCredentials(request.remote.options, log);
-        this.#driver.dialLeaf(request);
-      },
+      dialLeaf: (request) => this.#driver.dialLeaf(this.#credentials.withNewest(request)),
       passwordMatches: (given, wanted) => this.#passwordMatches(given, wanted),
       passwordThreads: PASSWORD_THREADS,
       flushLarge: (leastBytes) => this.#driver.flushLarge(leastBytes),
@@ -164,6 +162,7 @@ export class IsthmusServer {
     staged.use();
     logMonitoringListeners(log, null, configuration, staged.ports);
     this.#certificates.start();
+    this.#credentials.watch(credentials);
     this.#gcTrigger.start();
     this.#descriptors.start();
     const problems = new ProblemLog(log);
@@ -265,6 +264,7 @@ export class IsthmusServer {
     this.log.info("Initiating Shutdown...");
     this.#isReady = false;
     this.#certificates.stop();
+    this.#credentials.stop();
     this.#gcTrigger.stop();
     this.#descriptors.stop();
     clearInterval(this.#problemTimer);
@@ -286,11 +286,17 @@ export class IsthmusServer {
   }
 
   /** Reads certificates and credentials, and throws if they are unusable. It changes nothing. */
-  #checkFiles(configuration: Configuration): TlsContexts {
+  #checkFiles(configuration: Configuration): { tls: TlsContexts; credentials: CredentialsSet } {
     const tls = new TlsContexts(configuration, this.#tls);
     this.#certificates.checkReplacements(tls.uses);
-    coreOptions(configuration, this.#serverId);
-    return tls;
+    return { tls, credentials: this.#credentials.read(configuration) };
+  }
+
+  /** Applies other credentials to the configuration in use. The file is not read. */
+  useCredentials(credentials: CredentialsSet): void {
+    const configuration = withPorts(this.#loaded.configuration, this.#listeners.ports);
+    this.core?.reconfigure(coreOptions(configuration, this.#serverId, credentials));
+    this.#driver.turn();
   }
 
   /** Applies another configuration completely or not at all. Returns the changes; throws an Error with the
@@ -309,7 +315,7 @@ export class IsthmusServer {
       successor = await handOverBeforeReload(this, core.region);
       prepared = this.#prepare(next, started);
     }
-    const { parts, options, tls, accountFiles } = prepared;
+    const { parts, options, tls, credentials, accountFiles } = prepared;
     parts.use();
     this.#loaded = next;
     this.#loadedAt = dateOf(this.#clock);
@@ -320,6 +326,7 @@ export class IsthmusServer {
     this.#certificates.stop();
     this.#certificates = new CertificateWatch(tls.uses, this.#clock, this.log);
     this.#certificates.start();
+    this.#credentials.watch(credentials);
     core.reconfigure(options);
     for (const key of core.operator?.restore(accountFiles) ?? []) {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
@@ -329,26 +336,23 @@ export class IsthmusServer {
   }
 
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */
-  #prepare(
-    { configuration: next }: Loaded,
-    { core, monitor }: StartedParts,
-  ): { parts: Staged; options: CoreOptions; tls: TlsContexts; accountFiles: readonly AccountFile[] } {
+  #prepare({ configuration: next }: Loaded, { core, monitor }: StartedParts) {
     if (this.#isLame || this.#stopped !== null) throw new Error("the server is shutting down");
     const { configuration: before } = this.#loaded;
     const stage = new Stage();
     try {
-      const tls = this.#checkFiles(next);
+      const { tls, credentials } = this.#checkFiles(next);
       const accountFiles = core.operator?.resolver.read() ?? [];
       stage.add(this.#serverLog.stage(before.log, next.log));
       const monitoring = stage.add(monitor.stage(monitorOptions(next, tls)));
       const { ports } = stage.add(this.#listeners.stage(next, tls));
       stage.add(this.#runFiles.stage(next, ports, monitoring.ports));
-      const options = coreOptions(withPorts(next, ports), this.#serverId);
+      const options = coreOptions(withPorts(next, ports), this.#serverId, credentials);
       const use = (): void => {
         stage.use();
         logMonitoringListeners(this.log, before, next, monitoring.ports);
       };
-      return { parts: { use, drop: () => stage.drop() }, options, tls, accountFiles };
+      return { parts: { use, drop: () => stage.drop() }, options, tls, credentials, accountFiles };
     } catch (error) {
       stage.drop();
       throw error;

@@ -8,7 +8,7 @@ import type { Region } from "../server/region.ts";
 const STANDBY_MILLIS: Millis = 3_000;
 const RETRY_MILLIS: Millis = 100;
 
-interface ReloadingServer {
+export interface ReloadingServer {
   readonly log: Log;
   handOver(cause: "reload"): Promise<string | null>;
 }

@@ -1,5 +1,5 @@
 // Joins the blocks of a configuration with what the file cannot say: the server's id, the addresses that it
-// announces, and the content of credentials files. All other options reach the sessions as their block made
+// announces, and what credentials.ts has read. All other options reach the sessions as their block made
 // them. `tls` stays behind: sockets get it from tls-contexts.ts.
 
 import { hostname } from "node:os";
@@ -7,12 +7,13 @@ import { advertisedAddress, type ListenerAddresses } from "../config/blocks/list
 import type { Configuration } from "../config/config.ts";
 import { hash6 } from "../lib/digest.ts";
 import { NATS_VERSION } from "../lib/version.ts";
+import { runAtOnce } from "../monitoring/slices.ts";
 import { loginCluster } from "../region/mark.ts";
 import type { CoreOptions } from "../server/options.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
 import type { LeafListenOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
-import { withCredentials } from "./credentials-file.ts";
+import { type CredentialsSet, readCredentials } from "./credentials.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
 /** Number of slots in the cache of resolved subjects. */
@@ -28,13 +29,23 @@ interface ServerIdentity {
 }
 
 /** `configuration` must have the ports in use. Throws an Error that names an unusable credentials file. */
-export function coreOptions(configuration: Configuration, serverId: string): CoreOptions {
+export function coreOptions(
+  configuration: Configuration,
+  serverId: string,
+  credentials: CredentialsSet = runAtOnce(readCredentials(configuration)),
+): CoreOptions {
+  const { accounts } = configuration;
+  const linked = credentials.remotes.filter(({ inspect }) => !inspect).map(({ account }) => account);
   const { listen, advertise, tls, ...client } = configuration.client;
   const serverName = configuration.serverName ?? serverId;
   const cluster = configuration.clusterName ?? serverName;
   const self = { serverId, serverName, version: NATS_VERSION, cluster, maxPayload: client.maxPayload };
   return {
-    accounts: configuration.accounts,
+    accounts: {
+      ...accounts,
+      names: [...new Set([...accounts.names, ...linked])],
+    },
+    credentialsFiles: credentials.statuses,
     traffic: configuration.traffic,
     client: {
       ...client,
@@ -43,7 +54,7 @@ export function coreOptions(configuration: Configuration, serverId: string): Cor
       tls: tls && { verify: tls.verify, allowClear: tls.allowClear },
     },
     gateway: gatewayOptions(configuration, self),
-    leaf: leafOptions(configuration, self),
+    leaf: leafOptions(configuration, self, credentials),
     route: routeOptions(configuration, self),
     cacheSlots: CACHE_SLOTS,
     fastPath: true,
@@ -58,7 +69,11 @@ function gatewayOptions({ gateway }: Configuration, self: ServerIdentity): CoreO
   return { ...options, identity: { ...self, ...address, ...required, gateway: name, url: urlKey(address) } };
 }
 
-function leafOptions(configuration: Configuration, self: ServerIdentity): CoreOptions["leaf"] {
+function leafOptions(
+  configuration: Configuration,
+  self: ServerIdentity,
+  credentials: CredentialsSet,
+): CoreOptions["leaf"] {
   const { leaf, gateway } = configuration;
   if (leaf === null) return null;
   const { listener, remotes, ...options } = leaf;
@@ -69,7 +84,7 @@ function leafOptions(configuration: Configuration, self: ServerIdentity): CoreOp
     ...options,
     identity: gateway === null ? self : { ...self, loginCluster: loginCluster(gateway.name, tag) },
     listen: leafListenOptions(configuration),
-    remotes: remotes.map(({ tls: _, proxyTls: _proxy, ...remote }) => withCredentials(remote)),
+    remotes: credentials.remotes,
   };
 }
 

@@ -1,27 +1,57 @@
-// Reads the .creds file with which a leaf node connection logs in at its hub.
+// Reads one .creds file, with which a leaf node connection logs in at its hub.
 
-import { readFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { parseCredentials } from "../accounts/credentials.ts";
-import type { Log } from "../lib/log.ts";
-import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
+import { readClaims } from "../accounts/jwt/claims.ts";
+import { readFile } from "../config/load.ts";
+import type { Millis } from "../lib/clock.ts";
+import type { LeafCredentials } from "../sessions/leaf/options.ts";
+import { stateOf } from "./watched-files.ts";
 
-/** The remote with the current content of its file, unless it is disabled. Throws an Error that names a file
- *  that cannot be read or has no credentials. */
-export function withCredentials(remote: Omit<LeafRemoteOptions, "credentials">): LeafRemoteOptions {
-  const { credentialsFile: file = null } = remote;
-  if (file === null || remote.disabled) return { ...remote, credentials: null };
-  const credentials = parseCredentials(readFileSync(file, "utf8"));
-  if (credentials === null) throw new Error(`${file}: not a .creds file with a user JWT and its seed`);
-  return { ...remote, credentials };
+export interface FileContent {
+  /** Changes when the file is written or replaced. */
+  readonly state: string;
+  /** The credentials, or a sentence that names the file and says why it has none. */
+  readonly content: LeafCredentials | string;
 }
 
-/** The same before each dial, because the file may be renewed. If it is unusable, logs a warning and keeps
- *  the previous credentials. */
-export function withFreshCredentials(remote: LeafRemoteOptions, log: Log): LeafRemoteOptions {
+/** What a user JWT says. Its signature is not verified: the hub does that. */
+interface UserFacts {
+  /** The public key of its account in the cluster; "" if the JWT cannot be decoded. */
+  readonly clusterAccount: string;
+  /** Since 1970; Infinity if it does not expire. */
+  readonly expiresAt: Millis;
+}
+
+/** Returns `before` if the file has not changed since it gave credentials. Never throws. */
+export function readCredentialsFile(file: string, before: FileContent | undefined): FileContent {
+  const state = stateOf(file);
+  // A failed read is repeated: its cause, such as a lack of file descriptors, may end without a write.
+  if (before?.state === state && typeof before.content !== "string") return before;
+  const read = isSpecial(file) ? { problem: "not a regular file" } : readFile(file);
+  if ("problem" in read) return { state, content: `${file}: ${read.problem}` };
+  const content = parseCredentials(read.text) ?? `${file}: not a .creds file with a user JWT and its seed`;
+  return { state, content };
+}
+
+/** Opening a pipe would block the process. */
+function isSpecial(file: string): boolean {
   try {
-    return withCredentials(remote);
-  } catch (error) {
-    log.warn(`${(error as Error).message}; the previous credentials stay in use`);
-    return remote;
+    return !statSync(file).isFile();
+  } catch {
+    return false;
   }
+}
+
+const FACTS = new WeakMap<LeafCredentials, UserFacts>();
+
+export function factsOf(credentials: LeafCredentials): UserFacts {
+  let facts = FACTS.get(credentials);
+  if (facts === undefined) {
+    const read = readClaims(credentials.jwt, "user");
+    const { issuerAccount = "", issuer = "", expires = 0 } = "claims" in read ? read.claims : {};
+    facts = { clusterAccount: issuerAccount || issuer, expiresAt: expires * 1_000 || Infinity };
+    FACTS.set(credentials, facts);
+  }
+  return facts;
 }

@@ -34,7 +34,7 @@ export class WatchedFiles {
 }
 
 /** A text that changes when the file is replaced or written. */
-function stateOf(file: string): string {
+export function stateOf(file: string): string {
   try {
     const { ino, size, mtimeMs, ctimeMs } = statSync(file);
     return [ino, size, mtimeMs, ctimeMs].join();

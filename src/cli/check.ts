@@ -1,11 +1,15 @@
 // `isthmus check` and `-t`: validate a configuration file and print its findings.
 
 import { aboutCertificate, certificateWarnings, dateProblem } from "../appliance/certificate-checks.ts";
+import { readCredentials } from "../appliance/credentials.ts";
 import { TlsContexts } from "../appliance/tls-contexts.ts";
+import type { Configuration } from "../config/config.ts";
 import { ConfigurationError, type Finding, formatFinding } from "../config/finding.ts";
 import { loadConfiguration } from "../config/load.ts";
 import type { Overrides } from "../config/overrides.ts";
 import type { Loaded } from "../config/read.ts";
+import { runAtOnce } from "../monitoring/slices.ts";
+import { credentialsProblems } from "../server/credentials-problems.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 
@@ -32,11 +36,11 @@ export function errorReport(error: ConfigurationError): string {
   return `${findingLines(error.findings)}isthmus: ${counted(count, "error")} in the configuration\n`;
 }
 
-/** Returns a null digest if the file is invalid, or the server could not start with its certificates. */
+/** Returns a null digest if the file is invalid, or the server could not start with the files that it names. */
 function checkFile(file: string, load: () => Loaded): Checked {
   try {
     const { digest, warnings, configuration } = load();
-    const findings = [...warnings, ...tlsFindings(file, configuration)];
+    const findings = [...warnings, ...fileFindings(file, configuration)];
     return { digest: findings.some(isError) ? null : digest, findings };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
@@ -44,20 +48,30 @@ function checkFile(file: string, load: () => Loaded): Checked {
   }
 }
 
-/** What is wrong with the certificate files. */
-function tlsFindings(file: string, configuration: Loaded["configuration"]): Finding[] {
+/** What is wrong with the files of certificates and credentials. */
+function fileFindings(file: string, configuration: Configuration): Finding[] {
   const finding = (severity: Finding["severity"], message: string): Finding => {
     return { file, line: 0, column: 0, path: "", message, severity };
   };
-  try {
-    const warnings = new TlsContexts(configuration).uses.flatMap((use) => {
-      const outOfDate = dateProblem(use.context.files, Date.now());
-      return [...certificateWarnings(use), ...(outOfDate === null ? [] : [aboutCertificate(use, outOfDate)])];
-    });
-    return warnings.map((text) => finding("warning", text));
-  } catch (error) {
-    return [finding("error", (error as Error).message)];
-  }
+  return [tlsWarnings, credentialsWarnings].flatMap((warningsOf) => {
+    try {
+      return warningsOf(configuration).map((text) => finding("warning", text));
+    } catch (error) {
+      return [finding("error", (error as Error).message)];
+    }
+  });
+}
+
+function tlsWarnings(configuration: Configuration): string[] {
+  return new TlsContexts(configuration).uses.flatMap((use) => {
+    const outOfDate = dateProblem(use.context.files, Date.now());
+    return [...certificateWarnings(use), ...(outOfDate === null ? [] : [aboutCertificate(use, outOfDate)])];
+  });
+}
+
+function credentialsWarnings(configuration: Configuration): string[] {
+  const { statuses } = runAtOnce(readCredentials(configuration));
+  return [...credentialsProblems(statuses, Date.now())].map(({ reason }) => reason);
 }
 
 function report(file: string, { digest, findings }: Checked): string {

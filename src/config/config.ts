@@ -37,10 +37,14 @@ const IDENTITIES = {
     "Users that belong to no configured account, and the login timeout.",
     CHECKS_AGAIN,
   ),
-  accounts: key(ACCOUNTS, "Accounts. Messages of one account are not visible in others.", {
-    ...CHECKS_AGAIN,
-    entries: { added: "", removed: "closes the connections of the account" },
-  }),
+  accounts: key(
+    ACCOUNTS,
+    "Accounts, whose messages are not visible in others (default: those of leafnodes.remotes).",
+    {
+      ...CHECKS_AGAIN,
+      entries: { added: "", removed: "closes the connections of the account" },
+    },
+  ),
   mappings: key(MAPPINGS, "Subject mappings of account $G.", { aliases: ["maps"] }),
   no_auth_user: key(
     text("the name or nkey of a user", "alice"),

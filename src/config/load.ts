@@ -29,9 +29,8 @@ interface LoadOptions {
 /** Loads `file`, or the defaults if it is null. Throws only ConfigurationError, with all findings. */
 export function loadConfiguration(file: string | null, options: LoadOptions): Loaded {
   const text = file === null ? "" : readText(file);
-  const nowSeconds = Date.now() / 1_000;
   return withFiles((disk) => {
-    const source = { file: file ?? NO_FILE, ...disk, nowSeconds, ...options };
+    const source = { file: file ?? NO_FILE, ...disk, ...options };
     return isNatsConf(source.file) ? readNatsConf(text, source) : readConfiguration(text, source);
   });
 }
@@ -107,7 +106,8 @@ export function isNatsConf(file: string): boolean {
   return !["", ".yaml", ".yml", ".json"].includes(end.toLowerCase());
 }
 
-function readFile(file: string): FileText {
+/** Returns the text of a file, or why it cannot be read. */
+export function readFile(file: string): FileText {
   try {
     return { text: readText(file) };
   } catch (error) {
@@ -169,12 +169,14 @@ function readAll(handle: number, bytesMax: number): Uint8Array | string {
   return Buffer.concat(chunks);
 }
 
+/** A name that ends with a slash must be that of a folder. */
 function unreadable(file: string): string | null {
   try {
     const handle = openSync(file, "r");
     const isDirectory = fstatSync(handle).isDirectory();
     closeSync(handle);
-    return isDirectory ? `${file} is a directory, not a file` : null;
+    if (!isDirectory || file.endsWith("/")) return null;
+    return `${file} is a directory, not a file; only credentials can be a folder, written with a / at its end`;
   } catch (error) {
     return `${file}: ${reason(error)}`;
   }

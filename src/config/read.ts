@@ -1,8 +1,6 @@
 // Converts the text of a configuration to a Configuration, or to findings; accesses no files itself.
 
 import { createHash } from "node:crypto";
-import { parseCredentials } from "../accounts/credentials.ts";
-import { readGeneric } from "../accounts/jwt/claims.ts";
 import { checkOperator } from "./blocks/operator.ts";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "./config.ts";
 import { ConfigurationError, type Finding, type Path, Places } from "./finding.ts";
@@ -45,8 +43,6 @@ export interface ConfigurationSource {
   readonly overrides?: Overrides;
   /** Returns why a file cannot be read, or null. Absent: files are not checked. */
   readonly unreadable?: (file: string) => string | null;
-  /** Current time in seconds since 1970. Absent: expired credentials are not reported. */
-  readonly nowSeconds?: number;
   /** Reads a file that the configuration refers to. Absent: no such files exist. */
   readonly readFile?: (file: string) => FileText;
 }
@@ -73,7 +69,6 @@ export function readWritten(
   for (const { path, file } of namedFiles(settings)) {
     const problem = source.unreadable?.(file) ?? null;
     if (problem !== null) places.onValue(path, problem);
-    else if (path.at(-1) === "credentials") checkExpiry(path, file, source, places);
   }
   lint(settings, places);
   const findings = places.findings();
@@ -86,23 +81,6 @@ export function readWritten(
     files: new Map(),
     secretFiles: [...reader.secretFiles],
   };
-}
-
-/** Expired credentials would be rejected by the hub at every attempt. */
-function checkExpiry(
-  path: Path,
-  file: string,
-  { readFile, nowSeconds }: ConfigurationSource,
-  places: Places,
-): void {
-  const content = readFile?.(file);
-  if (nowSeconds === undefined || content === undefined || !("text" in content)) return;
-  const credentials = parseCredentials(content.text);
-  const claims = credentials && readGeneric(credentials.jwt);
-  if (claims === null || !("head" in claims)) return;
-  const { expires } = claims.head;
-  if (expires === 0 || expires > nowSeconds) return;
-  places.onValue(path, `the credentials in ${file} have expired, so the hub will refuse them`, "warning");
 }
 
 const noFile = (): FileText => ({ problem: "no such file" });

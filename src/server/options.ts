@@ -13,6 +13,7 @@ import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 import type { AccountsOptions } from "./configured-users.ts";
+import type { CredentialsStatus } from "./credentials-problems.ts";
 import type { PasswordMatches } from "./password-checks.ts";
 import type { AccountDisk } from "./resolver.ts";
 
@@ -26,6 +27,8 @@ export interface CoreOptions {
   readonly gateway: (GatewayOptions & WriteDeadline) | null;
   /** null: no leaf nodes are configured. */
   readonly leaf: (LeafOptions & WriteDeadline) | null;
+  /** For the list of problems; absent: no remote has credentials. */
+  readonly credentialsFiles?: readonly CredentialsStatus[];
   /** Absent or null: this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
   /** Number of cache entries; a power of two. */

@@ -53,20 +53,6 @@ test("a file in nats-server's format may have any name, and variables of any nam
   }
 });
 
-test("expired credentials give a warning", async () => {
-  const operator = await Operator.create(folder);
-  const warnings = async (expires: number): Promise<string[]> => {
-    const credentials = file("leaf.creds", await operator.credentials(operator.system, "leaf", { expires }));
-    const remotes = `[{url: "nats://127.0.0.1:7422", credentials: ${credentials}}]`;
-    const path = file("leaf.yaml", `listen: 127.0.0.1:4222\nleafnodes: {remotes: ${remotes}}\n`);
-    return loadConfiguration(path, { environment: {} }).warnings.map(formatFinding);
-  };
-  expect(await warnings(1_700_000_000)).toEqual([
-    expect.stringContaining("leaf.creds have expired, so the hub will refuse them"),
-  ]);
-  expect(await warnings(9_999_999_999)).toEqual([]);
-});
-
 test("all files that a configuration names or includes are listed with a digest", async () => {
   const operator = await Operator.create(folder);
   const names = ["listed-cert.pem", "listed-key.pem", "listed-ca.pem", "hub-ca.pem", "users.conf"];

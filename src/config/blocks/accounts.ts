@@ -29,6 +29,7 @@ import {
   checkComplete,
   checkNoAuthUser,
   checkUnique,
+  declaredAccounts,
   GLOBAL_ACCOUNT,
   isNoAuthUser,
   isOperated,
@@ -190,7 +191,7 @@ function checkNames(settings: Settings, places: Places): void {
     seen.add(name);
   }
   const system = settings.system_account;
-  if (system === SYSTEM_ACCOUNT || seen.has(system)) return;
+  if (system === SYSTEM_ACCOUNT || declaredAccounts(settings).includes(system)) return;
   places.onValue(["system_account"], `there is no account ${system}; write it in accounts`);
 }
 

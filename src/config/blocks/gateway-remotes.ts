@@ -14,7 +14,7 @@ import { RULES, rulesOf } from "./gateway-subjects.ts";
 import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
 import { buildTls, REMOTE_TLS } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
-import { allAccounts } from "./users.ts";
+import { knownAccounts } from "./users.ts";
 
 function gatewayUrl() {
   const note = { wants: "a URL", example: "nats://host:7222", secret: "in URL" } as const;
@@ -102,7 +102,8 @@ function checkCovered(remotes: readonly RemoteSettings[], places: Places): void 
 
 /** A rule for an account that does not exist has no effect, so it is an error. */
 function checkAccounts(settings: Settings, remote: RemoteSettings, path: Path, places: Places): void {
-  const known = allAccounts(settings);
+  const known = knownAccounts(settings);
+  if (known === null) return;
   for (const name of Object.keys(remote.accounts ?? {})) {
     if (!known.includes(name)) places.onKey([...path, "accounts", name], `there is no account ${name}`);
   }

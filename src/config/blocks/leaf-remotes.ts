@@ -23,7 +23,7 @@ import {
   UNSUPPORTED_CERTIFICATES,
 } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
-import { GLOBAL_ACCOUNT } from "./users.ts";
+import { GLOBAL_ACCOUNT, isCredentialsFolder } from "./users.ts";
 
 function leafUrl() {
   const note = { wants: "a URL", example: "nats://host:7422", secret: "in URL" } as const;
@@ -89,9 +89,11 @@ const HUB = {
   }),
   password: key(secret("a password in quotes"), "Password of user.", { aliases: ["pass"], needs: "user" }),
   token: key(secret("a token in quotes"), "Token for the login at the hub, instead of user and password."),
-  credentials: key(text("a file name", "leaf.creds"), "Credentials file (.creds) for the login at the hub.", {
-    aliases: ["creds"],
-  }),
+  credentials: key(
+    text("a file name", "leaf.creds"),
+    "Credentials file (.creds) for the hub, or a folder (creds/) with a file ACCOUNT.creds for each account.",
+    { aliases: ["creds"] },
+  ),
   nkey: key(userSeed(), "Nkey seed (SU...) for the login at the hub. Cannot be combined with credentials.", {
     aliases: ["seed"],
   }),
@@ -192,6 +194,7 @@ export function checkRemotes(
     const path: Path = ["leafnodes", "remotes", at];
     checkUrls(remote, path, places);
     checkLogin(remote, path, accounts, places);
+    checkFolder(remote, path, places);
     checkTransport(remote, path, places);
     checkProxy(remote.proxy, path, places);
   }
@@ -265,6 +268,18 @@ function checkLogin(
   }
   if (remote.nkey === undefined || remote.credentials === undefined) return;
   places.onKey([...path, "nkey"], "cannot be combined with credentials");
+}
+
+function checkFolder(
+  { credentials, account, inspect }: LeafRemoteSettings,
+  path: Path,
+  places: Places,
+): void {
+  if (!isCredentialsFolder(credentials)) return;
+  const refuse = (key: string, remedy: string): void =>
+    places.onKey([...path, key], `cannot be combined with a folder of credentials; ${remedy}`);
+  if (account !== undefined) refuse("account", "remove it: each file in the folder names its account");
+  if (inspect) refuse("inspect", "write a remote of its own, with a file outside the folder");
 }
 
 function checkTransport(remote: LeafRemoteSettings, path: Path, places: Places): void {

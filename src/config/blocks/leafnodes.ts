@@ -177,7 +177,7 @@ export const LEAFNODES = block(
     ),
     remotes: key(
       list(REMOTE, "a list of hubs", '[{urls: ["nats://host:7422"]}]', hubName),
-      "Hubs that this server connects to as a leaf node. Each entry connects one account.",
+      "Hubs that this server connects to as a leaf node. Each entry connects one account, or a folder of them.",
       {
         touches: "reconnects to the hub",
         entries: { added: "connects to the hub", removed: "closes the connection to the hub" },

@@ -10,7 +10,7 @@ import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
 import { STREAM_KEYS } from "./link-stream.ts";
 import { listOf } from "./permissions.ts";
-import { allAccounts, isOperated } from "./users.ts";
+import { isOperated, knownAccounts } from "./users.ts";
 
 const AGE = { min: 0, max: 24 * HOUR_MILLIS };
 const WEIGHT = { min: 1, max: 1_000 };
@@ -112,7 +112,7 @@ export function checkLink(
   places: Places,
 ): void {
   const { lanes = [], weights = {} } = link ?? {};
-  const known = isOperated(places) ? null : allAccounts(settings);
+  const known = isOperated(places) ? null : knownAccounts(settings);
   const isUnknown = (account: string): boolean => known !== null && !known.includes(account);
   const unknown = (account: string): string => {
     const near = nearest(account, known ?? []);

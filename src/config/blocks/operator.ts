@@ -22,7 +22,7 @@ import {
   urlOf,
   type WrittenResolver,
 } from "./resolver.ts";
-import { isOperated, SYSTEM_ACCOUNT } from "./users.ts";
+import { isCredentialsFolder, isOperated, SYSTEM_ACCOUNT } from "./users.ts";
 
 function publicOperatorKey() {
   const note = { wants: "the public key of an operator", example: `O${"A".repeat(7)}...` };
@@ -304,9 +304,13 @@ function accountsKnownTo(resolver: Known, { resolver_preload: preload = {} }: Se
 }
 
 function checkLeafs({ leafnodes }: Settings, isKnown: IsKnown, places: Places): void {
-  for (const [at, { account }] of (leafnodes?.remotes ?? []).entries()) {
+  for (const [at, { account, credentials, inspect }] of (leafnodes?.remotes ?? []).entries()) {
+    if (inspect) continue;
     const path: Path = ["leafnodes", "remotes", at, "account"];
-    if (account === undefined) {
+    if (isCredentialsFolder(credentials)) {
+      const remedy = "a sidecar needs no operator; remove it, or write one remote for each account";
+      places.onValue(path.with(-1, "credentials"), `a folder cannot be combined with operator: ${remedy}`);
+    } else if (account === undefined) {
       if (places.isMissing(path)) {
         places.onValue(
           path,

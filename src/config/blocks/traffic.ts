@@ -17,7 +17,7 @@ import type { Parsed } from "../schema/address.ts";
 import { duration, flag, HOUR_MILLIS, name, OFF, subject, text } from "../schema/kinds.ts";
 import { block, choice, key, list, OTHER_KIND, scalar, table, type ValueOf } from "../schema/schema.ts";
 import { listenAddress } from "./listener.ts";
-import { allAccounts, GLOBAL_ACCOUNT } from "./users.ts";
+import { GLOBAL_ACCOUNT, knownAccounts } from "./users.ts";
 
 const TRACE = { what: "message tracing", off: OFF };
 
@@ -142,7 +142,7 @@ export function writtenTraffic(settings: Settings): WrittenTraffic[] {
   // $G may use the JetStream of other servers if the system account is the only other account. Source:
   // nats-server 2.15, server.go, Start and standAloneMode.
   const hasOtherServers = gateway !== undefined || listenAddress(cluster) !== null;
-  const jetStream = hasOtherServers && allAccounts(settings).length === 2;
+  const jetStream = hasOtherServers && knownAccounts(settings)?.length === 2;
   const all: WrittenTraffic[] = [
     { account: GLOBAL_ACCOUNT, path: [], exports: [], imports: [], mappings, jetStream },
   ];

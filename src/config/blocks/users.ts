@@ -98,9 +98,26 @@ export function writtenAccounts(settings: Settings): string[] {
   return Array.isArray(accounts) ? [...accounts] : Object.keys(accounts);
 }
 
-/** Returns every account once, $G first. */
+/** Returns the names in `accounts`; without that key, those of the leaf node remotes. */
+export function declaredAccounts(settings: Settings): string[] {
+  if (settings.accounts !== undefined) return writtenAccounts(settings);
+  return (settings.leafnodes?.remotes ?? []).flatMap(({ account }) => account ?? []);
+}
+
+/** Returns every account of the file once, $G first. A folder of credentials adds others. */
 export function allAccounts(settings: Settings): string[] {
-  return [...new Set([GLOBAL_ACCOUNT, ...writtenAccounts(settings), settings.system_account])];
+  return [...new Set([GLOBAL_ACCOUNT, ...declaredAccounts(settings), settings.system_account])];
+}
+
+/** Reports whether the `credentials` of a remote name a folder, which has a file for each account. */
+export function isCredentialsFolder(credentials: string | null | undefined): boolean {
+  return credentials?.endsWith("/") === true;
+}
+
+/** Returns the accounts that rules may name; null: any, because its credentials file may come later. */
+export function knownAccounts(settings: Settings): string[] | null {
+  const remotes = settings.leafnodes?.remotes ?? [];
+  return remotes.some(({ credentials }) => isCredentialsFolder(credentials)) ? null : allAccounts(settings);
 }
 
 /** Returns every user: first those of `authorization`, then those of each account. */

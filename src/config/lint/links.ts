@@ -5,6 +5,7 @@ import type { GatewaySettings } from "../blocks/gateway.ts";
 import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
 import { rulesOf } from "../blocks/gateway-subjects.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
+import { isCredentialsFolder } from "../blocks/users.ts";
 import type { Path, Places } from "../finding.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../listeners.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
@@ -221,7 +222,8 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, places }: Lin
 export function lintUnreadImports({ settings: { gateway, leafnodes }, places }: Linted): void {
   const remotes = (leafnodes?.remotes ?? []).filter(({ disabled, hub }) => !disabled && !hub);
   if (gateway === undefined || remotes.some(({ inspect }) => inspect)) return;
-  if (new Set(remotes.map(({ account }) => account)).size < 2) return;
+  const hasFolder = remotes.some(({ credentials }) => isCredentialsFolder(credentials));
+  if (!hasFolder && new Set(remotes.map(({ account }) => account)).size < 2) return;
   const message =
     "if these accounts import from each other, events arrive twice and services run twice; add a remote " +
     "with inspect: true and a user of the cluster's system account";

@@ -84,9 +84,8 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Lea
   const loops = loopsByPeer(core);
   const all = core.leafs?.remotes.ofAccounts ?? [];
   const remotes = all.filter((one) => account === "" || one.options.account === account);
-  const indexes = new Map<LeafSession | null, number>(
-    all.map(({ session, options }) => [session, options.index]),
-  );
+  const indexes = new Map<LeafRemote | LeafSession | null, number>();
+  for (const [at, remote] of all.entries()) indexes.set(remote, at).set(remote.session, at);
   const paged = isPaged(listing);
   const leafs = yield* rowsOf(shown, (link) => {
     const looped = loops.get(peerKey(link.account, link.remoteName)) ?? 0;
@@ -98,7 +97,7 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Lea
     ...(paged ? { total: page.total, remotes_total: remotes.length } : {}),
     leafs,
     remotes: (paged ? worstFirst(remotes).slice(0, Math.max(listing.limit, REMOTES_SHOWN)) : remotes).map(
-      (remote) => leafRemoteDocument(core.world.clock, remote, options.history),
+      (remote) => leafRemoteDocument(core.world.clock, remote, indexes.get(remote)!, options.history),
     ),
     ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "leaf") }) : {}),
   };
@@ -192,13 +191,18 @@ function peerKey(account: number, remoteName: string): string {
   return `${account} ${remoteName}`;
 }
 
-function leafRemoteDocument(clock: Clock, remote: LeafRemote, history: boolean): LeafRemoteInfo {
+function leafRemoteDocument(
+  clock: Clock,
+  remote: LeafRemote,
+  index: number,
+  history: boolean,
+): LeafRemoteInfo {
   const {
     options,
     urls: { current: url },
   } = remote;
   return {
-    remote: options.index,
+    remote: index,
     name: remote.name,
     is_spoke: !options.hub,
     account: options.account,

@@ -30,7 +30,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & D
     ...listenerFields(listener),
     cluster: clusterFields(core, running),
     gateway: gatewayFields(core, running),
-    leaf: leafFields(running),
+    leaf: leafFields(running, core),
     mqtt: {},
     websocket: webSocketFields(running),
     jetstream: {},
@@ -153,7 +153,7 @@ function gatewayFields(core: Core, { configuration, notAfter }: Running): Docume
 }
 
 /** The listener and the configured remotes, including disabled ones. */
-function leafFields({ configuration: { leaf }, notAfter }: Running): Document {
+function leafFields({ configuration: { leaf }, notAfter }: Running, { options }: Core): Document {
   if (leaf === null || (leaf.listener === null && leaf.remotes.length === 0)) return {};
   const { listener } = leaf;
   const accepting = listener && {
@@ -165,7 +165,8 @@ function leafFields({ configuration: { leaf }, notAfter }: Running): Document {
     tls_verify: listener.tls?.verify ?? false,
     tls_cert_not_after: timeOrNothing(notAfter.leafnode),
   };
-  const remotes = leaf.remotes.map(({ tls, account, urls, denyExports, denyImports }) => {
+  const remotes = (options.leaf?.remotes ?? []).map(({ index, account, urls, denyExports, denyImports }) => {
+    const tls = leaf.remotes[index]?.tls;
     const deny = omitEmpty({ exports: denyExports, imports: denyImports });
     return {
       local_account: account,

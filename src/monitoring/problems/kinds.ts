@@ -14,6 +14,8 @@ export const REMEDIES = {
   "region down": "look up the code in the troubleshooting guide",
   "server down": "look up the code in the troubleshooting guide",
   "account down": "look up the code in the troubleshooting guide",
+  "credentials unusable": "replace the file with valid credentials of this account alone, or remove it",
+  "credentials expire": "replace the file with new credentials of this account; no reload is needed",
   "duplicate link": "remove one of the two connections",
   "link too slow": "send less, or give the link more bandwidth",
   loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",

@@ -1,7 +1,9 @@
 // Problems of connections: to the other server of this region, to other regions, and to hubs.
 
+import { dateOf } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
+import { credentialsProblems } from "../../server/credentials-problems.ts";
 import { regionStates } from "../../server/region-states.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
@@ -9,7 +11,16 @@ import { timeText } from "../documents/format.ts";
 import { remoteState } from "../documents/remote.ts";
 import type { Found } from "./kinds.ts";
 
-export const LINK_CHECKS = [nameConflict, ownRegion, gatewaysDown, accountsDown, loops, duplicates, tooSlow];
+export const LINK_CHECKS = [
+  nameConflict,
+  ownRegion,
+  gatewaysDown,
+  accountsDown,
+  credentials,
+  loops,
+  duplicates,
+  tooSlow,
+];
 
 function* nameConflict({ sidecar }: Core): Iterable<Found> {
   const reason = sidecar.strangers.problem;
@@ -51,6 +62,10 @@ export function outageOf({ world }: Core, remote: GatewayRemote | LeafRemote): O
   const { name, reason: code, lastError, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
   return { about: name, reason: `not connected to ${name}: ${lastError || code}`, code, ...since };
+}
+
+function credentials({ options, world }: Core): Iterable<Found> {
+  return credentialsProblems(options.credentialsFiles ?? [], dateOf(world.clock));
 }
 
 function* loops(core: Core): Iterable<Found> {

@@ -94,13 +94,13 @@ export interface LeafProxy {
 }
 
 export interface LeafRemoteOptions {
-  /** Its position in the configuration, and its name in log lines. */
+  /** The position of its entry in the configuration. The remotes of one folder of credentials share it. */
   readonly index: number;
   readonly urls: readonly LeafUrl[];
   /** The local account of the connection; "" with `inspect`. */
   readonly account: string;
   readonly credentials: LeafCredentials | null;
-  /** The file from which credentials are read again before each connection; absent or null: none. */
+  /** The file of the credentials; absent or null: none. */
   readonly credentialsFile?: string | null;
   readonly nkeySeed: string | null;
   readonly denyImports: readonly string[];

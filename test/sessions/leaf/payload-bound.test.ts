@@ -81,7 +81,8 @@ test("the limit of the user in our credentials applies", () => {
   const claims = { sub: user.getPublicKey(), nats: { type: "user", version: 2, payload: 100 } };
   const parts = [JSON.stringify({ typ: "JWT", alg: "ed25519-nkey" }), JSON.stringify(claims), "s".repeat(64)];
   const jwt = parts.map((part) => Buffer.from(part).toString("base64url")).join(".");
-  const { joins } = beside({ credentials: { jwt, seed: Buffer.from(user.getSeed()).toString() } });
+  const seed = Buffer.from(user.getSeed()).toString();
+  const { joins } = beside({ credentials: { jwt, seed, clusterAccount: "", expiresAt: Infinity } });
   expect(joins().sent(100, 101, 1)).toEqual([100, 1]);
 });
 

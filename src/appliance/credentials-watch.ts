@@ -1,0 +1,132 @@
+// Watches the credentials of leaf node remotes: connects the account of a new file, disconnects that of a
+// removed one, and logs in with renewed credentials. It never reads the configuration file.
+
+import type { Configuration } from "../config/config.ts";
+import type { Millis } from "../lib/clock.ts";
+import { runAtOnce, runSlice } from "../monitoring/slices.ts";
+import type { Core } from "../server/core.ts";
+import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
+import type { LeafDialRequest, LeafRemote } from "../sessions/leaf/remotes.ts";
+import { handOverBeforeReload, type ReloadingServer } from "./before-reload.ts";
+import { type CredentialsSet, readCredentials } from "./credentials.ts";
+import { factsOf } from "./credentials-file.ts";
+import { CHECK_MILLIS } from "./watched-files.ts";
+
+/** A connection that forwards messages keeps its old credentials until this long before they expire. It
+ *  covers a switchover and a difference between our clock and the hub's. */
+const RENEWAL_MILLIS: Millis = 60_000;
+
+/** Files are read for this long at a time; then messages are forwarded for as long. */
+const SLICE_MILLIS: Millis = 1;
+
+interface WatchingServer extends ReloadingServer {
+  readonly core: Core | null;
+  useCredentials(credentials: CredentialsSet): void;
+}
+
+export class CredentialsWatch {
+  /** The latest reading; null before the start and after the stop. */
+  #newest: CredentialsSet | null = null;
+  #timer: Timer | undefined;
+
+  constructor(private readonly server: WatchingServer) {}
+
+  /** For a start or reload; changes nothing. Throws an Error that names an unusable file. */
+  read(configuration: Configuration): CredentialsSet {
+    return runAtOnce(readCredentials(configuration, this.#newest));
+  }
+
+  /** Watches the files of this reading instead of earlier ones. */
+  watch(credentials: CredentialsSet): void {
+    this.stop();
+    this.#newest = credentials;
+    if (credentials.contents.size + credentials.listings.size === 0) return;
+    this.#timer = setTimeout(() => void this.#check(credentials), CHECK_MILLIS).unref();
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#newest = null;
+  }
+
+  /** Gives a new connection the latest credentials. A fence shares those of the connection that is open. */
+  withNewest(request: LeafDialRequest): LeafDialRequest {
+    const { remote, fence } = request;
+    const credentials = this.#newest?.logins.get(remote.options.credentialsFile ?? "");
+    if (credentials !== undefined && fence === undefined) remote.options = { ...remote.options, credentials };
+    return request;
+  }
+
+  /** Ends at once if a reload or stop has replaced the reading meanwhile. */
+  async #check(before: CredentialsSet): Promise<void> {
+    const reading = readCredentials(before.configuration, before, true);
+    let read = runSlice(reading, SLICE_MILLIS, () => performance.now());
+    while (read === null) {
+      await Bun.sleep(SLICE_MILLIS);
+      read = runSlice(reading, SLICE_MILLIS, () => performance.now());
+    }
+    if (this.#newest !== before) return;
+    const { region } = this.server.core!;
+    // A switchover is made for a fixed list of connections.
+    if (region?.isHandingOver === true) return this.watch(before);
+    const next = read.value;
+    this.#newest = next;
+    const due = this.#outdated(next).filter((remote) => isDue(remote, next));
+    if (region !== null && due.some(isForwarding)) await handOverBeforeReload(this.server, region);
+    if (this.#newest !== next) return;
+    if (this.#logChanges(before, next) || due.length > 0 || !haveSameFaults(before, next)) this.#use(next);
+    this.watch(next);
+  }
+
+  /** Remotes whose credentials change reconnect, so those that can wait are given the ones that they have. */
+  #use(next: CredentialsSet): void {
+    const waiting = this.#outdated(next).filter((remote) => !isDue(remote, next));
+    const kept = new Map(waiting.map(({ options }) => [idOf(options), options]));
+    this.server.useCredentials({
+      ...next,
+      remotes: next.remotes.map((each) => kept.get(idOf(each)) ?? each),
+    });
+  }
+
+  #outdated({ logins }: CredentialsSet): LeafRemote[] {
+    return (this.server.core!.leafs?.remotes.all ?? []).filter(({ options }) => {
+      const newest = logins.get(options.credentialsFile ?? "");
+      return newest !== undefined && newest.jwt !== options.credentials?.jwt;
+    });
+  }
+
+  /** Returns whether there are any. */
+  #logChanges({ logins: before }: CredentialsSet, { logins: after }: CredentialsSet): boolean {
+    const changes = { added: [] as string[], renewed: [] as string[], removed: [] as string[] };
+    for (const [file, { jwt }] of after) {
+      if (jwt !== before.get(file)?.jwt) changes[before.has(file) ? "renewed" : "added"].push(file);
+    }
+    for (const file of before.keys()) if (!after.has(file)) changes.removed.push(file);
+    const found = Object.entries(changes).filter(([, files]) => files.length > 0);
+    for (const [what, files] of found) this.server.log.info(`Credentials ${what}: ${files.join(", ")}`);
+    return found.length > 0;
+  }
+}
+
+/** Whether a remote with outdated credentials must log in again now. A standby does: it loses nothing, and
+ *  shows early whether the hub accepts the new ones. */
+function isDue(remote: LeafRemote, { logins }: CredentialsSet): boolean {
+  const { credentials, credentialsFile } = remote.options;
+  const [old, newest] = [factsOf(credentials!), factsOf(logins.get(credentialsFile!)!)];
+  if (!isForwarding(remote) || old.clusterAccount !== newest.clusterAccount) return true;
+  return old.expiresAt - Date.now() < RENEWAL_MILLIS;
+}
+
+function isForwarding({ session, options }: LeafRemote): boolean {
+  return session?.ready === true && options.inspect !== true;
+}
+
+function idOf({ index, account }: LeafRemoteOptions): string {
+  return `${index} ${account}`;
+}
+
+function haveSameFaults(one: CredentialsSet, other: CredentialsSet): boolean {
+  const faultsOf = ({ statuses }: CredentialsSet): string =>
+    statuses.flatMap(({ fault }) => fault ?? []).join();
+  return faultsOf(one) === faultsOf(other);
+}

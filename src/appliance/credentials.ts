@@ -1,0 +1,165 @@
+// The leaf node remotes of a configuration with their credentials. An entry with a folder becomes one remote
+// for each file. A bad file affects only its own account.
+
+import { readdirSync } from "node:fs";
+import { isCredentialsFolder } from "../config/blocks/users.ts";
+import type { Configuration } from "../config/config.ts";
+import { nameProblem } from "../config/schema/kinds.ts";
+import type { Sliced } from "../monitoring/slices.ts";
+import type { CredentialsStatus } from "../server/credentials-problems.ts";
+import type { LeafCredentials, LeafRemoteOptions } from "../sessions/leaf/options.ts";
+import { type FileContent, factsOf, readCredentialsFile } from "./credentials-file.ts";
+
+const ENDING = ".creds";
+
+/** The result of one reading of all files. */
+export interface CredentialsSet {
+  readonly configuration: Pick<Configuration, "leaf">;
+  /** In the order of the configuration; those of a folder by name. */
+  readonly remotes: readonly LeafRemoteOptions[];
+  readonly statuses: readonly CredentialsStatus[];
+  /** By file: what it holds, and the credentials for the next login, which may be older. */
+  readonly contents: ReadonlyMap<string, FileContent>;
+  readonly logins: ReadonlyMap<string, LeafCredentials>;
+  /** By folder: the accounts that had a file. */
+  readonly listings: ReadonlyMap<string, readonly string[]>;
+}
+
+/** A remote while its credentials are chosen. */
+interface Candidate {
+  readonly remote: Omit<LeafRemoteOptions, "credentials">;
+  readonly isOfFolder: boolean;
+  readonly previous: LeafCredentials | null;
+  credentials: LeafCredentials | null;
+  fault: string | null;
+}
+
+/**
+ * Reads the files that have changed since `before`. Throws an Error that names a single file, not one of a
+ * folder, that is unusable and has no previous credentials. `isPatient`: an account whose file is missing for
+ * the first time stays, because some tools remove a file before they write it again.
+ */
+export function* readCredentials(
+  configuration: CredentialsSet["configuration"],
+  before: CredentialsSet | null = null,
+  isPatient = false,
+): Sliced<CredentialsSet> {
+  const entries = (configuration.leaf?.remotes ?? []).map(({ tls: _, proxyTls: _proxy, ...entry }) => entry);
+  const [contents, listings] = [new Map<string, FileContent>(), new Map<string, readonly string[]>()];
+  const statuses: CredentialsStatus[] = [];
+  const candidates: Candidate[] = [];
+  function* add(remote: Candidate["remote"], isOfFolder: boolean): Sliced<void> {
+    const file = remote.disabled ? null : (remote.credentialsFile ?? null);
+    if (file !== null) contents.set(file, readCredentialsFile(file, before?.contents.get(file)));
+    const previous = file === null ? null : (before?.logins.get(file) ?? null);
+    const content = file === null ? null : contents.get(file)!.content;
+    candidates.push({ remote, isOfFolder, previous, ...choose(file, content, previous) });
+    yield;
+  }
+  // An account with an entry of its own keeps it, and so can have other options than the folder.
+  const own = entries.filter(
+    ({ credentialsFile, inspect }) => !isCredentialsFolder(credentialsFile) && !inspect,
+  );
+  const taken = new Set(own.map(({ account }) => account));
+  const named = new Set(entries.map(({ credentialsFile }) => credentialsFile));
+  for (const entry of entries) {
+    const folder = entry.credentialsFile ?? "";
+    if (!isCredentialsFolder(folder)) yield* add(entry, false);
+    else if (!entry.disabled) {
+      const earlier = before?.listings.get(folder) ?? [];
+      const listed = accountsIn(folder, statuses) ?? earlier;
+      listings.set(folder, listed);
+      for (const account of isPatient ? [...new Set([...listed, ...earlier])].sort() : listed) {
+        const credentialsFile = folder + account + ENDING;
+        if (taken.has(account) || named.has(credentialsFile)) continue;
+        taken.add(account);
+        yield* add({ ...entry, account, credentialsFile }, true);
+      }
+    }
+  }
+  const broken = candidates.find(({ isOfFolder, fault, previous }) => !isOfFolder && fault && !previous);
+  if (broken !== undefined) throw new Error(broken.fault!);
+  refuseDuplicates(candidates);
+  yield;
+  return { configuration, contents, listings, ...resultOf(candidates, statuses) };
+}
+
+/** Returns null if the folder cannot be read. Adds that to `statuses`, and files with invalid names. */
+function accountsIn(folder: string, statuses: CredentialsStatus[]): string[] | null {
+  const refuse = (file: string, why: string): void =>
+    void statuses.push({ file, account: null, fault: `${file}: ${why}`, expiresAt: Infinity });
+  try {
+    const files = readdirSync(folder).filter((name) => name.endsWith(ENDING) && !name.startsWith("."));
+    const accounts = files.map((name) => name.slice(0, -ENDING.length)).sort();
+    return accounts.filter((account) => {
+      const problem = nameProblem(account);
+      if (problem !== null) refuse(folder + JSON.stringify(account + ENDING), problem);
+      return problem === null;
+    });
+  } catch (error) {
+    refuse(
+      folder,
+      `cannot be read (${(error as NodeJS.ErrnoException).code}); its accounts stay as they are`,
+    );
+    return null;
+  }
+}
+
+/** A replacement that is unusable or has expired does not displace credentials that work. */
+function choose(
+  file: string | null,
+  content: FileContent["content"] | null,
+  previous: LeafCredentials | null,
+): Pick<Candidate, "credentials" | "fault"> {
+  if (typeof content === "string") return { credentials: previous, fault: content };
+  if (content === null || !hasExpired(content) || previous === null || hasExpired(previous))
+    return { credentials: content, fault: null };
+  return { credentials: previous, fault: `${file}: the new credentials have expired` };
+}
+
+function hasExpired(credentials: LeafCredentials): boolean {
+  return factsOf(credentials).expiresAt <= Date.now();
+}
+
+/**
+ * Gives each account of the cluster to at most one file of a folder: the one that had it before. Of new
+ * files, none gets it: a guess could forward the messages of one account under the name of another.
+ */
+function refuseDuplicates(candidates: readonly Candidate[]): void {
+  const keyOf = (credentials: LeafCredentials | null): string =>
+    credentials === null ? "" : factsOf(credentials).clusterAccount;
+  const linked = candidates.filter(({ remote }) => remote.inspect !== true);
+  const byKey = Map.groupBy(linked, ({ credentials }) => keyOf(credentials));
+  for (const [key, same] of byKey) {
+    if (key === "" || same.length === 1) continue;
+    const holder =
+      same.find(({ isOfFolder }) => !isOfFolder) ?? same.find(({ previous }) => keyOf(previous) === key);
+    for (const each of same) {
+      if (each === holder || !each.isOfFolder) continue;
+      const other = holder ?? same.find((one) => one !== each)!;
+      const files = `${each.remote.credentialsFile} and ${other.remote.credentialsFile}`;
+      each.fault = `${files} are for the same account of the cluster, ${key}`;
+      each.credentials = byKey.has(keyOf(each.previous)) ? null : each.previous;
+    }
+  }
+}
+
+function resultOf(candidates: readonly Candidate[], statuses: CredentialsStatus[]) {
+  const remotes: LeafRemoteOptions[] = [];
+  const logins = new Map<string, LeafCredentials>();
+  for (const { remote, isOfFolder, credentials, fault } of candidates) {
+    const { credentialsFile: file = null, inspect, account } = remote;
+    if (credentials !== null || !isOfFolder) remotes.push({ ...remote, credentials });
+    if (file === null || remote.disabled) continue;
+    if (credentials !== null) logins.set(file, credentials);
+    const outcome =
+      credentials === null ? "the account is not connected" : "the previous credentials stay in use";
+    statuses.push({
+      file,
+      account: inspect === true ? null : account,
+      fault: fault === null ? null : `${fault}; ${outcome}`,
+      expiresAt: credentials === null ? Infinity : factsOf(credentials).expiresAt,
+    });
+  }
+  return { remotes, logins, statuses };
+}
