@@ -104,7 +104,7 @@ export class Leafs implements LeafHost {
   reconfigure(options: LeafOptions, now: Millis): void {
     const listen = this.#listen;
     this.options = options;
-    for (const { session, next } of this.remotes.reconfigure(options.remotes, isSameRemote)) {
+    for (const { session, next } of this.remotes.reconfigure(options.remotes, isSameRemote, now)) {
       for (const each of [session, next]) each?.close("Configuration Changed");
     }
     const { pendingMax, pingMillis, pingMax, link } = options.limits;

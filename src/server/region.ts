@@ -37,6 +37,10 @@ const LATE_PONG_MILLIS: Millis = 20;
 /** By then, nats-servers have closed their connections to a silent server. */
 const SILENT_CLOSED_MILLIS: Millis = 60_000;
 
+/** The active server has this time to connect a new account before it counts as missing. Otherwise a standby
+ *  that got the account first, or whose login was accepted first, would cause a switchover. */
+const NEW_ACCOUNT_MILLIS: Millis = 30_000;
+
 export class Region {
   readonly election: Election;
   readonly hubs: RegionHubs;
@@ -184,7 +188,9 @@ export class Region {
   }
 
   get #reach(): Reach {
-    const remotes = this.core.leafs?.remotes.ofAccounts ?? [];
+    const newSince = carries(this.election.role) ? this.core.now() - NEW_ACCOUNT_MILLIS : NEVER;
+    const all = this.core.leafs?.remotes.ofAccounts ?? [];
+    const remotes = all.filter(({ everConnected, addedAt }) => everConnected || addedAt < newSince);
     const configured = remotes.filter(({ options, state }) => !options.hub && state !== "disabled").length;
     const accountsUp = this.hubs.answering.length;
     return {

@@ -45,6 +45,8 @@ export class LeafRemote extends StreamRemote<LeafSolicited, "disabled"> {
   /** Number of connections that a loop has closed: in all, and since the last other reason. */
   loops = 0;
   loopsInRow = 0;
+  /** When its account was added to the running server; -Infinity if the account had a remote before. */
+  addedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
     public options: LeafRemoteOptions,
@@ -92,15 +94,18 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
   reconfigure(
     options: readonly LeafRemoteOptions[],
     isSame: (one: LeafRemoteOptions, other: LeafRemoteOptions) => boolean,
+    now: Millis,
   ): LeafRemote[] {
-    const left = [...this.all];
+    const byAccount = Map.groupBy(this.all, ({ options }) => options.account);
     this.all = options.map((each) => {
-      const at = left.findIndex((remote) => isSame(remote.options, each));
-      const remote = at < 0 ? new LeafRemote(each, this.random) : left.splice(at, 1)[0]!;
+      const left = byAccount.get(each.account);
+      const at = left?.findIndex((remote) => isSame(remote.options, each)) ?? -1;
+      const remote = at < 0 ? new LeafRemote(each, this.random) : left!.splice(at, 1)[0]!;
+      if (left === undefined) remote.addedAt = now;
       remote.options = each;
       return remote;
     });
-    return left;
+    return [...byAccount.values()].flat();
   }
 
   /** The hub announced the URLs of its cluster: in leafnode_urls or, over WebSocket, in ws_connect_urls. */
