@@ -13,11 +13,12 @@ export interface ServerState {
   readonly region: NonNullable<Gatewayz["region"]>;
   /** The gateways that are connected in both directions. */
   readonly gateways: readonly string[];
-  /** The accounts whose connection to the cluster is down. */
+  /** The accounts whose connection to the cluster works, and those whose connection is down. */
+  readonly accountsUp: readonly string[];
   readonly accountsDown: readonly string[];
 }
 
-const HUB_IS_FINE = ["connected", "standby", "disabled"];
+const HUB_IS_UP = ["connected", "standby"];
 
 /** Throws if the server cannot be reached, or has no name of the form region/server. */
 export async function readState(server: ServerClient): Promise<ServerState> {
@@ -29,8 +30,10 @@ export async function readState(server: ServerClient): Promise<ServerState> {
     .filter(([gateway, { state }]) => state === "connected" && Object.hasOwn(inbound_gateways, gateway))
     .map(([gateway]) => gateway);
   const { remotes = [] } = (await server.get("/leafz")) as Leafz;
-  const down = remotes.filter(({ state }) => !HUB_IS_FINE.includes(state));
-  return { name, id, region, gateways, accountsDown: down.map(({ account }) => account) };
+  const enabled = remotes.filter(({ state }) => state !== "disabled");
+  const accountsOf = (isUp: boolean): string[] =>
+    enabled.filter(({ state }) => HUB_IS_UP.includes(state) === isUp).map(({ account }) => account);
+  return { name, id, region, gateways, accountsUp: accountsOf(true), accountsDown: accountsOf(false) };
 }
 
 /** Returns why a rollout over these servers must not begin; empty if it may. */
@@ -46,18 +49,25 @@ export function startProblems(states: readonly ServerState[]): string[] {
   return [...roleProblems(states), ...reachProblems(states)];
 }
 
-/** A region that no server reaches is no problem: a hand-over cannot lose it. */
+/** A region that no server reaches is no problem: a hand-over cannot lose it. Neither is an account that is
+ *  down: the rollout may be what repairs or removes it. */
 function reachProblems(states: readonly ServerState[]): string[] {
   const lacksOf = ({ servers }: ServerState["region"]) =>
     servers.find(({ link }) => link === "self")?.lacks ?? [];
   const reached = states.flatMap(({ gateways, region }) =>
     gateways.map(regionOf).filter((name) => !lacksOf(region).includes(name)),
   );
-  return states.flatMap(({ name, region, accountsDown }) => {
-    const lacks = lacksOf(region);
-    const matters = lacks.some((lacked) => accountsDown.length > 0 || reached.includes(lacked));
-    return matters ? [`${name} lacks ${lacks.join(", ")}`] : [];
+  return states.flatMap(({ name, region }) => {
+    const lacks = lacksOf(region).filter((lacked) => reached.includes(lacked));
+    return lacks.length > 0 ? [`${name} lacks ${lacks.join(", ")}`] : [];
   });
+}
+
+/** Names the accounts that are down, with one line for each server that has any. */
+export function accountWarnings(states: readonly ServerState[]): string[] {
+  return states.flatMap(({ name, accountsDown }) =>
+    accountsDown.length === 0 ? [] : [`warning: ${accountsNotConnected(name, accountsDown)}`],
+  );
 }
 
 /** Empty if one server is active, all others are its standbys, and all are connected to each other. */
@@ -68,26 +78,41 @@ export function roleProblems(states: readonly ServerState[]): string[] {
       .filter((other) => other.name !== name && !gateways.includes(other.name))
       .map((other) => notConnected(name, other.name)),
   );
-  if (roles.filter((role) => role !== "standby").join() !== "active")
+  // Without a connection to the cluster, no server can become active.
+  const hasCluster = states.some(({ accountsUp }) => accountsUp.length > 0);
+  if (hasCluster && roles.filter((role) => role !== "standby").join() !== "active")
     problems.push(states.map(({ name }, at) => `${name} is ${roles[at]}`).join(" and "));
   return problems;
 }
 
-/** Returns the connections that a server has lost, except to the regions that its `changes` remove. */
-export function lossesOf(before: ServerState, now: ServerState, changes: readonly Change[]): string[] {
+/** Returns the connections that a server has lost, except to the regions that its `changes` remove. An account
+ *  counts only if it is in `working`: if no server can connect it, the fault is the account's. */
+export function lossesOf(
+  before: ServerState,
+  now: ServerState,
+  changes: readonly Change[],
+  working: ReadonlySet<string>,
+): string[] {
   const has = (what: Change["what"], gateway: string): boolean => {
     const keys = [gateway, regionOf(gateway)].map((name) => `gateway.gateways[${name}]`);
     return changes.some((change) => change.what === what && keys.includes(change.key));
   };
   const wanted = before.gateways.filter((name) => !has("removed", name) || has("added", name));
   const gateways = wanted.filter((name) => !now.gateways.includes(name));
-  const accounts = now.accountsDown.filter((account) => !before.accountsDown.includes(account));
+  const accounts = now.accountsDown.filter(
+    (account) => working.has(account) && !before.accountsDown.includes(account),
+  );
   return [
     ...gateways.map((name) => notConnected(now.name, name)),
-    ...accounts.map((account) => `${now.name} is not connected to the cluster in account ${account}`),
+    ...(accounts.length === 0 ? [] : [accountsNotConnected(now.name, accounts)]),
   ];
 }
 
 function notConnected(server: string, gateway: string): string {
   return `${server} is not connected to ${gateway} in both directions`;
+}
+
+function accountsNotConnected(server: string, accounts: readonly string[]): string {
+  const noun = accounts.length === 1 ? "account" : "accounts";
+  return `${server} is not connected to the cluster in ${noun} ${accounts.join(", ")}`;
 }

@@ -6,7 +6,14 @@ import { type Change, planLine } from "../config/plan.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { lossesOf, readState, roleProblems, type ServerState, startProblems } from "./rollout-state.ts";
+import {
+  accountWarnings,
+  lossesOf,
+  readState,
+  roleProblems,
+  type ServerState,
+  startProblems,
+} from "./rollout-state.ts";
 import { ServerClient } from "./server-client.ts";
 
 const POLL_MILLIS: Millis = 100;
@@ -38,11 +45,12 @@ export async function rollout({ words, flags }: Invocation, out: Out): Promise<n
       `warning: the file of ${unchanged.join(" and ")} has no changes; check that all files have the same rules`,
     );
   const steps = new RolloutSteps(servers, Number(flags["timeout"] ?? WAIT_SECONDS[action]), out);
+  steps.warn(servers.map(({ before }) => before));
   for (const [at, server] of servers.entries()) {
     const { name } = server.before;
     try {
       await steps[action](server);
-      out.line(`${name}: healthy; ${await steps.healthy()} is active`);
+      out.line(`${name}: healthy; ${(await steps.healthy()) || "no server"} is active`);
     } catch (error) {
       const left = servers.slice(at + 1).map(({ before }) => before.name);
       const rest = left.length === 0 ? "All other servers are done." : `Not changed: ${left.join(", ")}.`;
@@ -76,11 +84,21 @@ async function inspect(sockets: readonly string[], action: "reload" | "restart")
 }
 
 class RolloutSteps {
+  readonly #warned = new Set<string>();
+
   constructor(
     private readonly servers: readonly RolloutServer[],
     private readonly timeoutSeconds: number,
     private readonly out: Out,
   ) {}
+
+  /** Names the accounts that are down, unless that was said already. */
+  warn(states: readonly ServerState[]): void {
+    for (const line of accountWarnings(states)) {
+      if (!this.#warned.has(line)) this.out.line(line);
+      this.#warned.add(line);
+    }
+  }
 
   /** The server itself hands over first, if the reload would interrupt messages. */
   async reload({ client, before: { name } }: RolloutServer): Promise<void> {
@@ -90,7 +108,15 @@ class RolloutSteps {
   }
 
   async restart({ client, before: { name, id } }: RolloutServer): Promise<void> {
-    if ((await readState(client)).region.active === name) {
+    const states = await this.#states();
+    const own = states.find((state) => state.name === name)!;
+    // A standby that lacks an account takes over only when the active server stops.
+    const lacksNothing = ({ accountsDown }: ServerState): boolean =>
+      accountsDown.every((account) => !own.accountsUp.includes(account));
+    const hasSuccessor = states.some(
+      (other) => other !== own && other.accountsUp.length > 0 && lacksNothing(other),
+    );
+    if (own.region.active === name && hasSuccessor) {
       await post(client, "/-/yield");
       this.out.line(`${name}: handed over to ${await this.healthy()}`);
     }
@@ -102,13 +128,19 @@ class RolloutSteps {
   async healthy(): Promise<string> {
     let states: ServerState[] = [];
     await this.#wait(STABLE_MILLIS, async () => {
-      states = await Promise.all(this.servers.map(({ client }) => readState(client)));
+      states = await this.#states();
+      const working = new Set(states.flatMap(({ accountsUp }) => accountsUp));
       const losses = this.servers.flatMap(({ before, changes }, at) =>
-        lossesOf(before, states[at]!, changes),
+        lossesOf(before, states[at]!, changes, working),
       );
       return [...new Set([...losses, ...roleProblems(states)])];
     });
+    this.warn(states);
     return states[0]!.region.active;
+  }
+
+  #states(): Promise<ServerState[]> {
+    return Promise.all(this.servers.map(({ client }) => readState(client)));
   }
 
   /** Waits until `check` has found no problem for `stableMillis`. Throws the problems after the timeout. */

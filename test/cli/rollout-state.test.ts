@@ -1,21 +1,46 @@
 // Which missing connections keep a rollout from beginning.
 
 import { expect, test } from "bun:test";
-import { type ServerState, startProblems } from "../../src/cli/rollout-state.ts";
+import { accountWarnings, lossesOf, type ServerState, startProblems } from "../../src/cli/rollout-state.ts";
 
 function server(name: string, lacks: string[], accountsDown: string[] = []): ServerState {
   const role = name === "east/1" ? "active" : "standby";
   const gateways = ["east/1", "east/2", ...(lacks.includes("north") ? [] : ["north/1"])];
   const servers = [{ name, role, link: "self", lacks }] as const;
   const region = { name: "east", active: "east/1", since: "", reason: "", servers: [...servers] };
-  return { name, id: name, region, gateways, accountsDown };
+  const accountsUp = ["A", "B"].filter((account) => !accountsDown.includes(account));
+  return { name, id: name, region, gateways, accountsUp, accountsDown };
 }
 
-test("a missing region counts only if another server reaches it, and a missing account always", () => {
+test("a missing region counts only if another server reaches it", () => {
   const standby = server("east/2", ["north"]);
   expect(startProblems([server("east/1", ["north"]), standby])).toEqual([]);
   expect(startProblems([server("east/1", []), standby])).toEqual(["east/2 lacks north"]);
-  expect(startProblems(["east/1", "east/2"].map((name) => server(name, ["1 account"], ["A"])))).toHaveLength(
-    2,
-  );
+});
+
+test("an account that is down does not keep a rollout from beginning, and is named", () => {
+  const [active, standby] = ["east/1", "east/2"].map((name) => server(name, ["1 account"], ["A"]));
+  expect(startProblems([active!, standby!])).toEqual([]);
+  expect(startProblems([server("east/1", []), standby!])).toEqual([]);
+  expect(accountWarnings([server("east/1", []), standby!])).toEqual([
+    "warning: east/2 is not connected to the cluster in account A",
+  ]);
+});
+
+test("no server has to be active while all accounts are down", () => {
+  const waiting = (name: string, accountsDown: string[]): ServerState => {
+    const state = server(name, [], accountsDown);
+    const servers = [{ name, role: "listening" as const, link: "self" as const, lacks: [] }];
+    return { ...state, region: { ...state.region, active: "", servers } };
+  };
+  expect(startProblems(["east/1", "east/2"].map((name) => waiting(name, ["A", "B"])))).toEqual([]);
+  expect(startProblems(["east/1", "east/2"].map((name) => waiting(name, ["A"])))).toHaveLength(1);
+});
+
+test("an account that goes down stops a rollout only if another server still has it", () => {
+  const [before, now] = [server("east/2", []), server("east/2", ["1 account"], ["A"])];
+  expect(lossesOf(before, now, [], new Set(["B"]))).toEqual([]);
+  expect(lossesOf(before, now, [], new Set(["A", "B"]))).toEqual([
+    "east/2 is not connected to the cluster in account A",
+  ]);
 });
