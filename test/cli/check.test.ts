@@ -1,11 +1,12 @@
 // `-t` and `isthmus check` report that a file is valid, or all its errors, and exit with 0 or 1.
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../support/certificates.ts";
 import { commandLine } from "../support/command-line.ts";
+import { Operator } from "../support/operator.ts";
 
 let folder = "";
 beforeAll(() => {
@@ -166,3 +167,52 @@ test.skipIf(whyNoCertificates() !== undefined)(
     ]);
   },
 );
+
+describe("credentials", () => {
+  const remote = (keys: string): string =>
+    `leafnodes: {remotes: [{url: "nats://127.0.0.1:7422", ${keys}}]}\n`;
+  const inDays = (days: number): number => Math.floor(Date.now() / 1_000) + days * 86_400;
+
+  test.each([
+    [-1, "leaf.creds have expired, so the hub will refuse them"],
+    [13, "leaf.creds expire at 2"],
+    [15, "is valid"],
+  ])("those that expire in %d days: %s", async (days, text) => {
+    const operator = await Operator.create(folder);
+    const file = await operator.credentialsFile(operator.system, "leaf", { expires: inDays(days) });
+    const { exitCode, lines } = await check(remote(`credentials: ${file}`));
+    expect([exitCode, lines[0]]).toEqual([0, expect.stringContaining(text)]);
+  });
+
+  test("an unusable file is a warning in a folder, and an error as the file of an entry", async () => {
+    const creds = join(folder, "creds/");
+    mkdirSync(creds);
+    writeFileSync(`${creds}A.creds`, "-----BEGIN NATS USER JWT-----\n");
+    const text = `${creds}A.creds: not a .creds file`;
+    const inFolder = await check(remote(`credentials: ${creds}`));
+    expect([inFolder.exitCode, inFolder.lines[0]]).toEqual([0, expect.stringContaining(`warning: ${text}`)]);
+    const alone = await check(remote(`credentials: ${creds}A.creds`));
+    expect([alone.exitCode, alone.lines[0]]).toEqual([1, expect.stringContaining(text)]);
+  });
+
+  test.each([
+    ["credentials: nowhere/", "nowhere/: no such file"],
+    ["credentials: src", "only credentials can be a folder, written with a / at its end"],
+    ["credentials: src/, account: A", "account: cannot be combined with a folder of credentials"],
+    ["credentials: src/, inspect: true", "inspect: cannot be combined with a folder of credentials"],
+  ])("%s is an error", async (keys, text) => {
+    const { exitCode, lines } = await check(remote(keys));
+    expect([exitCode, lines[0]]).toEqual([1, expect.stringContaining(text)]);
+  });
+
+  test("rules may name the accounts of remotes, and with a folder any account", async () => {
+    const west = '{name: west, url: "nats://127.0.0.1:7223", accounts: {A: {}}, link: {weights: {A: 2}}}';
+    const gateway = `gateway: {name: east/1, listen: "127.0.0.1:7222", gateways: [${west}]}\n`;
+    const exitCodeOf = async (keys: string, more = "") =>
+      (await check(gateway + remote(keys) + more)).exitCode;
+    expect(await exitCodeOf("credentials: src/")).toBe(0);
+    expect(await exitCodeOf("account: A")).toBe(0);
+    expect(await exitCodeOf("account: B")).toBe(1);
+    expect(await exitCodeOf("account: B", "accounts: [A]")).toBe(1);
+  });
+});

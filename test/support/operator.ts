@@ -17,6 +17,8 @@ export interface AccountKeys {
 export interface UserOptions {
   /** Expiry of the user, in seconds since 1970; never if absent. */
   readonly expires?: number;
+  /** Start of its validity, in the same unit. */
+  readonly notBefore?: number;
   readonly permissions?: { readonly pub?: Rules; readonly sub?: Rules };
   /** Further claims of the user JWT, such as bearer_token. */
   readonly nats?: object;
@@ -96,7 +98,8 @@ export class Operator {
   /** Credentials of a new user of an account, as the text of a .creds file. */
   async credentials(account: AccountKeys, name: string, options: UserOptions = {}): Promise<string> {
     const keys = createUser();
-    const when = options.expires === undefined ? {} : { exp: options.expires };
+    const { expires: exp, notBefore: nbf } = options;
+    const when = { ...(exp === undefined ? {} : { exp }), ...(nbf === undefined ? {} : { nbf }) };
     const jwt = await encodeUser(name, keys, account.keys, { ...options.permissions, ...options.nats }, when);
     return new TextDecoder().decode(fmtCreds(jwt, keys));
   }
