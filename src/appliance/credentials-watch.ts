@@ -9,8 +9,7 @@ import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import type { LeafDialRequest, LeafRemote } from "../sessions/leaf/remotes.ts";
 import { handOverBeforeReload, type ReloadingServer } from "./before-reload.ts";
 import { type CredentialsSet, readCredentials } from "./credentials.ts";
-import { factsOf } from "./credentials-file.ts";
-import { CHECK_MILLIS } from "./watched-files.ts";
+import { CHECK_MILLIS, stateOf } from "./watched-files.ts";
 
 /** A connection that forwards messages keeps its old credentials until this long before they expire. It
  *  covers a switchover and a difference between our clock and the hub's. */
@@ -18,6 +17,10 @@ const RENEWAL_MILLIS: Millis = 60_000;
 
 /** Files are read for this long at a time; then messages are forwarded for as long. */
 const SLICE_MILLIS: Millis = 1;
+
+/** While no folder changes, readings are this far apart for each file, so that they take about 0.1 % of a
+ *  core. Only a file that is overwritten leaves its folder unchanged. */
+const PAUSE_MILLIS_PER_FILE: Millis = 10;
 
 interface WatchingServer extends ReloadingServer {
   readonly core: Core | null;
@@ -28,6 +31,8 @@ export class CredentialsWatch {
   /** The latest reading; null before the start and after the stop. */
   #newest: CredentialsSet | null = null;
   #timer: Timer | undefined;
+  /** When the last reading of a check began, and the state of the folders then. */
+  #read = { at: 0, folders: "" };
 
   constructor(private readonly server: WatchingServer) {}
 
@@ -59,22 +64,21 @@ export class CredentialsWatch {
 
   /** Ends at once if a reload or stop has replaced the reading meanwhile. */
   async #check(before: CredentialsSet): Promise<void> {
-    const reading = readCredentials(before.configuration, before, true);
-    let read = runSlice(reading, SLICE_MILLIS, () => performance.now());
-    while (read === null) {
-      await Bun.sleep(SLICE_MILLIS);
-      read = runSlice(reading, SLICE_MILLIS, () => performance.now());
-    }
+    const now = { at: performance.now(), folders: [...before.listings.keys()].map(stateOf).join() };
+    const isRecent = now.at - this.#read.at < before.contents.size * PAUSE_MILLIS_PER_FILE;
+    const isQuiet = isRecent && now.folders === this.#read.folders && faultsOf(before) === "";
+    const next = isQuiet ? before : await readInSlices(before);
     if (this.#newest !== before) return;
     const { region } = this.server.core!;
     // A switchover is made for a fixed list of connections.
     if (region?.isHandingOver === true) return this.watch(before);
-    const next = read.value;
+    if (!isQuiet) this.#read = now;
     this.#newest = next;
     const due = this.#outdated(next).filter((remote) => isDue(remote, next));
     if (region !== null && due.some(isForwarding)) await handOverBeforeReload(this.server, region);
     if (this.#newest !== next) return;
-    if (this.#logChanges(before, next) || due.length > 0 || !haveSameFaults(before, next)) this.#use(next);
+    if (this.#logChanges(before, next) || due.length > 0 || faultsOf(before) !== faultsOf(next))
+      this.#use(next);
     this.watch(next);
   }
 
@@ -108,11 +112,19 @@ export class CredentialsWatch {
   }
 }
 
+async function readInSlices(before: CredentialsSet): Promise<CredentialsSet> {
+  const reading = readCredentials(before.configuration, before, true);
+  for (; ; await Bun.sleep(SLICE_MILLIS)) {
+    const read = runSlice(reading, SLICE_MILLIS, () => performance.now());
+    if (read !== null) return read.value;
+  }
+}
+
 /** Whether a remote with outdated credentials must log in again now. A standby does: it loses nothing, and
  *  shows early whether the hub accepts the new ones. */
 function isDue(remote: LeafRemote, { logins }: CredentialsSet): boolean {
   const { credentials, credentialsFile } = remote.options;
-  const [old, newest] = [factsOf(credentials!), factsOf(logins.get(credentialsFile!)!)];
+  const [old, newest] = [credentials!, logins.get(credentialsFile!)!];
   if (!isForwarding(remote) || old.clusterAccount !== newest.clusterAccount) return true;
   return old.expiresAt - Date.now() < RENEWAL_MILLIS;
 }
@@ -125,8 +137,6 @@ function idOf({ index, account }: LeafRemoteOptions): string {
   return `${index} ${account}`;
 }
 
-function haveSameFaults(one: CredentialsSet, other: CredentialsSet): boolean {
-  const faultsOf = ({ statuses }: CredentialsSet): string =>
-    statuses.flatMap(({ fault }) => fault ?? []).join();
-  return faultsOf(one) === faultsOf(other);
+function faultsOf({ statuses }: CredentialsSet): string {
+  return statuses.flatMap(({ fault }) => fault ?? []).join();
 }

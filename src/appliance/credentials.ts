@@ -8,7 +8,7 @@ import { nameProblem } from "../config/schema/kinds.ts";
 import type { Sliced } from "../monitoring/slices.ts";
 import type { CredentialsStatus } from "../server/credentials-problems.ts";
 import type { LeafCredentials, LeafRemoteOptions } from "../sessions/leaf/options.ts";
-import { type FileContent, factsOf, readCredentialsFile } from "./credentials-file.ts";
+import { type FileContent, readCredentialsFile } from "./credentials-file.ts";
 
 const ENDING = ".creds";
 
@@ -118,7 +118,7 @@ function choose(
 }
 
 function hasExpired(credentials: LeafCredentials): boolean {
-  return factsOf(credentials).expiresAt <= Date.now();
+  return credentials.expiresAt <= Date.now();
 }
 
 /**
@@ -126,8 +126,7 @@ function hasExpired(credentials: LeafCredentials): boolean {
  * files, none gets it: a guess could forward the messages of one account under the name of another.
  */
 function refuseDuplicates(candidates: readonly Candidate[]): void {
-  const keyOf = (credentials: LeafCredentials | null): string =>
-    credentials === null ? "" : factsOf(credentials).clusterAccount;
+  const keyOf = (credentials: LeafCredentials | null): string => credentials?.clusterAccount ?? "";
   const linked = candidates.filter(({ remote }) => remote.inspect !== true);
   const byKey = Map.groupBy(linked, ({ credentials }) => keyOf(credentials));
   for (const [key, same] of byKey) {
@@ -158,7 +157,7 @@ function resultOf(candidates: readonly Candidate[], statuses: CredentialsStatus[
       file,
       account: inspect === true ? null : account,
       fault: fault === null ? null : `${fault}; ${outcome}`,
-      expiresAt: credentials === null ? Infinity : factsOf(credentials).expiresAt,
+      expiresAt: credentials?.expiresAt ?? Infinity,
     });
   }
   return { remotes, logins, statuses };

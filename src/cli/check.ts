@@ -36,7 +36,7 @@ export function errorReport(error: ConfigurationError): string {
   return `${findingLines(error.findings)}isthmus: ${counted(count, "error")} in the configuration\n`;
 }
 
-/** Returns a null digest if the file is invalid, or the server could not start with the files that it names. */
+/** Returns a null digest if the file is invalid, or the server could not start with its other files. */
 function checkFile(file: string, load: () => Loaded): Checked {
   try {
     const { digest, warnings, configuration } = load();

@@ -85,8 +85,8 @@ export function roleProblems(states: readonly ServerState[]): string[] {
   return problems;
 }
 
-/** Returns the connections that a server has lost, except to the regions that its `changes` remove. An account
- *  counts only if it is in `working`: if no server can connect it, the fault is the account's. */
+/** Returns the connections that a server has lost, except to the regions that its `changes` remove. An
+ *  account counts only if it is in `working`: if no server can connect it, the fault is the account's. */
 export function lossesOf(
   before: ServerState,
   now: ServerState,

@@ -1,6 +1,6 @@
 // What is wrong with the credentials of leaf node remotes, for the list of problems and `isthmus check`.
 
-import type { Millis } from "../lib/clock.ts";
+import { dayText, type Millis } from "../lib/clock.ts";
 
 /** Remaining lifetime below which credentials are a problem. */
 const WARNING_MILLIS: Millis = 14 * 24 * 60 * 60 * 1_000;
@@ -22,11 +22,8 @@ export function* credentialsProblems(statuses: readonly CredentialsStatus[], dat
     const where = account === null ? { about: file } : { account, about: file };
     if (fault !== null) yield { kind: "credentials unusable", ...where, reason: fault } as const;
     if (expiresAt - date >= WARNING_MILLIS) continue;
-    const when = expiresAt <= date ? "have expired, so the hub will refuse them" : expiryText(expiresAt);
+    const when =
+      expiresAt <= date ? "have expired, so the hub will refuse them" : `expire on ${dayText(expiresAt)}`;
     yield { kind: "credentials expire", ...where, reason: `the credentials in ${file} ${when}` } as const;
   }
-}
-
-function expiryText(expiresAt: Millis): string {
-  return `expire at ${new Date(expiresAt).toISOString().replace(".000", "")}`;
 }

@@ -150,7 +150,12 @@ describe("remotes", () => {
   test("the credentials file is read", () => {
     const path = file("good.creds", creds("e30.e30.c2ln"));
     const remote = options(`leafnodes: {remotes: [{url: nats://h, creds: ${path}}]}`)?.remotes[0];
-    expect(remote?.credentials).toEqual({ jwt: "e30.e30.c2ln", seed });
+    expect(remote?.credentials).toEqual({
+      jwt: "e30.e30.c2ln",
+      seed,
+      clusterAccount: "",
+      expiresAt: Infinity,
+    });
   });
 
   test("the error for an unreadable or invalid credentials file names it, without its content", () => {

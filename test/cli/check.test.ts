@@ -175,7 +175,7 @@ describe("credentials", () => {
 
   test.each([
     [-1, "leaf.creds have expired, so the hub will refuse them"],
-    [13, "leaf.creds expire at 2"],
+    [13, "leaf.creds expire on 2"],
     [15, "is valid"],
   ])("those that expire in %d days: %s", async (days, text) => {
     const operator = await Operator.create(folder);

@@ -1,6 +1,7 @@
 // /varz: identity, limits, configuration and totals of the server. Source: monitoring.md.
 
 import { advertisedAddress, type ListenerAddresses } from "../../config/blocks/listener.ts";
+import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import type { Running } from "../../config/running.ts";
 import type { CountsByKind, Varz } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -30,7 +31,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & D
     ...listenerFields(listener),
     cluster: clusterFields(core, running),
     gateway: gatewayFields(core, running),
-    leaf: leafFields(running, core),
+    leaf: leafFields(running),
     mqtt: {},
     websocket: webSocketFields(running),
     jetstream: {},
@@ -153,7 +154,7 @@ function gatewayFields(core: Core, { configuration, notAfter }: Running): Docume
 }
 
 /** The listener and the configured remotes, including disabled ones. */
-function leafFields({ configuration: { leaf }, notAfter }: Running, { options }: Core): Document {
+function leafFields({ configuration: { leaf }, notAfter }: Running): Document {
   if (leaf === null || (leaf.listener === null && leaf.remotes.length === 0)) return {};
   const { listener } = leaf;
   const accepting = listener && {
@@ -165,11 +166,10 @@ function leafFields({ configuration: { leaf }, notAfter }: Running, { options }:
     tls_verify: listener.tls?.verify ?? false,
     tls_cert_not_after: timeOrNothing(notAfter.leafnode),
   };
-  const remotes = (options.leaf?.remotes ?? []).map(({ index, account, urls, denyExports, denyImports }) => {
-    const tls = leaf.remotes[index]?.tls;
+  const remotes = leaf.remotes.map(({ tls, account, credentialsFile, urls, denyExports, denyImports }) => {
     const deny = omitEmpty({ exports: denyExports, imports: denyImports });
     return {
-      local_account: account,
+      ...(isCredentialsFolder(credentialsFile) ? {} : { local_account: account }),
       ...omitEmpty({ tls_timeout: (tls?.timeoutMillis ?? 0) / 1_000, urls: urls.map(urlKey) }),
       ...(Object.keys(deny).length === 0 ? {} : { deny }),
     };

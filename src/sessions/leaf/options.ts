@@ -84,6 +84,10 @@ export interface LeafListenOptions {
 export interface LeafCredentials {
   readonly jwt: string;
   readonly seed: string;
+  /** The public key of the user's account in the cluster; "" if the JWT cannot be decoded. */
+  readonly clusterAccount: string;
+  /** Since 1970; Infinity if the user does not expire. */
+  readonly expiresAt: Millis;
 }
 
 export interface LeafProxy {
