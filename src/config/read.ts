@@ -6,6 +6,7 @@ import { build, type Configuration, checkRules, SETTINGS, type Settings } from "
 import { ConfigurationError, type Finding, type Path, Places } from "./finding.ts";
 import { lint } from "./lint/lint.ts";
 import { type Overrides, override } from "./overrides.ts";
+import { withOwnServer } from "./own-server.ts";
 import { effectiveOf } from "./schema/effective.ts";
 import { SettingsReader } from "./schema/reader.ts";
 import type { EnvironmentVariables, FileText, WrittenValue } from "./schema/written.ts";
@@ -63,7 +64,7 @@ export function readWritten(
   if (written === null) throw new ConfigurationError(places.findings());
   const reader = new SettingsReader(places, environment, readFile);
   const ofFile = reader.read(SETTINGS, written);
-  const settings = override(ofFile, overrides, places);
+  const settings = withOwnServer(override(ofFile, overrides, places), places, readFile);
   checkRules(settings, places);
   const operator = checkOperator(settings, places, readFile);
   for (const { path, file } of namedFiles(settings)) {

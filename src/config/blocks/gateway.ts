@@ -36,7 +36,7 @@ export const GATEWAY = block(
   {
     name: key(
       name("the name of this cluster", "region-a"),
-      "Name of this cluster in the super-cluster; region/server, such as east/1, beside a cluster. Required.",
+      "Name of this cluster; for a sidecar east/1, or east/* for the number of its URL in gateways. Required.",
       { restart: true, required: "the gateway has no name; write name: region-a" },
     ),
     ...listenerKeys("gateway connections", { default: GATEWAY_PORT }),
