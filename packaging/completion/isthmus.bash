@@ -9,7 +9,7 @@ _isthmus() {
   esac
   case ${COMP_WORDS[1]} in
     check) words="-c --config --json -h --help" ;;
-    import) words="--sidecar -o --output -h --help" ;;
+    import) words="--sidecar --region --servers -o --output -h --help" ;;
     plan) words="-c --config --from --json --admin -h --help" ;;
     explain) words="--reply --from --leaf --size --json --admin --url -h --help" ;;
     healthcheck) words="--ready --live --timeout --json --admin --url -h --help" ;;

@@ -48,9 +48,16 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   },
   import: {
     says: "Convert a nats-server configuration to YAML",
-    words: ["<nats.conf>"],
+    words: ["<nats.conf>", "[region=host,host]..."],
     flags: [
-      { names: ["--sidecar"], says: "Write the files for a server beside the cluster" },
+      { names: ["--sidecar"], says: "Write the files for the sidecars of this cluster, given all regions" },
+      { names: ["--region"], takes: "name", says: "With --sidecar: the region of this cluster" },
+      {
+        names: ["--servers"],
+        takes: "host,host",
+        pattern: /^(?:[\w.-]+|\[[\da-f:]+\])(?:,(?:[\w.-]+|\[[\da-f:]+\]))*$/i,
+        says: "With --sidecar: its nats-servers (default: the hosts of its routes)",
+      },
       { names: ["-o", "--output"], takes: "file", says: "File to write; with --sidecar, a folder" },
     ],
     run: importFile,

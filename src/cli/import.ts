@@ -1,15 +1,23 @@
 // `isthmus import nats.conf`: converts a nats-server configuration to YAML and reports what it could not
 // convert.
 
+import { existsSync } from "node:fs";
 import { type Finding, formatFinding } from "../config/finding.ts";
-import { importConfiguration, sidecarOf, writeNewFile } from "../config/load.ts";
+import { importConfiguration, loadClusterFile, writeNewFile } from "../config/load.ts";
 import type { Imported } from "../config/nats-conf/import.ts";
+import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
+import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 
 /** 26 characters hold more than 128 random bits. */
 const PASSWORD_CHARACTERS = 26;
+
+/** bcrypt's lowest. A random password cannot be guessed, and a sidecar logs in once for each account. */
+const HASH_COST = 4;
+
+const REGIONS = "east=HOST,HOST west=HOST,HOST";
 
 /**
  * Exits with 0 if the server starts with the result, even if there are notes. Exits with 1 if the original
@@ -19,6 +27,8 @@ export function importFile(invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
   const file = words[0]!;
   if (flags["sidecar"] === "true") return importSidecar(file, invocation, out);
+  if (words.length > 1 || "region" in flags || "servers" in flags)
+    throw new Error("regions and servers are for --sidecar; see --help");
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
@@ -27,17 +37,51 @@ export function importFile(invocation: Invocation, out: Out): number {
   return imported.isUsable ? 0 : 1;
 }
 
-/** Writes both files into the folder, and prints the steps. */
-function importSidecar(file: string, { flags, environment }: Invocation, out: Out): number {
-  const random = new SystemRandom();
-  const plan = sidecarOf(file, environment, () => base62(random, PASSWORD_CHARACTERS));
-  if (typeof plan === "string") throw new Error(`${file}: ${plan}`);
-  const folder = flags["output"] ?? ".";
-  create(`${folder}/isthmus.yaml`, plan.yaml);
-  create(`${folder}/leafnodes.conf`, plan.conf);
-  out.line("Written: isthmus.yaml, and leafnodes.conf for the nats-servers. Next steps:\n");
+/** Writes the files for the sidecars into the folder, and each changed file of the cluster beside the old. */
+function importSidecar(file: string, invocation: Invocation, out: Out): number {
+  const { flags, environment } = invocation;
+  const plan = planSidecar(loadClusterFile(file, environment), requestOf(invocation));
+  const files = [
+    ...[...plan.files].map(([name, text]) => [`${flags["output"] ?? "."}/${name}`, text] as const),
+    ...[...plan.changed].map(([path, text]) => [`${path}.new`, text] as const),
+  ];
+  // The passwords of one run are of no use with the files of another.
+  const [taken] = files.find(([path]) => existsSync(path)) ?? [];
+  if (taken !== undefined) throw new Error(`${taken}: already exists`);
+  for (const [path, text] of files) create(path, text);
+  out.write("stderr", plan.warnings.map((finding) => `${formatFinding(finding)}\n`).join(""));
+  out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/sidecar.md:\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
+}
+
+function requestOf({ words, flags }: Invocation): SidecarRequest {
+  const regions = new Map(words.slice(1).map(regionOf));
+  if (regions.size < words.length - 1) throw new Error("a region is listed twice");
+  const region = flags["region"] ?? "";
+  if (!regions.has(region))
+    throw new Error(
+      `name the region of this cluster, and list all with their sidecars: --region east ${REGIONS}`,
+    );
+  if (new Set(regions.get(region)!.map(({ port }) => port ?? GATEWAY_PORT)).size > 1)
+    throw new Error(`the sidecars of ${region} share one file, so they need the same port`);
+  const random = new SystemRandom();
+  const makePassword = () => {
+    const password = base62(random, PASSWORD_CHARACTERS);
+    return { password, hash: Bun.password.hashSync(password, { algorithm: "bcrypt", cost: HASH_COST }) };
+  };
+  return { region, regions, servers: flags["servers"]?.split(",") ?? [], makePassword };
+}
+
+function regionOf(word: string) {
+  const [, name, hosts] = /^([\w-]+)=(.+)$/.exec(word) ?? [];
+  if (name === undefined) throw new Error(`${JSON.stringify(word)} is no region; write ${REGIONS}`);
+  const addresses = hosts!.split(",").map((host) => {
+    const parsed = parseAdvertise(host);
+    if ("problem" in parsed) throw new Error(`region ${name}: ${parsed.problem}`);
+    return parsed.value;
+  });
+  return [name, addresses] as const;
 }
 
 function create(path: string, text: string): void {

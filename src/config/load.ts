@@ -4,9 +4,8 @@ import { createHash } from "node:crypto";
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { ConfigurationError } from "./finding.ts";
+import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
-import { parseNatsConf } from "./nats-conf/parser.ts";
-import { planSidecar, type SidecarPlan } from "./nats-conf/sidecar.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./overrides.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "./read.ts";
@@ -71,16 +70,9 @@ export function importConfiguration(file: string, environment: EnvironmentVariab
   return importNatsConf(readText(file), { file, environment, readFile });
 }
 
-/**
- * Plans a server beside the cluster of the nats-server with this configuration. Returns the reason if that is
- * not possible. Throws ConfigurationError if the file cannot be read.
- */
-export function sidecarOf(
-  file: string,
-  environment: EnvironmentVariables,
-  makePassword: () => string,
-): SidecarPlan | string {
-  return planSidecar(parseNatsConf(readText(file), { file, environment, readFile }).root, makePassword);
+/** Reads the configuration of a nats-server that is to get a sidecar. Throws ConfigurationError. */
+export function loadClusterFile(file: string, environment: EnvironmentVariables): ClusterFile {
+  return new ClusterFile(readText(file), { file, environment, readFile });
 }
 
 /**

@@ -1,90 +1,163 @@
-// The plan of a server beside a nats-server cluster: accounts, hosts, and the traps of nats-server.
+// The plan of the sidecars of a nats-server cluster: what it takes from the cluster's file, what it warns of,
+// and what it refuses. ../interop/sidecar-import.test.ts starts servers with the files.
 
 import { expect, test } from "bun:test";
 import { parse } from "yaml";
-import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
+import { formatFinding } from "../../src/config/finding.ts";
+import { ClusterFile } from "../../src/config/nats-conf/cluster-file.ts";
 import { planSidecar } from "../../src/config/nats-conf/sidecar.ts";
 
-function plan(text: string) {
-  const source = { file: "nats.conf", environment: { GW: "x" }, readFile: () => ({ problem: "no file" }) };
-  const planned = planSidecar(parseNatsConf(text, source).root, () => "secret");
-  if (typeof planned === "string") throw new Error(planned);
-  return { ...planned, yaml: parse(planned.yaml) };
+const REGIONS = new Map(
+  ["east", "west"].map((name) => [name, [1, 2].map((at) => ({ host: `gw-${at}.${name}`, port: null }))]),
+);
+
+function plan(text: string, { included = "", servers = ["n1"], environment = {} } = {}) {
+  const cluster = new ClusterFile(text, {
+    file: "nats.conf",
+    environment,
+    readFile: () => ({ text: included }),
+  });
+  const makePassword = () => ({ password: "secret", hash: "hash" });
+  const planned = planSidecar(cluster, { region: "east", regions: REGIONS, servers, makePassword });
+  const written = planned.files.get("appliance.yaml")!;
+  const yaml = parse(written);
+  const warnings = planned.warnings.map(formatFinding).join("\n");
+  const conf = planned.changed.get("nats.conf") ?? "";
+  return { ...planned, written, yaml, remotes: yaml.leafnodes.remotes, conf, warnings };
 }
 
-const ACCOUNTS =
-  "accounts { A { users: [{user: a, password: a}] }, SYS { users: [{user: s, password: s}] } }";
+const ACCOUNTS = `accounts { A { users: [{user: a, password: a}] }, SYS { users: [{user: s, password: s}] } }
+system_account: SYS`;
 
-test("each account has a connection to every server, but the system account has none", () => {
-  const routes = 'cluster { name: east, routes: ["nats-route://n1:6222", "nats-route://u:p@n2:6222"] }';
-  const { yaml, conf } = plan(`${routes}\n${ACCOUNTS}\nsystem_account: SYS`);
-  expect(yaml.leafnodes.remotes).toEqual([
-    {
-      urls: ["nats-leaf://n1:7422", "nats-leaf://n2:7422"],
-      user: "isthmus-A",
-      password: "secret",
-      account: "A",
-      tls: { ca_file: "tls/ca.crt" },
-    },
+test("each account has a connection to every server, and the system account one that inspects", () => {
+  const routes = 'cluster { name: nats, routes: ["nats-route://n1:6222", "nats-route://u:p@n2:6222"] }';
+  const { remotes, yaml, warnings } = plan(`${routes}\n${ACCOUNTS}`, { servers: [] });
+  const hub = {
+    urls: ["nats-leaf://n1:7422", "nats-leaf://n2:7422"],
+    password: "secret",
+    tls: { ca_file: "tls/ca.crt" },
+    ignore_discovered_servers: true,
+    compression: "off",
+  };
+  expect(remotes).toEqual([
+    { ...hub, user: "isthmus-A", account: "A" },
+    { ...hub, user: "isthmus-SYS", inspect: true },
   ]);
-  expect(conf).toContain('{ user: "isthmus-A", password: "secret", account: "A" }');
+  expect([yaml.gateway.name, warnings]).toEqual(["east/*", ""]);
+  expect(() => plan(ACCOUNTS, { servers: [] })).toThrow("write --servers HOST,HOST");
 });
 
-test("clients without an account are connected too", () => {
-  expect(plan("port: 4222").yaml.leafnodes.remotes).toEqual([
-    {
-      urls: ["nats-leaf://127.0.0.1:7422"],
-      user: "isthmus-$G",
-      password: "secret",
-      tls: { ca_file: "tls/ca.crt" },
-    },
-  ]);
+test("the cluster's files only get additions, each in the file that has the key", () => {
+  const included =
+    "accounts {\n  # ours\n  A {\n    users: [\n      {user: a, password: $UNSET}\n    ]\n  }\n}\n";
+  const { changed } = plan("server_name: $UNSET # its own\ninclude accounts.conf", { included });
+  expect(changed.get("nats.conf")).toStartWith(
+    "server_name: $UNSET # its own\ninclude accounts.conf\nleafnodes {",
+  );
+  const lines = changed.get("accounts.conf")!.split("\n");
+  expect(lines.filter((line) => !line.includes("isthmus-")).join("\n")).toBe(included);
+  expect(lines.filter((line) => line.includes('"hash", allowed_connection_types: [LEAFNODE]')).length).toBe(
+    2,
+  );
 });
 
-test("a cluster with gateways keeps them until Isthmus takes over, and needs a system account", () => {
+test("a variable counts by its value, and a secret stays a variable", () => {
+  const conf = `gateway { name: $REGION, authorization { user: '$g', password: $GW }
+    gateways: [{name: old, url: u}] }
+    cluster { routes: [$ROUTE] }
+    leafnodes { port: $PORT }`;
+  const environment = { REGION: "old", GW: "hidden", ROUTE: '"nats://n7:6222"', PORT: "7999" };
+  const { written, yaml, remotes, steps } = plan(conf, { environment, servers: [] });
+  expect(remotes[0].urls).toEqual(["nats-leaf://n7:7999"]);
+  expect(yaml.gateway.gateways.map(({ name }: { name: string }) => name)).toEqual(["east", "west", "*"]);
+  expect(written).toContain('user: "$g"\n    password: $GW\n');
+  expect(steps.join()).toContain("set $GATEWAY_NAME, $GATEWAY_HOST, $GW in");
+  expect(() => plan(conf)).toThrow(/leafnodes.port: the sidecars depend on this value; set PORT/);
+});
+
+test("a cluster with gateways keeps them until Isthmus takes over, and its regions are listed", () => {
   const gateway =
-    'gateway { name: east, authorization { user: g, password: $GW }, gateways: [{name: w, url: "nats://w:1"}] }';
-  const { yaml, steps, conf } = plan(`${gateway}\n${ACCOUNTS}`);
-  expect(yaml.gateway).toMatchObject({
-    name: "east/1",
-    authorization: { user: "g", password: "$GW" },
-    gateways: [{ name: "w" }],
+    'gateway { name: east, tls {}, gateways: [{name: north, url: "nats://n:1"}, {name: west}] }';
+  const { yaml, remotes, steps } = plan(`${gateway}\n${ACCOUNTS}`);
+  expect(yaml.gateway.gateways.slice(2)).toEqual([{ name: "north", urls: ["nats://n:1"] }, { name: "*" }]);
+  expect(remotes.map(({ disabled }: { disabled: boolean }) => disabled)).toEqual([true, true]);
+  expect(steps.at(-1)).toContain("migration.md");
+});
+
+test("with an operator, the accounts come from a folder, and the cluster gets only a listener", () => {
+  const { remotes, conf, files } = plan("operator: some.jwt\nsystem_account: AKEY");
+  expect(remotes).toMatchObject([{ credentials: "creds/" }, { credentials: "inspect.creds", inspect: true }]);
+  expect(conf).not.toContain("user");
+  expect(files.get("users.sh")).toContain("system=AKEY\n");
+});
+
+test("the TLS of a listener that exists, and longer control lines, are carried over", () => {
+  const { yaml, remotes, changed, steps } = plan(`operator: o, max_control_line: 8KB
+    leaf { listen: "0.0.0.0:7999", tls { cert_file: c, verify: true, first: true } }`);
+  expect(yaml.max_control_line).toBe(8192);
+  expect(remotes[0]).toMatchObject({
+    urls: ["nats-leaf://n1:7999"],
+    tls: { cert_file: "tls/tls.crt", ca_file: "cluster-ca.crt", handshake_first: true },
   });
-  expect(yaml.leafnodes.remotes[0].disabled).toBe(true);
-  expect(steps[0]).toContain("Write a system account");
-  expect(steps.some((step) => step.includes("remove `disabled: true`"))).toBe(true);
-  expect(conf).not.toContain("system_account");
-  expect(plan(gateway).conf).toContain('system_account: "$SYS"');
+  expect(steps.join()).toContain("as cluster-ca.crt");
+  expect(changed.size).toBe(0);
+});
+
+test("the requests of an auth callout stay in their region", () => {
+  const callout = "authorization { auth_callout { account: A, auth_users: [a] } }";
+  const subjects = ["$SYS.REQ.USER.AUTH"];
+  const { remotes, written } = plan(`${ACCOUNTS}\n${callout}`);
+  expect(remotes[0]).toMatchObject({ deny_imports: subjects, deny_exports: subjects });
+  expect(written).toContain('["$SYS.REQ.USER.AUTH"]');
+});
+
+const account = (keys: string): string => `accounts { A { users: [{user: a, password: a}], ${keys} } }`;
+
+test.each([
+  ["max_subs: 1000", "max_subscriptions"],
+  ["jetstream: enabled", "jetstream"],
+  ["no_sys_acc: true", "no_system_account"],
+  ["no_header_support: true", "no_header_support"],
+  ["gateway { name: east }", "gateway"],
+  ["leafnodes { port: 7422 }", "leafnodes"],
+  ["leafnodes { isolate: true }", "leafnodes.isolate_leafnode_interest"],
+  ['leafnodes { remotes: [{url: "nats-leaf://hub"}] }', "leafnodes.remotes"],
+  ["leafnodes { tls { pinned_certs: [a] } }", "leafnodes.tls.pinned_certs"],
+  ["leafnodes { authorization { users: [] } }", "leafnodes.authorization.users"],
+  ['mappings { "log.>": "log.east.>" }', 'mappings["log.>"]'],
+  [account("limits { max_subs: 10 }"), "accounts.A.limits.max_subscriptions"],
+  [account("limits { max_leafs: 1 }"), "accounts.A.limits.max_leafnodes"],
+  [account("limits { max_payload: 1KB }"), "accounts.A.limits.max_payload"],
+  [account('mappings { a: [{dest: b, weight: "20%"}] }'), "accounts.A.mappings.a"],
+  [account('mappings { "a.*": "b.{{wildcard(1)}}", "b.x": c }'), 'accounts.A.mappings["a.*"]'],
+  [account("exports: [{service: s, latency: l}]"), "accounts.A.exports[0].latency"],
+  [account('imports: [{stream: {account: B, subject: ">"}}]'), "accounts.A.imports[0]"],
+])("a warning names the key: %s", (conf, key) => {
+  expect(plan(conf).warnings).toMatch(/^nats.conf:1:\d+ /);
+  expect(plan(conf).warnings).toContain(` ${key}: warning: `);
 });
 
 test.each([
-  ["a leaf node listener", "leafnodes { listen: 0.0.0.0:7999 }", 7999],
-  ["connections to a hub", 'leaf { remotes: [ { url: "nats-leaf://hub" } ] }', 7422],
-])("%s of the nats-servers: the file does not replace the block", (_, block, port) => {
-  const { yaml, steps } = plan(block);
-  expect(yaml.leafnodes.remotes[0].urls).toEqual([`nats-leaf://127.0.0.1:${port}`]);
-  expect(steps[1]).toContain("Do not include leafnodes.conf");
-  // The file that is not included cannot contain the system account.
-  const withGateway = plan(`${block}\ngateway { name: east }`);
-  expect(withGateway.steps[0]).toContain("Write a system account");
-  expect(withGateway.conf).not.toContain("system_account");
+  "max_subs: -1, max_connections: 10, max_payload: 8MB, jetstream { domain: east }",
+  "jetstream: disabled, leafnodes { min_version: 2.9.0, isolate: false }",
+  account('mappings { "a.*": "b.$1", c: [{dest: d, weight: 20}, {dest: e, weight: 80}] }'),
+  account('imports: [{stream: {account: B, subject: ">"}, prefix: b}]'),
+])("no warning: %s", (conf) => {
+  expect(plan(conf).warnings).toBe("");
 });
 
-test("streams of both regions are mentioned before the start", () => {
-  const { steps } = plan("jetstream { store_dir: /data }");
-  const at = (text: string) => steps.findIndex((step) => step.includes(text));
-  expect(at("JetStream")).toBeLessThan(at("start Isthmus"));
-});
-
-test("an operator's accounts are not planned, and the reason says what to do", () => {
-  expect(() => plan("operator: some.jwt")).toThrow("nsc add user");
-});
-
-test("a leaf node listener that exists stays with or without TLS", () => {
-  const clear = plan("leafnodes { port: 7422 }");
-  expect(clear.yaml.leafnodes.remotes[0].tls).toBeUndefined();
-  expect(clear.steps[0]).toContain("not encrypted");
-  const secure = plan("leafnodes { port: 7422, tls { cert_file: c, key_file: k } }");
-  expect(secure.yaml.leafnodes.remotes[0].tls).toEqual({ ca_file: "tls/ca.crt" });
-  expect(clear.conf + secure.conf).not.toContain("cert_file");
+test.each([
+  ["jetstream { domain: east }, gateway { name: east }", "gateway: these gateways make one JetStream system"],
+  ["leafnodes { min_version: 2.100.0 }", "Isthmus connects as version"],
+  ["leafnodes { tls { verify_and_map: true } }", "a certificate names one user"],
+  ["leafnodes { authorization { user: edge, password: edge } }", "admits a single user"],
+  ["authorization { proxy_required: true }", "without a proxy"],
+  ['leafnodes { port: 1 }, authorization { token: "$2a$11$x" }', "has only a hash"],
+  [
+    "U: [{user: a, password: a}], accounts { A { users: $U } }",
+    "accounts.A.users: the sidecars need an entry",
+  ],
+  ["accounts { A { users: [{user: isthmus-A, password: a}] } }", "has the user isthmus-A already"],
+])("refused: %s", (conf, reason) => {
+  expect(() => plan(conf)).toThrow(reason);
 });

@@ -1,120 +1,121 @@
-// `isthmus import --sidecar`: the files that it writes connect an existing nats-server to another region.
+// `isthmus import --sidecar`: with the files that it writes, a sidecar logs in to each account of a real
+// nats-server, whose clients and leaf nodes log in as before. ../packaging/pages.test.ts has two regions.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { type ConnectionOptions, connect } from "@nats-io/transport-node";
 import { commandLine } from "../support/command-line.ts";
 import { commandFor, HAS_STAND_IN, whyAbsent } from "../support/member.ts";
-import { reaches } from "../support/messages.ts";
 import { REPO_ROOT } from "../support/nats-server.ts";
 import { freePort } from "../support/ports.ts";
 import { guardProcesses, ServerProcess } from "../support/process.ts";
+import { until } from "../support/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
-const ports = { east: freePort(), west: freePort(), westGateway: freePort(), leaf: freePort() };
-const free = [freePort(), freePort(), freePort()];
+const APP = { user: "app", pass: "app" };
+const USERS = "users: [ { user: app, password: app } ]";
+const GATEWAY = 'gateway { name: old, listen: "127.0.0.1:-1" }';
+const LISTENER = 'leafnodes { listen: "0.0.0.0:7422" }';
+const ISSUER = "AAXLBUXERZHIECGNHHW2AOH5VP752XL2DUYH2BCYNFFCSBTP2GJZGHPQ";
+const CALLOUT = `auth_callout { issuer: ${ISSUER}, account: A, auth_users: [app] }`;
 
-/** Accounts, a system account and JetStream, as many clusters have them. */
-const EAST = `
-server_name: east-1
-listen: 127.0.0.1:${ports.east}
-accounts {
-  APP { users: [ { user: app, password: app } ] }
-  SYS { users: [ { user: admin, password: admin } ] }
+/** The cluster's file, the login of its clients, and the accounts in which the sidecar must be. */
+const CLUSTERS: [string, ConnectionOptions, string[]][] = [
+  ["", {}, ["$G"]],
+  [LISTENER, {}, ["$G"]],
+  [`${LISTENER}\nauthorization { token: '$app' }`, { token: "$app" }, ["$G"]],
+  [`${GATEWAY}\nauthorization { user: app, password: app }`, APP, ["$G"]],
+  [`authorization { ${USERS} }\naccounts { "TEAM-A" {}, TEAMA {} }`, APP, ["$G", "$SYS", "TEAM-A", "TEAMA"]],
+  ["accounts { S { users: [ { user: s, password: s } ] } }\nsystem_account: S", {}, ["$G"]],
+  [`${LISTENER}\naccounts { A { ${USERS} } }\nno_auth_user: app`, {}, ["$SYS", "A"]],
+  [`${GATEWAY}\naccounts { A { ${USERS}, default_permissions { publish: a } } }`, APP, ["$SYS", "A"]],
+  [`accounts { A { ${USERS} } }\nauthorization { ${CALLOUT} }`, APP, ["$SYS", "A"]],
+  [`accounts { A { ${USERS} }, B {} }\nleaf { authorization { ${USERS} } }`, APP, ["$SYS", "A", "B"]],
+];
+
+async function leafsAt(port: number) {
+  const leafz = await (await fetch(`http://127.0.0.1:${port}/leafz?subs=1`)).json();
+  return (leafz as { leafs: { account: string; subscriptions_list?: string[] }[] }).leafs;
 }
-system_account: SYS
-`;
-
-const WEST = `
-server_name: west-1
-listen: 127.0.0.1:${ports.west}
-accounts { APP { users: [ { user: app, password: app } ] } }
-gateway { name: west, listen: "127.0.0.1:${ports.westGateway}" }
-`;
 
 describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import --sidecar", () => {
-  const dir = mkdtempSync(join(tmpdir(), "isthmus-sidecar-"));
+  const root = mkdtempSync(join(tmpdir(), "isthmus-sidecar-"));
   const servers: ServerProcess[] = [];
-  const clients: NatsConnection[] = [];
-  const certificate: [string, string] = ["/etc/nats/leaf-tls", join(dir, "nats")];
-  let said = "";
+  beforeAll(() => void Bun.spawnSync([join(REPO_ROOT, "packaging/certificates.sh"), root, "gw"]));
+  afterEach(() => Promise.all(servers.splice(0).map((server) => server.stop())));
+  afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-  const start = async (name: string, kind: "isthmus" | "2.15", file: string): Promise<void> => {
-    const cwd = kind === "isthmus" ? REPO_ROOT : dir;
-    const command = [...commandFor(kind), "-c", join(dir, file)];
-    servers.push(await ServerProcess.start({ name, command, cwd, ready: /Server is ready/ }));
-  };
+  /** A new folder with this nats.conf, and the arguments that import it. */
+  function prepare(conf: string) {
+    const dir = mkdtempSync(join(root, "cluster-"));
+    writeFileSync(join(dir, "nats.conf"), conf);
+    const regions = ["--region", "east", `east=localhost:${freePort()}`, "--servers", "localhost"];
+    return { dir, argv: ["import", "--sidecar", join(dir, "nats.conf"), "-o", dir, ...regions] };
+  }
 
-  /** Replaces ports in a file that was written, since the test may use free ones only. */
-  const edit = async (file: string, ...changes: readonly [string, string][]): Promise<void> => {
-    let text = await Bun.file(join(dir, file)).text();
-    for (const [from, to] of changes) {
-      expect(text).toContain(from);
-      text = text.replaceAll(from, to);
-    }
-    await Bun.write(join(dir, file), text);
-  };
-
-  beforeAll(async () => {
-    Bun.spawnSync([join(REPO_ROOT, "packaging/certificates.sh"), dir, "nats"]);
-    await Bun.write(join(dir, "west.conf"), WEST);
-    await Bun.write(join(dir, "east.conf"), EAST);
-    const command = [...commandFor("isthmus"), "import", "--sidecar", join(dir, "east.conf"), "-o", dir];
-    said = await new Response(Bun.spawn(command, { cwd: REPO_ROOT, stdout: "pipe" }).stdout).text();
-  });
-  afterAll(async () => {
-    await Promise.all(clients.map((client) => client.close()));
-    await Promise.all(servers.map((server) => server.stop()));
-    rmSync(dir, { recursive: true, force: true });
-  });
-
-  test("its steps connect the accounts of the cluster to another region", async () => {
-    expect(said).toContain("2. Write `include ./leafnodes.conf`");
-    await Bun.write(join(dir, "east.conf"), `${EAST}\ninclude ./leafnodes.conf\n`);
-    await edit("leafnodes.conf", ["0.0.0.0:7422", `127.0.0.1:${ports.leaf}`], certificate);
-    const urls = `gateways: [{ name: west, url: "nats://127.0.0.1:${ports.westGateway}" }]`;
-    await edit(
-      "isthmus.yaml",
-      ["tls/ca.crt", join(dir, "ca.crt")],
-      ["7422", String(ports.leaf)],
-      ["127.0.0.1:4221", `127.0.0.1:${free[0]}`],
-      ["127.0.0.1:8221", `127.0.0.1:${free[1]}`],
-      ["listen: 0.0.0.0:7222", `listen: 127.0.0.1:${free[2]}\n  ${urls}`],
+  /** Starts a server with a file that was written; tests may use only free ports and their own folders. */
+  async function start(kind: "isthmus" | "2.15", file: string, changes: Record<string, string>) {
+    const pairs = Object.entries(changes);
+    writeFileSync(
+      file,
+      pairs.reduce((text, [from, to]) => text.replaceAll(from, to), readFileSync(file, "utf8")),
     );
-    await start("west", "2.15", "west.conf");
-    await start("east", "2.15", "east.conf");
-    await start("isthmus", "isthmus", "isthmus.yaml");
-    for (const port of [ports.east, ports.west]) {
-      clients.push(await connect({ servers: `127.0.0.1:${port}`, user: "app", pass: "app" }));
+    const command = ["env", "GATEWAY_NAME=east/1", "GATEWAY_HOST=localhost", ...commandFor(kind), "-c", file];
+    const options = { name: kind, command, cwd: join(file, ".."), ready: /Server is ready/ };
+    servers.push(await ServerProcess.start(options));
+  }
+
+  test.each(CLUSTERS)("a cluster with %j", async (conf, login, accounts) => {
+    const [client, http, leaf, monitor] = [freePort(), freePort(), freePort(), freePort()];
+    const { dir, argv } = prepare(`listen: 127.0.0.1:${client}\nhttp: 127.0.0.1:${http}\n${conf}`);
+    expect((await commandLine(argv)).exitCode).toBe(0);
+    cpSync(join(root, "gw"), join(dir, "tls"), { recursive: true });
+    cpSync(join(root, "password"), join(dir, "tls/password"));
+    const here = { "0.0.0.0": "127.0.0.1", ":7422": `:${leaf}`, "/etc/nats/leaf-tls": "tls" };
+    const file = ["nats.conf.new", "nats.conf"].map((name) => join(dir, name)).find(existsSync)!;
+    await start("2.15", file, here);
+    const ports = { ":4221": `:${freePort()}`, ":8221": `:${monitor}`, "/run/isthmus": dir };
+    await start("isthmus", join(dir, "appliance.yaml"), { ...here, ...ports, "disabled: true": "" });
+    const linked = async () => (await leafsAt(http)).map(({ account }) => account).sort();
+    await until("the sidecar is in each account", async () => `${await linked()}` === `${accounts}`);
+    const app = await connect({ servers: `127.0.0.1:${client}`, ...login });
+    app.subscribe("wanted");
+    await until("the sidecar may send to a client", async () =>
+      (await leafsAt(monitor)).some((link) => link.subscriptions_list?.includes("wanted")),
+    ).finally(() => app.close());
+    if (!conf.includes(LISTENER)) return;
+    const url = `nats-leaf://${login.token === undefined ? "" : `${login.token}@`}127.0.0.1:${leaf}`;
+    writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { url: '${url}' } ] }`);
+    await start("2.15", join(dir, "edge.conf"), {});
+    await until("the leaf node logs in as before", async () => (await linked()).length > accounts.length);
+  });
+
+  test("it writes nothing if one of its files exists, or if a sidecar would do harm", async () => {
+    for (const [conf, reason] of [
+      ["", "nats.conf.new: already exists"],
+      [`${GATEWAY}\njetstream {}`, "keep the gateways"],
+    ] as const) {
+      const { dir, argv } = prepare(conf);
+      writeFileSync(join(dir, "nats.conf.new"), "");
+      const { exitCode, stderr } = await commandLine(argv);
+      expect([exitCode, existsSync(join(dir, "appliance.yaml"))]).toEqual([1, false]);
+      expect(stderr).toContain(reason);
     }
-    await reaches(clients[0]!, clients[1]!);
-    await reaches(clients[1]!, clients[0]!);
   });
 
-  const gateway = `gateway { name: east, listen: "127.0.0.1:-1" }`;
-  const users = (name: string): string => `"${name}" { users: [ { user: "${name}", password: p } ] }`;
   test.each([
-    ["gateways and a single user", `${gateway}\nauthorization { user: app, password: app }`],
-    ["gateways and a token", `${gateway}\nauthorization { token: app }`],
-    ["accounts with similar names", `accounts { ${["TEAM-A", "TEAMA", "G"].map(users).join()} }`],
-  ])("a nats-server with %s starts with its file", async (name, conf) => {
-    const folder = name.replaceAll(" ", "-");
-    const file = join(dir, folder, "nats.conf");
-    await Bun.write(file, `listen: 127.0.0.1:-1\n${conf}`);
-    expect((await commandLine(["import", "--sidecar", file, "-o", join(dir, folder)])).exitCode).toBe(0);
-    await edit(`${folder}/leafnodes.conf`, ["0.0.0.0:7422", "127.0.0.1:-1"], certificate);
-    await Bun.write(file, `${await Bun.file(file).text()}\ninclude ./leafnodes.conf\n`);
-    await start(folder, "2.15", `${folder}/nats.conf`);
-  });
-
-  test("it never overwrites a file", async () => {
-    const command = [...commandFor("isthmus"), "import", "--sidecar", join(dir, "east.conf"), "-o", dir];
-    const again = Bun.spawn(command, { cwd: REPO_ROOT, stderr: "pipe", stdout: "ignore" });
-    expect(await new Response(again.stderr).text()).toContain("isthmus.yaml: already exists");
-    expect(await again.exited).toBe(1);
+    [["east=a"], "name the region of this cluster"],
+    [["--region", "east", "west=a"], "name the region of this cluster"],
+    [["--region", "east", "east"], '"east" is no region'],
+    [["--region", "east", "east=a", "east=b"], "listed twice"],
+    [["--region", "east", "east=a,"], "region east: "],
+    [["--region", "east", "east=a:1,b:2"], "need the same port"],
+  ])("the regions %j are refused", async (regions, reason) => {
+    const { argv } = prepare("");
+    expect((await commandLine([...argv.slice(0, 5), ...regions])).stderr).toContain(reason);
   });
 });

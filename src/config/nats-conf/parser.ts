@@ -245,6 +245,8 @@ class ConfParser {
     const { environment } = session.source;
     const text = Object.hasOwn(environment, name) ? environment[name] : undefined;
     if (text !== undefined) return this.#fromEnvironment(name, text, start);
+    if (session.source.keepsUnset)
+      return { value: { is: "text", value: "", place, variable: name }, values: 1, height: 0 };
     const hint = `set it, or put a text that begins with $ in quotes: "$${name}"`;
     const message = `no key above and no environment variable is called ${name}; ${hint}`;
     const isLast = this.variable !== null || session.findings.length >= MISSING_MAX;

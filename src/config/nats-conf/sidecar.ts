@@ -1,269 +1,185 @@
-// Plans an Isthmus server beside an existing nats-server cluster: its configuration, what each nats-server
-// needs, and the order of the steps. Source: docs/guide/sidecar.md.
+// Plans the sidecars of an existing nats-server cluster: their configuration, the changes to that of the
+// cluster, and the order of the steps. Source: docs/guide/sidecar.md.
 
-import { stringify } from "yaml";
-import { SETTINGS } from "../config.ts";
-import { GATEWAY_PORT } from "../schema/address.ts";
-import type { ConfMap, ConfValue } from "./tree.ts";
+import { Document, isCollection, isSeq, visit } from "yaml";
+import type { Finding } from "../finding.ts";
+import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
+import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
+import { checkCluster } from "./sidecar-checks.ts";
+import { addUsers, hasOperator, type MakePassword, OPERATOR_LOGINS, usersScript } from "./sidecar-logins.ts";
 
 const LEAF_PORT = 7422;
 
-/** Where the guide puts the certificate of each nats-server, and its authority on a sidecar. */
-const CERTIFICATE_FOLDER = "/etc/nats/leaf-tls";
-const AUTHORITY_FILE = "tls/ca.crt";
+/** The default of max_control_line, here and in nats-server. */
+const DEFAULT_LINE_BYTES = 4096;
 
-/** nats-server's name of the account of clients without one. */
-const GLOBAL_ACCOUNT = "$G";
+/** Where packaging/install.sh puts the certificate of a nats-server, and that of a sidecar. */
+const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
+const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
 
-/** nats-server's name of the system account if none is configured. With another name, servers that are
- *  restarted one after the other could not reach each other in this account, which JetStream needs. */
-const SYSTEM_ACCOUNT = "$SYS";
+/** The authority of a listener's certificate that the cluster had before. */
+const CLUSTER_AUTHORITY = "cluster-ca.crt";
+
+export interface SidecarRequest {
+  /** The region of this cluster: a key of `regions`. */
+  readonly region: string;
+  /** The sidecars of each region; none is empty. */
+  readonly regions: ReadonlyMap<string, readonly { readonly host: string; readonly port: number | null }[]>;
+  /** The hosts of the nats-servers; empty: those of the cluster's routes. */
+  readonly servers: readonly string[];
+  readonly makePassword: MakePassword;
+}
 
 export interface SidecarPlan {
-  /** The configuration of Isthmus. */
-  readonly yaml: string;
-  /** For nats-servers: to be included at the end of their configuration. */
-  readonly conf: string;
+  /** The files for the sidecars, by name. */
+  readonly files: ReadonlyMap<string, string>;
+  /** The new text of each file of the cluster that changes, by path. */
+  readonly changed: ReadonlyMap<string, string>;
+  readonly warnings: readonly Finding[];
   /** What to do, in this order. */
   readonly steps: readonly string[];
 }
 
-type Plain = string | number | boolean | readonly Plain[] | PlainMap;
-interface PlainMap {
-  readonly [key: string]: Plain | undefined;
-}
-
-interface SidecarLogin {
-  readonly account: string;
-  readonly user: string;
-  readonly password: string;
-}
-
-/** Plans a sidecar for the cluster of this nats-server. `makePassword` returns a new one for each account.
- *  Returns the reason if that is not possible. */
-export function planSidecar(root: ConfMap, makePassword: () => string): SidecarPlan | string {
-  const conf = plainMap(root, (key) => SETTINGS.names.get(key.toLowerCase()) ?? key.toLowerCase());
-  if (conf["operator"] !== undefined || conf["trusted_keys"] !== undefined) {
-    return (
-      "accounts of an operator have no passwords: create a user with `nsc add user` in each account, and write " +
-      "its credentials file into leafnodes.remotes; see docs/guide/sidecar.md"
-    );
-  }
-  const links = accountsOf(conf).map((account) => ({
-    account,
-    user: `isthmus-${account}`,
-    password: makePassword(),
-  }));
-  return { yaml: yamlOf(conf, links), conf: confOf(conf, links), steps: stepsOf(conf) };
-}
-
-/** The accounts of applications: $G too, if clients can be in it. */
-function accountsOf(conf: PlainMap): string[] {
-  const own = conf["accounts"];
-  const names = Array.isArray(own) ? own.map(String) : Object.keys(mapOf(own));
-  const system = conf["system_account"] ?? SYSTEM_ACCOUNT;
-  const others = names.filter((name) => name !== system && name !== GLOBAL_ACCOUNT);
-  return others.length === 0 || conf["authorization"] !== undefined ? [GLOBAL_ACCOUNT, ...others] : others;
-}
-
-function yamlOf(conf: PlainMap, links: readonly SidecarLogin[]): string {
-  const gateway = mapOf(conf["gateway"]);
-  const cluster = clusterOf(conf);
-  const name = `${regionNameOf(conf)}/1`;
-  const others = listOf(gateway["gateways"]).filter((remote) => mapOf(remote)["name"] !== gateway["name"]);
-  const { authorization, tls } = gateway;
-  const hosts = hostsOf(conf);
-  const port = leafPortOf(conf);
-  const document = {
+/** Throws ConfigurationError with all findings if a sidecar could not connect, or would do harm. */
+export function planSidecar(cluster: ClusterFile, request: SidecarRequest): SidecarPlan {
+  const { root } = cluster;
+  checkCluster(root);
+  const leaf = root.get("leafnodes", "leaf");
+  const listen = leaf.get("port", "listen");
+  const logins = hasOperator(root) ? OPERATOR_LOGINS : addUsers(root, listen.exists, request.makePassword);
+  if (!listen.exists) addListener(root, logins.leafKeys);
+  const port = /(\d+)$/.exec(listen.text)?.[1] ?? LEAF_PORT;
+  const hub = {
+    urls: serversOf(root, request).map((host) => `nats-leaf://${host}:${port}`),
+    tls: hubTlsOf(leaf),
+    // The cluster announces IP addresses, for which its certificates are not valid.
+    ignore_discovered_servers: true,
+    // The cluster is near, and compression takes processor time of both.
+    compression: "off",
+    disabled: root.get("gateway").exists || undefined,
+  };
+  const lineMax = Number(root.get("max_control_line").text);
+  const yaml = yamlOf(request.region, {
     listen: "127.0.0.1:4221",
     http: "127.0.0.1:8221",
-    accounts: links.map(({ account }) => account).filter((account) => account !== GLOBAL_ACCOUNT),
-    gateway: {
-      name,
-      listen: `0.0.0.0:${GATEWAY_PORT}`,
-      ...(authorization === undefined ? {} : { authorization }),
-      ...(tls === undefined ? {} : { tls }),
-      ...(others.length === 0 ? {} : { reject_unknown: true, gateways: others }),
-    },
-    leafnodes: {
-      remotes: links.map(({ account, user, password }) => ({
-        urls: hosts.map((host) => `nats-leaf://${host}:${port}`),
-        user,
-        password,
-        ...(hasClearListener(conf) ? {} : { tls: { ca_file: AUTHORITY_FILE } }),
-        ...(account === GLOBAL_ACCOUNT ? {} : { account }),
-        ...(conf["gateway"] === undefined ? {} : { disabled: true }),
-      })),
-    },
+    admin: "/run/isthmus/admin.sock",
+    max_control_line: lineMax > DEFAULT_LINE_BYTES ? lineMax : undefined,
+    gateway: gatewayOf(root.get("gateway"), request),
+    leafnodes: { remotes: logins.remotes.map((login) => ({ ...login, ...hub })) },
+  });
+  const files = new Map([["appliance.yaml", yaml]]);
+  if (hasOperator(root)) files.set("users.sh", usersScript(root, request.region));
+  const changed = cluster.changed();
+  return {
+    files,
+    changed,
+    steps: stepsOf(root, request, yaml, changed.size > 0),
+    warnings: cluster.findings,
   };
-  const head = `# Isthmus beside the cluster ${cluster}. Contains passwords.\n\n`;
-  return head + stringify(document, { lineWidth: 0, flowCollectionPadding: false });
 }
 
-function confOf(conf: PlainMap, links: readonly SidecarLogin[]): string {
-  const users = links.map(
-    ({ account, user, password }) =>
-      `      { user: "${user}", password: "${password}", account: "${account}" }`,
-  );
-  const use =
-    conf["leafnodes"] === undefined
-      ? "write `include ./leafnodes.conf` at the end of its configuration."
-      : "add this to its `leafnodes` block. Do not include this file.";
-  const lines = [
-    `# Contains passwords. For every nats-server of the cluster ${clusterOf(conf)}:`,
-    `# ${use}`,
-    "leafnodes {",
-    `  listen: 0.0.0.0:${leafPortOf(conf)}`,
-    ...(hasListener(conf)
-      ? []
-      : [`  tls { cert_file: "${CERTIFICATE_FOLDER}/tls.crt", key_file: "${CERTIFICATE_FOLDER}/tls.key" }`]),
-    "  authorization {",
-    "    users: [",
-    ...users,
-    "    ]",
-    "  }",
-    "}",
+function addListener(root: ConfKey, more: readonly string[]): void {
+  const leaf = root.get("leafnodes", "leaf");
+  const tls = `tls { cert_file: "${CLUSTER_TLS.cert_file}", key_file: "${CLUSTER_TLS.key_file}" }`;
+  const host = leaf.get("host", "net").exists ? `port: ${LEAF_PORT}` : `listen: 0.0.0.0:${LEAF_PORT}`;
+  const keys = [host, ...(leaf.get("tls").exists ? [] : [tls]), ...more];
+  if (leaf.exists) for (const key of keys) leaf.add(key);
+  else root.add(["leafnodes {", ...keys.map((key) => `  ${key}`), "}"].join("\n"));
+}
+
+function serversOf(root: ConfKey, { servers }: SidecarRequest): readonly string[] {
+  if (servers.length > 0) return servers;
+  const routes = root.get("cluster").get("routes");
+  const hosts = routes.items.flatMap(({ text }) => URL.parse(text)?.hostname || []);
+  if (hosts.length === 0) routes.refuse("no route names the nats-servers; write --servers HOST,HOST");
+  return [...new Set(hosts)];
+}
+
+/** TLS is not added to a listener that is in use: it would lock out its leaf nodes. */
+function hubTlsOf(leaf: ConfKey): object | undefined {
+  const tls = leaf.get("tls");
+  if (!tls.exists && leaf.get("port", "listen").exists) {
+    leaf.warn("has no tls, so passwords and messages between sidecars and cluster are not encrypted");
+    return undefined;
+  }
+  const isOurs = !tls.exists || tls.get("cert_file").secret === CLUSTER_TLS.cert_file;
+  return {
+    ...(tls.get("verify").isOn ? OWN_TLS : {}),
+    ca_file: isOurs ? OWN_TLS.ca_file : CLUSTER_AUTHORITY,
+    handshake_first: tls.get("handshake_first", "first", "immediate").isOn || undefined,
+  };
+}
+
+/** The regions of `old`, the cluster's own gateways, expect its login, and TLS only if it has TLS. */
+function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
+  const hasTls = !old.exists || old.get("tls").exists;
+  const login = old.get("authorization");
+  const [user, password] = [login.get("user", "username"), login.get("password", "pass")];
+  if (old.exists) old.get("gateways").warn("the sidecars accept only listed hosts, none that gossip finds");
+  if (old.exists && hasTls) old.get("tls").warn("the sidecars need certificates of the same authority");
+  if (!hasTls) old.warn("has no tls, so the sidecars get none: messages between regions are not encrypted");
+  const listed = [...regions].map(([name, hosts]) => ({
+    name,
+    urls: hosts.map(({ host, port }) => `nats://${formatAddress({ host, port: port ?? GATEWAY_PORT })}`),
+  }));
+  const others = old
+    .get("gateways")
+    .items.map((entry) => ({
+      name: entry.get("name").text,
+      urls: [...entry.get("url").items, ...entry.get("urls").items].map(({ secret }) => secret),
+    }))
+    .filter(({ name }) => name !== old.get("name").text && !regions.has(name.split("/")[0]!));
+  // Without a certificate, a server cannot tell which one it is.
+  const server = hasTls
+    ? { name: `${region}/*` }
+    : { name: yamlVariable("GATEWAY_NAME"), advertise: yamlVariable("GATEWAY_HOST") };
+  const oldLogin = user.exists ? { user: user.secret, password: password.secret } : undefined;
+  return {
+    ...server,
+    listen: `0.0.0.0:${regions.get(region)![0]!.port ?? GATEWAY_PORT}`,
+    authorization: old.exists ? oldLogin : { user: "gateway", password_file: "tls/password" },
+    tls: hasTls ? { ...OWN_TLS, verify_cert_and_check_known_urls: true } : undefined,
+    reject_unknown: true,
+    gateways: [...listed, ...others, { name: "*" }],
+  };
+}
+
+function yamlOf(region: string, settings: object): string {
+  const document = new Document(settings, { aliasDuplicateObjects: false });
+  document.commentBefore = ` For all sidecars of the region ${region}. May contain passwords.`;
+  visit(document, {
+    Scalar(_, node) {
+      if (String(node.value).startsWith("$")) node.type ??= "QUOTE_DOUBLE";
+    },
+    Pair(_, { value }) {
+      if (isSeq(value)) value.flow = !value.items.some(isCollection);
+    },
+  });
+  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+}
+
+function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChanges: boolean): string[] {
+  const sidecars = request.regions.get(request.region)!.map(({ host }) => host);
+  const variables = new Set(yaml.match(/(?<=[ [])\$[A-Za-z_]\w*(?=[\],\n])/g));
+  const steps = [
+    hasOperator(root) &&
+      "Create the sidecars' users with nsc: `sh users.sh ACCOUNT...`. The limits, imports and " +
+        "mappings of an operator's accounts were not checked; `/healthz?details=1` of a sidecar lists problems.",
+    yaml.includes(CLUSTER_AUTHORITY) &&
+      `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_AUTHORITY}.`,
+    hasChanges &&
+      `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, as ` +
+        "`packaging/install.sh nats-server` does, and restart them one after the other.",
+    root.get("jetstream").isOn &&
+      "A stream will store the messages of all regions on its subjects. If regions have streams with the same " +
+        "subjects, keep those apart before the next step; see docs/guide/jetstream.md.",
+    variables.size > 0 &&
+      `On each sidecar, set ${[...variables].join(", ")} in /etc/default/isthmus.` +
+        (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
+    `Install and start Isthmus on ${sidecars.join(", ")}, as \`packaging/install.sh sidecar\` does.`,
+    root.get("gateway").exists &&
+      "The remotes are disabled, because beside gateways every message would arrive twice. Continue with " +
+        "docs/guide/migration.md#replace-gateways-by-a-sidecar.",
   ];
-  if (needsSystemAccount(conf) && !hasOwnBlocks(conf)) {
-    lines.push(
-      "# Without a system account, nats-server does not start with gateways and leaf nodes. It needs no users.",
-      `accounts { "${SYSTEM_ACCOUNT}" {} }`,
-      `system_account: "${SYSTEM_ACCOUNT}"`,
-    );
-  }
-  return `${lines.join("\n")}\n`;
-}
-
-function needsSystemAccount(conf: PlainMap): boolean {
-  return conf["gateway"] !== undefined && conf["system_account"] === undefined;
-}
-
-/** Whether the nats-servers have blocks that an included file would replace. */
-function hasOwnBlocks(conf: PlainMap): boolean {
-  return conf["accounts"] !== undefined || conf["leafnodes"] !== undefined;
-}
-
-function stepsOf(conf: PlainMap): string[] {
-  const hasGateway = conf["gateway"] !== undefined;
-  const steps: string[] = [];
-  if (needsSystemAccount(conf) && hasOwnBlocks(conf)) {
-    steps.push(
-      `Write a system account into the configuration of every nats-server: \`"${SYSTEM_ACCOUNT}" {}\` in \`accounts\`, ` +
-        `and \`system_account: "${SYSTEM_ACCOUNT}"\`. With gateways and leaf nodes nats-server exits without one, ` +
-        "although `nats-server -t` reports no error.",
-    );
-  }
-  steps.push(certificateStep(conf));
-  const restart = "restart the nats-servers one after the other";
-  if (conf["leafnodes"] === undefined) {
-    const place = "at the end of the configuration of every nats-server";
-    steps.push(`Write \`include ./leafnodes.conf\` ${place}, let its user read that file, and ${restart}.`);
-  } else {
-    steps.push(
-      "Do not include leafnodes.conf: it would replace the `leafnodes` block that the nats-servers have. Write its " +
-        "`listen` and `tls` into that block, unless there is a listener. Write its users into `leafnodes.authorization.users`, and " +
-        "move a single `user` there too; or write them into `accounts` if leaf nodes log in with those. Then " +
-        `${restart}.`,
-    );
-  }
-  steps.push(
-    "In the file of Isthmus, list all regions in `gateway.gateways`, this one too, with the URL of each " +
-      "server. Set `gateway.advertise` and `gateway.tls`. A standby gets the same file with its own address and " +
-      `the name ${regionNameOf(conf)}/2; see docs/guide/sidecar.md.`,
-  );
-  if (conf["jetstream"] !== undefined) {
-    steps.push(
-      "JetStream: from now on a stream stores the messages of both regions on its subjects. If regions have streams " +
-        "with the same subjects, keep those apart with `deny` in `gateway.gateways` before the next step; see " +
-        "docs/guide/jetstream.md.",
-    );
-  }
-  steps.push("Check the file with `isthmus check -c FILE`, and start Isthmus with `isthmus -c FILE`.");
-  if (hasGateway) {
-    steps.push(
-      "Remove the `gateway` block from every nats-server, and restart them one after the other. Then remove `disabled: " +
-        "true` from the file of Isthmus and reload it. With both at the same time every message arrives twice.",
-    );
-  }
-  steps.push(
-    "Check both directions: `curl -s http://127.0.0.1:8221/gatewayz` must list every other region as connected in " +
-      "`outbound_gateways`, and also in `inbound_gateways`. Then send a request each way.",
-  );
-  return steps;
-}
-
-function certificateStep(conf: PlainMap): string {
-  const authority = `Copy the certificate of its authority to ${AUTHORITY_FILE} in the folder in which Isthmus starts.`;
-  if (hasClearListener(conf)) {
-    return (
-      "The leaf node listener of the nats-servers has no TLS, so passwords and messages are not encrypted. If its other " +
-      "leaf nodes can use TLS, add `tls` to it, and `tls: {ca_file: FILE}` to each entry of `leafnodes.remotes` of Isthmus."
-    );
-  }
-  if (hasListener(conf)) {
-    return `The leaf node listener has a certificate. ${authority} If it has \`verify\`, add \`cert_file\` and \`key_file\` beside \`ca_file\`.`;
-  }
-  return (
-    `Give every nats-server a certificate for its host, as tls.crt and tls.key in ${CERTIFICATE_FOLDER}; ` +
-    `packaging/certificates.sh creates one. ${authority}`
-  );
-}
-
-function hasListener(conf: PlainMap): boolean {
-  const { port, listen } = mapOf(conf["leafnodes"]);
-  return (port ?? listen) !== undefined;
-}
-
-/** TLS cannot be added to a listener that is in use: it would lock out its leaf nodes. */
-function hasClearListener(conf: PlainMap): boolean {
-  return hasListener(conf) && mapOf(conf["leafnodes"])["tls"] === undefined;
-}
-
-function clusterOf(conf: PlainMap): string {
-  const name = mapOf(conf["gateway"])["name"] ?? mapOf(conf["cluster"])["name"] ?? conf["cluster_name"];
-  return String(name ?? conf["server_name"] ?? "nats");
-}
-
-/** The cluster's name, with only the characters that `region/server` allows. */
-function regionNameOf(conf: PlainMap): string {
-  return clusterOf(conf).replace(/[^\w-]/g, "_");
-}
-
-/** The hosts of all servers in the cluster, as its routes name them. */
-function hostsOf(conf: PlainMap): string[] {
-  const routes = listOf(mapOf(conf["cluster"])["routes"]).map(
-    (url) => URL.parse(String(url))?.hostname ?? "",
-  );
-  const hosts = [...new Set(routes)].filter((host) => host !== "");
-  return hosts.length === 0 ? ["127.0.0.1"] : hosts;
-}
-
-function leafPortOf(conf: PlainMap): string {
-  const { port, listen } = mapOf(conf["leafnodes"]);
-  return String(port ?? /(\d+)$/.exec(String(listen))?.[1] ?? LEAF_PORT);
-}
-
-function mapOf(value: Plain | undefined): PlainMap {
-  return typeof value === "object" && !Array.isArray(value) ? (value as PlainMap) : {};
-}
-
-function listOf(value: Plain | undefined): readonly Plain[] {
-  return Array.isArray(value) ? value : value === undefined ? [] : [value];
-}
-
-function plainMap({ entries }: ConfMap, nameOf = (key: string): string => key.toLowerCase()): PlainMap {
-  return Object.fromEntries(
-    entries.map(({ key, value }) => {
-      const name = nameOf(key);
-      return [name, plainOf(value, name === "accounts")];
-    }),
-  );
-}
-
-/** Variables keep their names, so that no secret is written out. */
-function plainOf(value: ConfValue, hasNames = false): Plain {
-  if (value.variable !== null) return `$${value.variable}`;
-  if (value.is === "map") return hasNames ? plainMap(value, (name) => name) : plainMap(value);
-  if (value.is === "list") return value.items.map((item) => plainOf(item.value));
-  return value.is === "integer" ? value.source : value.value;
+  return steps.filter((step) => step !== false);
 }

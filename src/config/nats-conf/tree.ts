@@ -95,6 +95,8 @@ export interface ConfSource {
   readonly file: string;
   readonly environment: EnvironmentVariables;
   readonly readFile: (file: string) => FileText;
+  /** A variable that is not set is no error, but an empty text with its name in `variable`. */
+  readonly keepsUnset?: boolean;
 }
 
 /** Maximum nesting depth; more than any key needs, and safe for the stack. */

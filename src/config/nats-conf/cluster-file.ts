@@ -1,0 +1,174 @@
+// The configuration of a nats-server that is to get a sidecar: its values by key, findings about them, and
+// additions to its text that leave all else as it is.
+
+import { Scalar } from "yaml";
+import { ConfigurationError, type FilePlace, type Finding, formatPath, type Path } from "../finding.ts";
+import { parseNatsConf } from "./parser.ts";
+import type { ConfSource, ConfValue } from "./tree.ts";
+
+interface Addition {
+  readonly offset: number;
+  readonly text: string;
+}
+
+export class ClusterFile {
+  readonly root: ConfKey;
+  readonly findings: Finding[] = [];
+  readonly #texts = new Map<string, string>();
+  readonly #additions = new Map<string, Addition[]>();
+
+  /** Throws ConfigurationError if the text or one of its includes cannot be read. */
+  constructor(text: string, source: ConfSource) {
+    this.#texts.set(source.file, text);
+    const readFile: ConfSource["readFile"] = (file) => {
+      const content = source.readFile(file);
+      if ("text" in content) this.#texts.set(file, content.text);
+      return content;
+    };
+    const { root } = parseNatsConf(text, { ...source, readFile, keepsUnset: true });
+    this.root = new ConfKey(this, root, [], { file: source.file, line: 0, column: 0 });
+  }
+
+  /** The new text of each file with additions. Throws ConfigurationError if a finding is an error. */
+  changed(): Map<string, string> {
+    if (this.findings.some(({ severity }) => severity === "error"))
+      throw new ConfigurationError(this.findings);
+    const files = [...this.#additions].map(([file, additions]) => {
+      const lastFirst = additions.toSorted((a, b) => a.offset - b.offset).reverse();
+      const add = (whole: string, { offset, text }: Addition) =>
+        whole.slice(0, offset) + text + whole.slice(offset);
+      return [file, lastFirst.reduce(add, this.#texts.get(file)!)] as const;
+    });
+    return new Map(files);
+  }
+
+  /** Adds a line at the end of the main file. */
+  append(line: string): void {
+    const { file } = this.root.place;
+    const text = this.#texts.get(file)!;
+    // As in JSON, braces may enclose all keys.
+    const isBraced = /^(?:\s|(?:#|\/\/).*\n)*\{/.test(text);
+    if (isBraced) this.insert(this.#placeOfBrace(file, text), line);
+    else this.#add(file, text.length, `${text.endsWith("\n") ? "" : "\n"}${line}\n`);
+  }
+
+  /** Adds a line after the bracket or brace at `place`. Returns false if there is none. */
+  insert({ file, line, column }: FilePlace, added: string): boolean {
+    const lines = this.#texts.get(file)?.split("\n") ?? [];
+    const written = lines[line - 1] ?? "";
+    if (!/[[{]/.test(written.charAt(column - 1))) return false;
+    const offset = lines.slice(0, line - 1).reduce((sum, each) => sum + each.length + 1, column);
+    const isLast = written.slice(column).trim() === "";
+    const indent = `\n${/^\s*/.exec(written)![0]}  `;
+    this.#add(file, offset, isLast ? `${indent}${added}` : `${indent}${added}${indent.slice(0, -1)}`);
+    return true;
+  }
+
+  #placeOfBrace(file: string, text: string): FilePlace {
+    const lines = text.split("\n");
+    const at = lines.findIndex((line) => /^\s*\{/.test(line));
+    return { file, line: at + 1, column: lines[at]!.indexOf("{") + 1 };
+  }
+
+  #add(file: string, offset: number, text: string): void {
+    this.#additions.set(file, [...(this.#additions.get(file) ?? []), { offset, text }]);
+  }
+}
+
+/** A key or an item of a list, which the file may lack. Reading a variable that is not set is an error. */
+export class ConfKey {
+  constructor(
+    private readonly file: ClusterFile,
+    private readonly value: ConfValue | undefined,
+    private readonly path: Path,
+    readonly place: FilePlace,
+  ) {}
+
+  get name(): string {
+    return String(this.path.at(-1));
+  }
+
+  get exists(): boolean {
+    return this.value !== undefined;
+  }
+
+  get isMap(): boolean {
+    return this.#read()?.is === "map";
+  }
+
+  /** Whether it exists, and is not a switch that is off. */
+  get isOn(): boolean {
+    return this.exists && !/^(false|off|no|disabled?)$/i.test(this.text);
+  }
+
+  /** A single value as a text, a size in bytes; "" for all else. */
+  get text(): string {
+    const value = this.#read();
+    return value === undefined || value.is === "map" || value.is === "list" ? "" : String(value.value);
+  }
+
+  /** Like `text`, but a variable of the environment stays one, so that no secret is written out. */
+  get secret(): string | Scalar {
+    return typeof this.value?.variable === "string" ? yamlVariable(this.value.variable) : this.text;
+  }
+
+  /** The items of a list; a single value counts as one. */
+  get items(): ConfKey[] {
+    const value = this.#read();
+    if (value?.is !== "list") return value === undefined ? [] : [this];
+    return value.items.map((item, at) => this.#child(at, item.value, item.value.place));
+  }
+
+  /** The keys of a map, except those that only define a variable. The last one of a name counts. */
+  get keys(): ConfKey[] {
+    const value = this.#read();
+    const entries = value?.is === "map" ? value.entries.filter(({ isVariable }) => !isVariable) : [];
+    const byName = new Map(entries.map((entry) => [entry.key, entry]));
+    return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.place));
+  }
+
+  /** The key with one of these names, which are in lower case. */
+  get(...names: readonly string[]): ConfKey {
+    const value = this.#read();
+    const entries = value?.is === "map" ? value.entries : [];
+    const entry = entries.findLast(({ key }) => names.includes(key.toLowerCase()));
+    return this.#child(names[0]!, entry?.value, entry?.place ?? this.place);
+  }
+
+  /** Adds a key to this map, or an item to this list. */
+  add(line: string): void {
+    if (this === this.file.root) this.file.append(line);
+    else if (this.value === undefined || !this.file.insert(this.value.place, line))
+      this.refuse("the sidecars need an entry here, but this is a variable; write its value in its place");
+  }
+
+  warn(message: string): void {
+    this.#report(message, "warning");
+  }
+
+  refuse(message: string): void {
+    this.#report(message, "error");
+  }
+
+  #report(message: string, severity: Finding["severity"]): void {
+    const path = formatPath(this.path);
+    if (this.file.findings.some((other) => other.path === path && other.message === message)) return;
+    this.file.findings.push({ ...this.place, path, message, severity });
+  }
+
+  #read(): ConfValue | undefined {
+    const { value } = this;
+    if (value?.is !== "text" || value.value !== "" || value.variable === null) return value;
+    this.refuse(`the sidecars depend on this value; set ${value.variable} as it is set for nats-server`);
+    return undefined;
+  }
+
+  #child(step: string | number, value: ConfValue | undefined, place: FilePlace): ConfKey {
+    return new ConfKey(this.file, value, [...this.path, step], place);
+  }
+}
+
+/** `$NAME` without quotes, which in YAML is a variable. */
+export function yamlVariable(name: string): Scalar {
+  return Object.assign(new Scalar(`$${name}`), { type: Scalar.PLAIN });
+}

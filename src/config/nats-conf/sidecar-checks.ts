@@ -1,0 +1,108 @@
+// The settings of a cluster under which a sidecar does harm, or behaves otherwise than gateways.
+// Source: nats-server 2.15 opts.go.
+
+import { NATS_VERSION } from "../../lib/version.ts";
+import { subjectsCollide } from "../blocks/traffic.ts";
+import type { ConfKey } from "./cluster-file.ts";
+
+const BRIDGE = "docs/guide/migration.md#add-a-bridge";
+
+const SUBSCRIPTIONS =
+  "also limits the subjects that all other regions together can subscribe to in an account; allow three " +
+  "for each, which a switchover needs";
+
+/** Records a warning or a refusal at each such key. */
+export function checkCluster(root: ConfKey): void {
+  checkJetStream(root);
+  checkListener(root.get("leafnodes", "leaf"));
+  checkMappings(root.get("mappings", "maps"));
+  for (const account of root.get("accounts").keys) checkAccount(account);
+  warnOfLimit(root.get("max_subscriptions", "max_subs"), SUBSCRIPTIONS);
+  warnIfOn(
+    root.get("no_system_account", "no_system", "no_sys_acc"),
+    "the sidecars cannot read the imports, so what one account imports from another arrives twice; remove it",
+  );
+  warnIfOn(root.get("no_header_support"), "messages of other regions lose their headers here");
+  for (const login of [root.get("authorization"), root.get("leafnodes", "leaf").get("authorization")]) {
+    const proxy = login.get("proxy_required");
+    if (proxy.isOn) proxy.refuse("the sidecars connect without a proxy; write it at the other users instead");
+  }
+}
+
+function checkJetStream(root: ConfKey): void {
+  const jetStream = root.get("jetstream");
+  if (!jetStream.isOn || /^false$/.test(jetStream.get("enabled", "enable").text)) return;
+  if (root.get("gateway").exists) {
+    root
+      .get("gateway")
+      .refuse(
+        "these gateways make one JetStream system of several clusters. Without them it falls apart, and " +
+          "beside them a sidecar duplicates every message; keep the gateways, see docs/guide/migration.md",
+      );
+  } else if (!jetStream.get("domain").exists) {
+    jetStream.warn("has no domain, so other regions cannot reach its streams; see docs/guide/jetstream.md");
+  }
+}
+
+function checkListener(leaf: ConfKey): void {
+  const tls = leaf.get("tls");
+  const version = leaf.get("min_version", "minimum_version");
+  if (version.text.replace(/^v/, "").localeCompare(NATS_VERSION, "en", { numeric: true }) > 0)
+    version.refuse(`Isthmus connects as version ${NATS_VERSION}; write that, or a lower one`);
+  const map = tls.get("verify_and_map");
+  if (map.isOn)
+    map.refuse("a certificate names one user, but a sidecar needs one for each account; use verify");
+  const isolate = leaf.get("isolate_leafnode_interest", "isolate");
+  warnIfOn(
+    isolate,
+    "leaf nodes of this cluster cannot reach other regions, and two sidecars cannot see each other here: if " +
+      "the link between them fails, both may forward. Write request_isolation at the other leaf nodes instead",
+  );
+  warnIfOn(tls.get("verify"), "the sidecars show their certificates; add their authority to ca_file");
+  warnIfOn(tls.get("pinned_certs"), "add the certificates of the sidecars");
+  warnIfOn(
+    leaf.get("remotes"),
+    "if the cluster of another region is a leaf node of the same hub, messages circle without end; an " +
+      "account may use the hub or the sidecars to reach a region, not both",
+  );
+}
+
+function checkAccount(account: ConfKey): void {
+  const limits = account.get("limits");
+  warnOfLimit(limits.get("max_subscriptions", "max_subs"), SUBSCRIPTIONS);
+  warnOfLimit(limits.get("max_leafnodes", "max_leafs"), "each sidecar counts as one; leave room for them");
+  warnOfLimit(limits.get("max_payload", "max_pay"), "larger messages of other regions do not arrive");
+  checkMappings(account.get("mappings", "maps"));
+  for (const entry of account.get("exports").items)
+    warnIfOn(entry.get("latency"), "requests that another region answers give no samples");
+  for (const entry of account.get("imports").items) {
+    const subject = entry.get("to").text || entry.get("stream", "service").get("subject").text;
+    if (subject !== ">" || entry.get("prefix").exists) continue;
+    entry.warn(`imports all subjects, so none of this account's own cross; add a prefix, or see ${BRIDGE}`);
+  }
+}
+
+/** Both clusters map a message that crosses, so its new subject must not be mapped again. */
+function checkMappings(mappings: ConfKey): void {
+  const sources = mappings.keys.map(({ name }) => name);
+  for (const mapping of mappings.keys) {
+    const written = mapping.items.map((to) => (to.isMap ? to.get("destination", "dest") : to).text);
+    const patterns = written.map((to) => to.replace(/\{\{.*?\}\}|(?<=^|\.)\$\d+/g, "*"));
+    const weights = mapping.items.filter((to) => to.isMap).map((to) => parseFloat(to.get("weight").text));
+    // What the weights leave keeps its subject.
+    const leaves = weights.length > 0 && weights.reduce((sum, weight) => sum + weight) < 100;
+    if (!leaves && !patterns.some((to) => sources.some((source) => subjectsCollide(to, source)))) continue;
+    mapping.warn(
+      `a region with the same mapping maps its messages a second time; change it, or see ${BRIDGE}`,
+    );
+  }
+}
+
+function warnIfOn(key: ConfKey, message: string): void {
+  if (key.isOn) key.warn(message);
+}
+
+/** 0 and -1 are no limit. */
+function warnOfLimit(key: ConfKey, message: string): void {
+  if (Number(key.text) > 0) key.warn(message);
+}

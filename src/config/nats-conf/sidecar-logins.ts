@@ -1,0 +1,184 @@
+// How sidecars log in at their cluster: the users that its configuration gets, or with an operator the
+// commands that create them. Source: nats-server 2.15 auth.go, isLeafNodeAuthorized.
+
+import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
+import type { ConfKey } from "./cluster-file.ts";
+
+/** nats-server's name of the system account if none is configured. With another name, servers that are
+ *  restarted one after the other could not reach each other in this account, which JetStream needs. */
+const SYSTEM_ACCOUNT = "$SYS";
+
+/** All that the user of the remote with `inspect` may do in the system account. */
+const INSPECT = { publish: "$SYS.REQ.SERVER.*.ACCOUNTZ", subscribe: "_ISTHMUS.>" };
+
+/** Requests to an auth callout contain the passwords of clients. */
+const CALLOUT_SUBJECT = "$SYS.REQ.USER.AUTH";
+
+/** A new password, and its bcrypt hash. */
+export type MakePassword = () => { readonly password: string; readonly hash: string };
+
+export interface Logins {
+  /** The entries of `leafnodes.remotes`, without the keys that all of them have. */
+  readonly remotes: readonly object[];
+  /** Keys for the `leafnodes` block of the nats-servers. */
+  readonly leafKeys: readonly string[];
+}
+
+export const OPERATOR_LOGINS: Logins = {
+  remotes: [{ credentials: "creds/" }, { credentials: "inspect.creds", inspect: true }],
+  leafKeys: [],
+};
+
+export function hasOperator(root: ConfKey): boolean {
+  const names = ["operator", "operators", "root", "roots", "root_operator", "root_operators"];
+  return root.get(...names, "trusted", "trusted_keys").exists;
+}
+
+/** A shell script that creates the credentials of OPERATOR_LOGINS in its own folder. */
+export function usersScript(root: ConfKey, region: string): string {
+  const system = systemKeyOf(root).text.replace(/\W/g, "");
+  return `#!/bin/sh
+# Creates the users of the sidecars of ${region} with nsc, and writes their credentials into this folder.
+# Name the accounts that cross between regions. Run it again for a new account; what exists stays.
+set -eu
+: "\${1:?write users.sh ACCOUNT...}"
+umask 077
+folder=$(dirname "$0")
+mkdir -p "$folder/creds"
+create() {
+  file=$folder/$1 account=$2 name=$3
+  shift 3
+  [ -e "$file" ] && return
+  nsc describe user --account "$account" --name "$name" >/dev/null 2>&1 ||
+    nsc add user --account "$account" --name "$name" "$@"
+  nsc edit user --account "$account" --name "$name" --conn-type LEAFNODE
+  nsc generate creds --account "$account" --name "$name" --output-file "$file"
+}
+system=${system || `$(nsc describe operator --field nats.system_account | tr -d '"')`}
+create inspect.creds "$system" isthmus-${region}-inspect \\
+  --allow-pub '${INSPECT.publish}' --allow-sub '${INSPECT.subscribe}'
+for each in "$@"; do create "creds/$each.creds" "$each" isthmus-${region}; done
+`;
+}
+
+/**
+ * Adds a user for each account to the configuration, and one for `inspect`. They go into `accounts`, which a
+ * reload reads, unless nats-server would not look there, or would then lock out clients without a login.
+ */
+export function addUsers(root: ConfKey, hasListener: boolean, makePassword: MakePassword): Logins {
+  const leafLogin = root.get("leafnodes", "leaf").get("authorization");
+  const leafUsers = leafLogin.get("users");
+  if (leafLogin.get("user", "username", "nkey").exists)
+    leafLogin.refuse(
+      "admits a single user, so the sidecars cannot log in; write it as an entry of users: [ ]",
+    );
+  const accounts = crossingAccounts(root);
+  const hasLists = accounts.every((name) =>
+    name === GLOBAL_ACCOUNT ? usersOf(root, name).exists : root.get("accounts").isMap,
+  );
+  const isInAccounts = hasLists && !leafUsers.exists;
+  const hasSystemUser = isInAccounts ? root.get("accounts").isMap : accounts.length > 1;
+  const inspects = hasSystemUser && !root.get("no_system_account", "no_system", "no_sys_acc").isOn;
+  const system = systemKeyOf(root).text || SYSTEM_ACCOUNT;
+  declareSystemAccount(root, isInAccounts && inspects);
+  if (!hasLists && !leafUsers.exists && hasListener) return { remotes: [clientLogin(root)], leafKeys: [] };
+  const entries: string[] = [];
+  const remotes = [...accounts, ...(inspects ? [system] : [])].map((account) => {
+    const { password, hash } = makePassword();
+    const user = `isthmus-${account}`;
+    const login = `user: ${JSON.stringify(user)}, password: "${hash}"`;
+    const list = isInAccounts ? usersOf(root, account) : leafUsers;
+    if (list.items.some((other) => other.get("user", "username").secret === user))
+      list.refuse(`has the user ${user} already; use the file as it was before it got the sidecars' users`);
+    if (isInAccounts) addToAccount(root, account, login, account === system);
+    else entries.push(`{ ${login}, account: ${JSON.stringify(account)} }`);
+    const keys = account === system ? { inspect: true } : accountKeys(root, account);
+    return { user, password, ...keys };
+  });
+  if (isInAccounts) {
+    const exempt = calloutOf(root).get("auth_users");
+    if (exempt.exists) exempt.add(`${remotes.map(({ user }) => JSON.stringify(user)).join(", ")},`);
+  } else if (leafUsers.exists) {
+    for (const entry of entries) leafUsers.add(entry);
+    leafUsers.warn("gets the sidecars' users. Here they have no permissions, and a new one needs a restart");
+  } else if (leafLogin.exists) leafLogin.add(`users: [ ${entries.join(", ")} ]`);
+  else return { remotes, leafKeys: [`authorization { users: [ ${entries.join(", ")} ] }`] };
+  return { remotes, leafKeys: [] };
+}
+
+/** The accounts of applications: $G too, if clients can be in it. */
+function crossingAccounts(root: ConfKey): string[] {
+  const system = systemKeyOf(root).text || SYSTEM_ACCOUNT;
+  const own = root.get("accounts");
+  const names = own.isMap ? own.keys.map(({ name }) => name) : own.items.map(({ text }) => text);
+  const others = names.filter((name) => name !== system);
+  const isOpen = !own.keys.some((account) => account.get("users").exists);
+  const isUsed = others.length === 0 || isOpen || usersOf(root, GLOBAL_ACCOUNT).exists;
+  return isUsed ? [GLOBAL_ACCOUNT, ...others] : others;
+}
+
+function addToAccount(root: ConfKey, name: string, login: string, isSystem: boolean): void {
+  // A user without `permissions` would get the account's `default_permissions`.
+  const permissions = isSystem
+    ? `{ publish: "${INSPECT.publish}", subscribe: "${INSPECT.subscribe}" }`
+    : "{}";
+  const entry = `{ ${login}, allowed_connection_types: [LEAFNODE], permissions: ${permissions} }`;
+  const [account, users] = [accountOf(root, name), usersOf(root, name)];
+  if (users.exists) users.add(entry);
+  else if (account !== undefined) account.add(`users: [ ${entry} ]`);
+  else root.get("accounts").add(`${JSON.stringify(name)} { users: [ ${entry} ] }`);
+}
+
+/** With gateways and leaf nodes, nats-server exits unless `system_account` names one of `accounts`. */
+function declareSystemAccount(root: ConfKey, getsUser: boolean): void {
+  if (!root.get("gateway").exists || systemKeyOf(root).exists) return;
+  const accounts = root.get("accounts");
+  const name = JSON.stringify(SYSTEM_ACCOUNT);
+  if (!accounts.exists) root.add(`accounts { ${name} {} }`);
+  else if (!getsUser && accountOf(root, SYSTEM_ACCOUNT) === undefined)
+    accounts.add(accounts.isMap ? `${name} {}` : name);
+  root.add(`system_account: ${name}`);
+}
+
+/** A list of users in a listener that is in use would lock out its leaf nodes, which log in as clients do. */
+function clientLogin(root: ConfKey): object {
+  const login = root.get("authorization");
+  const keys = {
+    user: login.get("user", "username"),
+    password: login.get("password", "pass"),
+    token: login.get("token"),
+  };
+  const given = Object.entries(keys).filter(([, key]) => key.exists);
+  if (given.some(([, key]) => /^\$2[abxy]\$/.test(String(key.secret))))
+    login.refuse("has only a hash, so the sidecars cannot use this login; write a list of users instead");
+  root
+    .get("leafnodes", "leaf")
+    .warn("there is no list of users, so the sidecars log in as clients do, and only $G crosses");
+  return Object.fromEntries(given.map(([name, key]) => [name, key.secret]));
+}
+
+function accountKeys(root: ConfKey, account: string): object {
+  const callout = calloutOf(root);
+  const hasCallout = callout.exists && (callout.get("account", "acc").text || GLOBAL_ACCOUNT) === account;
+  return {
+    ...(account === GLOBAL_ACCOUNT ? {} : { account }),
+    ...(hasCallout ? { deny_imports: [CALLOUT_SUBJECT], deny_exports: [CALLOUT_SUBJECT] } : {}),
+  };
+}
+
+function usersOf(root: ConfKey, name: string): ConfKey {
+  const owner = name === GLOBAL_ACCOUNT ? root.get("authorization") : accountOf(root, name);
+  return (owner ?? root.get("")).get("users");
+}
+
+function accountOf(root: ConfKey, name: string): ConfKey | undefined {
+  return root.get("accounts").keys.find((account) => account.name === name);
+}
+
+function calloutOf(root: ConfKey): ConfKey {
+  return root.get("authorization").get("auth_callout", "auth_hook");
+}
+
+function systemKeyOf(root: ConfKey): ConfKey {
+  return root.get("system_account", "system");
+}
