@@ -6,7 +6,7 @@
 # FOLDER/NAME gets tls.crt, tls.key and ca.crt, which are valid for the host NAME and each HOST for a year. To renew them,
 # delete them and run the same command. The authority, FOLDER/ca.crt and FOLDER/ca.key, is created once: all regions need
 # the same one. With ca.key, anybody can create a certificate and join as a region: do not copy this file to servers. Only
-# the user who runs the command can read the files.
+# the user who runs the command can read the files. FOLDER/password, also created once, is for the login of gateways.
 set -eu
 # openssl reports its progress like its errors.
 quietly() {
@@ -19,6 +19,7 @@ mkdir -p "$folder"
 cd "$folder"
 key="-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 [ -e ca.key ] || quietly openssl req -x509 $key -subj "/CN=Isthmus" -days 3650 -keyout ca.key -out ca.crt
+[ -e password ] || openssl rand -hex 20 >password
 for names in "$@"; do
   name=${names%%,*}
   [ -s "$name/tls.crt" ] && continue

@@ -1,7 +1,10 @@
 // Follows the pages for operators with real servers, as ../support/page.ts describes.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { readPage, Stage, whyNoPages } from "../support/page.ts";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { findNsc } from "../support/nsc.ts";
+import { blocksOf, readPage, Stage, whyNoPages } from "../support/page.ts";
 import { guardProcesses } from "../support/process.ts";
 
 setDefaultTimeout(180_000);
@@ -33,7 +36,13 @@ function exchanged(text: string): string {
   return text.replaceAll(/east|west/g, (region) => (region === "east" ? "west" : "east"));
 }
 
+/** The guide to sidecars: what is done once, for each region, to check, and later. */
+function partsOf(guide: string): string[] {
+  return guide.split(/^## (?:2\. Write the files|Check both directions|Accounts)$/m);
+}
+
 const why = whyNoPages();
+if (findNsc() === undefined) console.error("SKIPPED the guide with an operator: no nsc");
 if (why !== undefined) console.error(`SKIPPED the pages: ${why}`);
 describe.skipIf(why !== undefined)("every command does what the page says:", () => {
   let stage: Stage;
@@ -56,15 +65,15 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
   });
 
   test("two regions with two sidecars each, their certificates, and their streams", async () => {
-    const page = readPage("docs/guide/sidecar.md");
-    const [once, steps, check] = page.split(/^## (?:2\. Write the files|Check both directions)$/m);
+    const [once, steps, check, accounts] = partsOf(readPage("docs/guide/sidecar.md"));
     await stage.follow(once!);
     const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
     expect(said.match(/ is valid /g)?.length).toBe(4);
     expect(said).not.toContain("warning");
     const open = "find . -type f -perm /007 -not -path './.here/*'";
     await stage.follow(block(`sh run at=${SIDECARS}`, `test -z "$(${open})"`));
-    for (const text of [check!, exchanged(check!)]) await stage.follow(text);
+    for (const text of [check!, exchanged(check!), accounts!, exchanged(accounts!)]) await stage.follow(text);
+    await stage.follow(block(`sh run at=${SIDECARS}`, "isthmus reload"));
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
     // The standby applies the same rules.
@@ -96,6 +105,50 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(told);
   });
 
+  test.skipIf(findNsc() === undefined)("the same with an operator, and a new account", async () => {
+    const guide = readPage("docs/guide/sidecar.md")
+      .replace(" with=operator", "")
+      .replace(/^jetstream \{[^`]*/m, "include operator.conf\n")
+      .replaceAll("--user shop --password $SHOP_PASSWORD", "--creds SHOP.creds");
+    const [once, steps, check] = partsOf(guide);
+    const run = (...commands: string[]) => stage.follow(block("sh run", commands.join("\n")));
+    await run("nsc add operator --name acme --sys");
+    for (const name of ["SHOP", "BILLING", "NEW"]) {
+      const creds = `nsc generate creds -a ${name} -n app -o ${name}.creds`;
+      await run(`nsc add account ${name}`, `nsc add user -a ${name} -n app`, creds);
+    }
+    const resolver = "nsc generate config --mem-resolver --config-file operator.conf";
+    await stage.follow(block("sh run at=nats-1.east,nats-2.east,nats-1.west,nats-2.west", resolver));
+    await stage.follow(once!);
+    const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
+    expect(said).not.toContain("warning");
+    await stage.follow(check!);
+    for (const region of ["east", "west"]) {
+      const hosts = `gw-1.${region}.example.com gw-2.${region}.example.com`;
+      await run(
+        `sh ${region}/sidecar/users.sh NEW`,
+        `packaging/install.sh sidecar ${region}/sidecar ${hosts}`,
+      );
+    }
+    await stage.follow(check!.replaceAll("SHOP.creds", "NEW.creds"));
+    const asClient = "nats -s nats-1.east.example.com:4222 --creds east/sidecar/creds/SHOP.creds pub a b";
+    await run(`${asClient} 2>&1 | grep -i 'authorization violation'`);
+    const healthy = `curl -s 'http://127.0.0.1:8221/healthz?details=1' | tee /dev/stderr | (! grep -q remedy)`;
+    await stage.follow(block(`sh run at=${SIDECARS}`, healthy));
+  });
+
+  test("install.sh adds the new lines to each nats-server's own file, and only once", async () => {
+    const [once, steps] = partsOf(readPage("docs/guide/sidecar.md"));
+    await stage.follow(once! + steps!.split("## 3.")[0]);
+    const file = join(stage.folderOf("nats-2.east"), "nats.conf");
+    const own = (text: string) => text.replace("$HOSTNAME", "two\nserver_tags: [b]");
+    writeFileSync(file, own(readFileSync(file, "utf8")));
+    const install = block("sh run", "packaging/install.sh nats-server east nats-2.east.example.com");
+    await stage.follow(install + install);
+    const changed = readFileSync(join(stage.folderOf(""), "east/nats.conf.new"), "utf8");
+    expect(readFileSync(file, "utf8")).toBe(own(changed));
+  });
+
   test("troubleshooting, and the commands for a running server", async () => {
     await stage.follow(block("yaml file=appliance.yaml", SERVER));
     await stage.follow(block("sh start", "isthmus -c appliance.yaml"));
@@ -107,4 +160,15 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     ])
       await stage.follow(readPage(`docs/${page}.md`));
   });
+});
+
+test("two regions with an operator take at most 20 commands, and no line that is written by hand", () => {
+  const [once, steps, check] = partsOf(readPage("docs/guide/sidecar.md"));
+  const blocks = blocksOf([once, steps, steps, check].join(""));
+  expect(blocks.filter(({ marks }) => marks[0] === "yaml")).toEqual([]);
+  const commands = blocks
+    .filter(({ marks }) => marks[0] === "sh")
+    .flatMap(({ text }) => text.replaceAll("\\\n", " ").trim().split("\n"));
+  expect(commands.filter((command) => /[;&|>]/.test(command))).toEqual([]);
+  expect(commands.length).toBeLessThanOrEqual(20);
 });

@@ -5,7 +5,7 @@
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { chmod } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 import { CHROMIUM_DIR, CHROMIUM_PACKAGE, findChromium } from "./browser.ts";
 import { CACHED_HELM, findHelm, HELM_PACKAGE } from "./helm.ts";
@@ -19,6 +19,7 @@ import {
   type NatsLine,
   REPO_ROOT,
 } from "./nats-server.ts";
+import { CACHED_NSC, findNsc, NSC_VERSION } from "./nsc.ts";
 import { cachedTool, PROMTOOL } from "./promtool.ts";
 
 const STEP_MILLIS = 600_000;
@@ -40,6 +41,7 @@ const TOOLS: Readonly<Record<string, () => Promise<void>>> = {
   helm: provideHelm,
   promtool: providePromtool,
   cli: provideCli,
+  nsc: provideNsc,
   release: provideLastRelease,
 };
 
@@ -87,6 +89,15 @@ async function provideCli(): Promise<void> {
       problem,
       "install Go, or set $NATS_CLI to its path",
     ]);
+}
+
+async function provideNsc(): Promise<void> {
+  const there = findNsc();
+  if (there !== undefined) return console.log(`nsc: ${there}`);
+  const problem = await goInstall(`github.com/nats-io/nsc/v2@v${NSC_VERSION}`, CACHED_NSC, QUICK_BUILD);
+  if (problem === undefined) console.log(`nsc ${NSC_VERSION}: fetched`);
+  else
+    shout("nsc: NOT THERE, the guide will not be tested with an operator", [problem, "install Go, or nsc"]);
 }
 
 async function provideLastRelease(): Promise<void> {
@@ -213,7 +224,7 @@ async function goInstall(module: string, target: string, flags: readonly string[
       GOGC: "400",
     });
     if (problem !== undefined) return problem;
-    return adopt(join(scratch, target.endsWith("/nats") ? "nats" : "nats-server"), target);
+    return adopt(join(scratch, basename(target)), target);
   });
 }
 

@@ -5,11 +5,13 @@
 //   run         the commands succeed; refused: they end with "no responders"
 //   start       the command is a server or a subscriber, which runs until the end
 //   at=HOST     the machine of the file or the command, HOST.example.com; or several: at=HOST,HOST
+//   with=WHAT   the block is only for readers who have this; a test removes the mark to follow it
 //
-// A machine is a folder. Its addresses are free ports of this machine. What a page promises with "It prints"
-// after a block is compared with the output.
+// A machine is a folder, in which ssh runs its command. Its addresses are free ports of this machine.
+// What a page promises with "It prints" after a block is compared with the output.
 
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -24,6 +26,7 @@ import { isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
 import { ISTHMUS_COMMAND } from "./member.ts";
 import { findNatsCli } from "./nats-cli.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "./nats-server.ts";
+import { findNsc } from "./nsc.ts";
 import { freePort } from "./ports.ts";
 import { ServerProcess } from "./process.ts";
 import { until } from "./wait.ts";
@@ -56,10 +59,20 @@ export function whyNoPages(): string | undefined {
 const COMMAND_MILLIS = 60_000;
 
 /** Commands that find the admin socket of this machine. */
-const ASKING = /^isthmus (?:explain|top|diag|healthcheck|reload|log-level|yield)\b(?!.* --(?:url|admin))/;
+const ASKING =
+  /(?<=^|^ssh \S+ )isthmus (?:explain|top|diag|healthcheck|reload|log-level|yield)\b(?!.* --(?:url|admin))/;
 
 /** What systemd starts. */
 const SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus.service"))![1]!;
+
+/** What systemd starts for each service. `systemctl` leaves a file with its name on the machine. */
+const SERVICES = { isthmus: SERVICE, "nats-server": "nats-server -c nats.conf" };
+
+/** An expression of sed that turns the folders of a machine into its working folder. */
+const FOLDERS = "s#/(etc/(isthmus|nats|default|systemd/system)|run/isthmus|usr/local/bin)/#./#g";
+
+/** A sidecar finds itself by its certificate, so each has an address that no other certificate has. */
+const SIDECAR = /^gw-\d\./;
 
 /** The folder of the copies that servers read. */
 const HERE = ".here";
@@ -71,6 +84,7 @@ export class Stage {
   readonly dir = mkdtempSync(join(tmpdir(), "isthmus-page-"));
   readonly #environment: Readonly<Record<string, string>>;
   readonly #ports = new Map<string, number>();
+  readonly #sidecars: string[] = [];
   readonly #started: { readonly at: string; readonly process: ServerProcess }[] = [];
 
   constructor(environment: Readonly<Record<string, string>>) {
@@ -81,9 +95,15 @@ export class Stage {
       isthmus: `exec ${ISTHMUS_COMMAND.join(" ")} "$@"`,
       nats: `exec ${findNatsCli()} --no-context "$@"`,
       "nats-server": `exec ${findNatsServer("2.15")?.path} "$@"`,
-      scp: `exec cp "$@"`,
+      nsc: `exec ${findNsc()} --all-dirs ${this.dir}/nsc "$@"`,
+      "isthmus-linux-amd64": "",
+      "isthmus-linux-arm64": "",
+      scp: `exec cp $(echo "$*" | sed -E '${FOLDERS}; s#root@([^:]*):#${this.dir}/\\1/#')`,
+      ssh: `at=${this.dir}/\${1#root@}; shift; mkdir -p $at; cd $at; exec sh -c "$(echo "$*" | sed -E '${FOLDERS}')"`,
+      systemctl: `for last; do :; done; touch ${HERE}-$last`,
       // This machine has no user for the service.
       chown: "exit 0",
+      useradd: "exit 0",
     })) {
       writeFileSync(join(programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     }
@@ -104,12 +124,14 @@ export class Stage {
   async follow(page: string): Promise<string> {
     let said = "";
     for (const block of blocksOf(page)) {
+      if (markOf(block, "with") !== undefined) continue;
       const commands = block.text.replaceAll("\\\n", " ").split("\n");
       for (const at of (markOf(block, "at") ?? READER).split(",")) {
         this.#write(block, at);
         for (const command of commands.filter((line) => /^[^#]/.test(line))) {
           if (block.marks.includes("start")) await this.#start(command, at);
           if (block.marks.includes("run")) said += await this.#run(command, at, block);
+          await this.#startServices();
         }
       }
     }
@@ -124,6 +146,26 @@ export class Stage {
   async close(): Promise<void> {
     for (const { process } of this.#started.reverse()) await process.stop();
     rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  /** Starts the services that `systemctl` was asked for, unless they run. */
+  async #startServices(): Promise<void> {
+    for (const folder of readdirSync(this.dir)) {
+      for (const [service, command] of Object.entries(SERVICES)) {
+        const [at, asked] = [
+          folder.replace(".example.com", ""),
+          join(this.dir, folder, `${HERE}-${service}`),
+        ];
+        if (!existsSync(asked)) continue;
+        rmSync(asked);
+        if (!this.#started.some((other) => other.at === at)) await this.#start(command, at);
+      }
+    }
+  }
+
+  #addressOf(sidecar: string): string {
+    if (!this.#sidecars.includes(sidecar)) this.#sidecars.push(sidecar);
+    return `127.0.1.${this.#sidecars.indexOf(sidecar) + 1}`;
   }
 
   #write(block: Block, at: string): void {
@@ -142,14 +184,23 @@ export class Stage {
     return text
       .replace(ASKING, "$& --admin /run/isthmus/admin.sock")
       .replace(/^systemctl .*\bisthmus$/, SERVICE)
+      .replace(/^packaging\/certificates\.sh .*/, (line) =>
+        line.replace(
+          /(gw-\d\.\w+)\.example\.com/g,
+          (host, name: string) => `${host},${this.#addressOf(name)}`,
+        ),
+      )
       .replace(/(?:root@)?([\w.-]+)\.example\.com:\/etc\/\w+/g, (_, machine: string) =>
         this.folderOf(machine),
       )
       .replaceAll(/\/(?:etc|run)\/(?:isthmus|nats)\//g, "./")
       .replace(written, (_, host: string, port: string) => {
         const isName = !/^\d/.test(host);
-        const address = `${isName ? host.replace(".example.com", "") : at}:${port}`;
+        const machine = isName ? host.replace(".example.com", "") : at;
+        const address = `${machine}:${port}`;
         if (!this.#ports.has(address)) this.#ports.set(address, freePort());
+        if (SIDECAR.test(machine) && host !== "127.0.0.1")
+          return `${this.#addressOf(machine)}:${this.#ports.get(address)}`;
         // The certificates have both.
         return `${isName ? "localhost" : "127.0.0.1"}:${this.#ports.get(address)}`;
       });
