@@ -31,6 +31,11 @@ const SIDECARS = "gw-1.east,gw-2.east,gw-1.west,gw-2.west";
 /** A page with one block. */
 const block = (marks: string, text: string): string => `\`\`\`${marks}\n${text}\n\`\`\`\n`;
 
+const NO_PROBLEMS = block(
+  `sh run at=${SIDECARS}`,
+  "curl -s 'http://127.0.0.1:8221/healthz?details=1' | awk '{ print } /problems/ { exit 1 } END { if (!NR) exit 1 }'",
+);
+
 /** The text with the regions in each other's place. */
 function exchanged(text: string): string {
   return text.replaceAll(/east|west/g, (region) => (region === "east" ? "west" : "east"));
@@ -76,6 +81,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(block(`sh run at=${SIDECARS}`, "isthmus reload"));
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
+    await stage.follow(NO_PROBLEMS);
     // The standby applies the same rules.
     await stage.follow(block("sh start", "nats -s nats-1.west.example.com:4222 reply internal.west ''"));
     await stage.stop("gw-1.east");
@@ -106,6 +112,9 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
   });
 
   test.skipIf(findNsc() === undefined)("the same with an operator, and a new account", async () => {
+    // `nats` would prefer a login in the environment to credentials.
+    await stage.close();
+    stage = new Stage({});
     const guide = readPage("docs/guide/sidecar.md")
       .replace(" with=operator", "")
       .replace(/^jetstream \{[^`]*/m, "include operator.conf\n")
@@ -117,6 +126,10 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
       const creds = `nsc generate creds -a ${name} -n app -o ${name}.creds`;
       await run(`nsc add account ${name}`, `nsc add user -a ${name} -n app`, creds);
     }
+    await run(
+      "nsc add export -a SHOP --subject 'orders.>'",
+      "nsc add import -a BILLING --src-account SHOP --remote-subject 'orders.>'",
+    );
     const resolver = "nsc generate config --mem-resolver --config-file operator.conf";
     await stage.follow(block("sh run at=nats-1.east,nats-2.east,nats-1.west,nats-2.west", resolver));
     await stage.follow(once!);
@@ -133,8 +146,10 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(check!.replaceAll("SHOP.creds", "NEW.creds"));
     const asClient = "nats -s nats-1.east.example.com:4222 --creds east/sidecar/creds/SHOP.creds pub a b";
     await run(`${asClient} 2>&1 | grep -i 'authorization violation'`);
-    const healthy = `curl -s 'http://127.0.0.1:8221/healthz?details=1' | tee /dev/stderr | (! grep -q remedy)`;
-    await stage.follow(block(`sh run at=${SIDECARS}`, healthy));
+    await stage.follow(NO_PROBLEMS);
+    // The user for `inspect` may read the imports.
+    const explain = "isthmus explain BILLING orders.new --from leaf --admin admin.sock";
+    await run(`for host in gw-1 gw-2; do ssh root@$host.east.example.com ${explain}; done | grep import`);
   });
 
   test("install.sh adds the new lines to each nats-server's own file, and only once", async () => {
