@@ -32,7 +32,7 @@
 
 # Gateway connections to other clusters (default: none).
 gateway:
-  # Name of this cluster in the super-cluster; region/server, such as east/1, beside a cluster. Required.
+  # Name of this cluster; for a sidecar east/1, or east/* for the number of its URL in gateways. Required.
   name: region-a
 
   # host:port to listen on for gateway connections, instead of host and port.

@@ -149,7 +149,9 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(NO_PROBLEMS);
     // The user for `inspect` may read the imports.
     const explain = "isthmus explain BILLING orders.new --from leaf --admin admin.sock";
-    await run(`for host in gw-1 gw-2; do ssh root@$host.east.example.com ${explain}; done | grep import`);
+    await run(
+      `for host in gw-1 gw-2; do ssh root@$host.east.example.com ${explain}; done | grep 'imports the stream'`,
+    );
   });
 
   test("install.sh adds the new lines to each nats-server's own file, and only once", async () => {
