@@ -13,7 +13,7 @@ import { describeWith } from "../support/sides.ts";
 setDefaultTimeout(90_000);
 guardProcesses();
 
-for (const kind of ["2.15", "2.10", "2.9"] as const) {
+for (const kind of ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9"] as const) {
   describeWith(`a pair beside a cluster of ${describeKind(kind)}`, ["2.15", kind], () => {
     const steps = [
       FREEZE,

@@ -25,7 +25,7 @@ import { within } from "../support/wait.ts";
 setDefaultTimeout(90_000);
 guardProcesses();
 
-for (const kind of ["2.15", "2.10", "2.9"] as const) {
+for (const kind of ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9"] as const) {
   describeWith(`a pair beside a cluster of ${describeKind(kind)}`, ["2.15", kind], () => {
     testSteps(usePair({ ...CABLED, cabled: false, kind }), [YIELD, STOP, RETURN, NEW_RULE]);
   });

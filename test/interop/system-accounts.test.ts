@@ -9,6 +9,7 @@ import { credsAuthenticator } from "@nats-io/transport-node";
 import { LeafWorld } from "../support/leaf-world.ts";
 import type { JsonObject, Kind } from "../support/member.ts";
 import { reaches } from "../support/messages.ts";
+import { OLD_LINES } from "../support/nats-server.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../support/operator.ts";
 import { SuperCluster } from "../support/peers.ts";
 import { guardProcesses } from "../support/process.ts";
@@ -83,7 +84,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s without a configured system account
   });
 });
 
-for (const line of ["2.8", "2.9", "2.10"] as const) {
+for (const line of OLD_LINES) {
   describeWith(`Isthmus and a nats-server ${line}`, ["isthmus", line], () => {
     test("answer each other's requests over their gateways", async () => {
       world = await SuperCluster.start(

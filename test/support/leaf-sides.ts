@@ -11,7 +11,7 @@ export interface LeafPair {
   readonly spoke: Kind;
 }
 
-const PEERS = ["2.15", "2.10", "2.9"] as const;
+const PEERS = ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9"] as const;
 
 export const LEAF_PAIRS: readonly LeafPair[] = [
   ...PEERS.map((peer) => ({ hub: "isthmus" as Kind, spoke: peer as Kind })),

@@ -9,7 +9,10 @@ export const CACHE_DIR = join(REPO_ROOT, ".cache");
 
 /** The supported release lines of nats-server, each with the accepted releases, preferred ones first. */
 export const NATS_LINES = {
-  "2.15": ["2.15.2", "2.15.1"],
+  "2.15": ["2.15.4", "2.15.1"],
+  "2.14": ["2.14.6"],
+  "2.12": ["2.12.8"],
+  "2.11": ["2.11.11"],
   "2.10": ["2.10.29"],
   "2.9": ["2.9.25"],
   "2.8": ["2.8.4"],
@@ -30,8 +33,8 @@ export interface Found {
 
 const found = new Map<NatsLine, Found | undefined>();
 
-/** The binary for a release line, from `$NATS_SERVER`, PATH or the cache of this repository. Undefined if
- *  none of them reports an accepted version. */
+/** The binary for a release line: `$NATS_SERVER`, or else the preferred release in the cache of this
+ *  repository, or else the one in PATH. Undefined if none of them reports an accepted version. */
 export function findNatsServer(line: NatsLine): Found | undefined {
   if (!found.has(line)) found.set(line, search(line));
   return found.get(line);
@@ -62,8 +65,8 @@ function search(line: NatsLine): Found | undefined {
   const accepted: readonly string[] = NATS_LINES[line];
   const candidates = [
     process.env["NATS_SERVER"],
-    Bun.which("nats-server") ?? undefined,
     ...accepted.map(cachedNatsServer),
+    Bun.which("nats-server") ?? undefined,
   ];
   for (const path of candidates) {
     if (path === undefined || !existsSync(path)) continue;

@@ -15,6 +15,9 @@ export interface PeerSpec {
 export const PEERS: readonly PeerSpec[] = [
   peer("2.15", 1),
   peer("2.15", 3),
+  peer("2.14", 1),
+  peer("2.12", 1),
+  peer("2.11", 1),
   peer("2.10", 1),
   peer("2.9", 1),
   peer("2.8", 1),

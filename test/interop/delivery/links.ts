@@ -55,7 +55,7 @@ export const LINKS: readonly TestedLink[] = [
   ...PEERS.map(gateway),
   ...LEAF_PAIRS.map(leafNode),
   ...LEAF_PAIRS.filter(newest).map(webSocket),
-  ...(["2.15", "2.10", "2.9", "isthmus"] as const).map(route),
+  ...(["2.15", "2.14", "2.12", "2.11", "2.10", "2.9", "isthmus"] as const).map(route),
   mesh(["isthmus", "2.15", "2.15"]),
   mesh(["isthmus", "2.15", "isthmus"]),
   mesh(["isthmus", "2.8", "2.15"]),
