@@ -9,12 +9,11 @@ import { below, type Random } from "../lib/random.ts";
 import type { Frame } from "../protocol/frame.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import { Kind } from "../sessions/common/kind.ts";
-import type { Session } from "../sessions/common/session.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { type MessageView, type MessageViews, viewAs, type WayBack } from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
-import { isFrom, isOfOrigin, isWanted } from "./origin.ts";
+import { isMemberSkipped, isSkipped, isWanted, type Origin } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
 import type { ReplyPrefixes } from "./routed-replies/reply-router.ts";
 import type {
@@ -51,11 +50,11 @@ export class Delivery {
     frame: Frame,
     { plain, queues, leafs, routes, imports }: TargetSet,
     { forServers, forClients, wayBack }: MessageViews,
-    from: LocalSender | null,
+    from: Origin | null,
     listed: boolean,
     now: Millis,
   ): number {
-    const except = from?.kind === Kind.Client && from.echo ? null : from;
+    const except = from?.kind === Kind.Client && (from as ClientSession).echo ? null : from;
     let reached = 0;
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
@@ -87,7 +86,7 @@ export class Delivery {
     frame: Frame,
     forClients: MessageView,
     queue: QueueTarget,
-    except: Session | null,
+    except: Origin | null,
     imported: readonly ImportedSubscription[] | undefined,
   ): boolean {
     const { members, routes } = queue;
@@ -115,7 +114,7 @@ export class Delivery {
     name: Uint8Array,
     members: readonly ServerMember[],
     sum: number,
-    from: Session | null,
+    from: Origin | null,
   ): boolean {
     let left = members.length === 1 ? 0 : below(this.random, sum);
     for (const member of members) {
@@ -134,7 +133,7 @@ export class Delivery {
     frame: Frame,
     view: MessageView,
     routes: readonly RouteTarget[],
-    from: LocalSender | null,
+    from: Origin | null,
     now: Millis,
     wayBack: WayBack | null = null,
   ): number {
@@ -178,7 +177,7 @@ export class Delivery {
     frame: Frame,
     view: MessageView,
     leafs: readonly LeafTarget[],
-    from: Session | null,
+    from: Origin | null,
     now: Millis,
     wayBack: WayBack | null = null,
   ): number {
@@ -188,9 +187,8 @@ export class Delivery {
     for (let i = 0; i < leafs.length; i++) {
       const target = leafs[i]!;
       if (!target.plain && target.chosenBytes === 0) continue;
-      const isBack =
-        isOfOrigin(target.session, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
-      if (!isBack) {
+      const isOmitted = isSkipped(target, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
+      if (!isOmitted) {
         const isPeerHub = !target.session.isHub;
         if (wayBack !== null && isPeerHub) this.#toHub(frame, view, target, wayBack);
         else this.writer.toLeaf(frame, view, target);
@@ -290,14 +288,14 @@ function isEcho(frame: Frame, view: MessageView, session: LeafSession | RouteSes
 }
 
 /** The sum of the weights of the members that can take the message. */
-function weightOf(members: readonly ServerMember[], from: Session | null): number {
+function weightOf(members: readonly ServerMember[], from: Origin | null): number {
   let sum = 0;
   for (const member of members) if (takes(member, from)) sum += member.weight;
   return sum;
 }
 
-function takes(member: ServerMember, from: Session | null): boolean {
-  return !member.target.session.egress.full && !isFrom(member, from);
+function takes(member: ServerMember, from: Origin | null): boolean {
+  return !member.target.session.egress.full && !isMemberSkipped(member, from);
 }
 
 /** Adds the group to those for which the server gets the message. */

@@ -15,7 +15,7 @@ import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { bridgingOf } from "./bridge.ts";
 import type { RoutingHost } from "./host.ts";
-import { isFrom, isOfOrigin } from "./origin.ts";
+import { isMemberSkipped, isSkipped } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
 import { addRegions, type SubjectMatch } from "./region-targets.ts";
 import { SharedSets } from "./shared-sets.ts";
@@ -105,7 +105,7 @@ export class Resolver {
         (!listed || isListed(frame, name, 0, name.length, long)) &&
         routes.length === 0 &&
         members.every(({ session }) => session === from) &&
-        leafs.every((member) => isFrom(member, from))
+        leafs.every((member) => isMemberSkipped(member, from))
       );
     };
     if (!queues.some(isOnlyOwn)) return gateways;
@@ -210,11 +210,10 @@ export class Resolver {
   }
 
   #addLeaf(work: Work, id: number, queue: number, weight: number): void {
-    const target = upsert(work.leafs, id, () => this.#leafTarget(work, id));
+    const target = upsert(work.leafs, id, () => this.#leafTarget(work, id, false));
     if (target === null) return;
     if (queue === 0) target.plain = true;
-    else if (!isOfOrigin(target.session, work.except))
-      this.#addLeafToGroup(work, work, target, queue, weight);
+    else this.#addLeafToGroup(work, work, target, queue, weight);
   }
 
   /** Adds another server of this cluster. */
@@ -246,8 +245,8 @@ export class Resolver {
     queue: number,
     weight: number,
   ): void {
-    // The connection of the leaf node is away.
-    if (weight === 0) return;
+    // The weight is 0 while the connection of the leaf node is away.
+    if (weight === 0 || isSkipped(target, work.except)) return;
     const { groups } = target.session;
     if (!groups.isOpen) this.#dependsOnSubject = true;
     if (groups.deniesGroup(buf, from, to, this.host.queues.bytes(queue))) return;
@@ -308,7 +307,7 @@ export class Resolver {
       ({ target, subject }) => target.session.id === id && isSame(subject, there.buf),
     );
     if (imported === undefined) {
-      const target = this.#leafTarget(there, id);
+      const target = this.#leafTarget(there, id, true);
       if (target === null) return;
       imported = { target, subject: there.buf };
       leafs.push(imported);
@@ -318,11 +317,11 @@ export class Resolver {
   }
 
   /** Returns null if the leaf node is gone or may not get this subject. */
-  #leafTarget({ buf, from, to }: Work, id: number): LeafTarget | null {
+  #leafTarget({ buf, from, to }: Work, id: number, isImported: boolean): LeafTarget | null {
     const session = this.host.leaf(id);
     if (session?.out.isOpen === false) this.#dependsOnSubject = true;
     if (session === undefined || session.closing !== null || !session.maySend(buf, from, to)) return null;
-    return { session, plain: false, chosenBy: NO_NAMES, chosenBytes: 0 };
+    return { session, isImported, plain: false, chosenBy: NO_NAMES, chosenBytes: 0 };
   }
 
   #groupOf({ groups }: Work, queue: number): QueueTarget {

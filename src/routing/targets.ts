@@ -66,6 +66,8 @@ export interface QueueTarget {
 /** A leaf node, which gets one line for all its subscriptions and groups. */
 export interface LeafTarget {
   readonly session: LeafSession;
+  /** It is in another account, which imports the message by a stream. */
+  readonly isImported: boolean;
   /** True if it has plain interest: it gets the message even if no group chooses it. */
   plain: boolean;
   /** Scratch space for one message: the groups that chose this leaf node, each followed by a space. */

@@ -87,7 +87,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     what: "a message goes back to the leaf node that sent it",
     file: "src/routing/delivery.ts",
-    from: "isOfOrigin(target.session, from) || ",
+    from: "isSkipped(target, from) || ",
     to: "",
     tests: [DELIVERY, "^leaf node:.*as hub.*come back"],
   },

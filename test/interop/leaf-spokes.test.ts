@@ -7,7 +7,9 @@ import { leafInterest } from "../support/leaf-frames.ts";
 import { acrossLeafs, type LeafPair, newest } from "../support/leaf-sides.ts";
 import { type LeafClusterSpec, type LeafLink, LeafWorld } from "../support/leaf-world.ts";
 import { leafs } from "../support/leafz.ts";
+import type { Kind } from "../support/member.ts";
 import { allReach, type Collector, collect, publishNumbers, reaches, unique } from "../support/messages.ts";
+import { hasNewestRelease } from "../support/nats-server.ts";
 import { guardProcesses } from "../support/process.ts";
 
 setDefaultTimeout(30_000);
@@ -42,7 +44,7 @@ acrossLeafs((pair) => {
 
 acrossLeafs(
   (pair) => {
-    test("an isolating hub sends its own interest to leaf nodes, but not that of other leaf nodes", async () => {
+    test("an isolating hub sends its own interest and messages, but none of other leaf nodes", async () => {
       const world = await star(pair, { leafnodes: { isolate_leafnode_interest: true, compression: "off" } });
       try {
         await isolatedBothWays(world);
@@ -52,31 +54,34 @@ acrossLeafs(
       }
     });
   },
-  ({ hub }) => hub === "isthmus" || hub === "2.15",
+  ({ hub }) => isolatesMessages(hub),
+);
+
+acrossLeafs(
+  (pair) => {
+    test("a spoke that requests isolation gets neither interest nor messages of other spokes", async () => {
+      const world = await star(pair, {}, { remote: { request_isolation: true } });
+      try {
+        const [hub, one, two] = await threeClients(world);
+        const subject = unique("apart");
+        const [atOne, atTwo] = [await collect(one, subject), await collect(two, subject)];
+        await allReach(hub, two);
+        await allReach(hub, one);
+        await publishNumbers(one, subject, COUNT);
+        await publishNumbers(two, subject, COUNT);
+        for (const spoke of [one, two]) await reaches(spoke, hub);
+        for (const spoke of [one, two]) await reaches(hub, spoke);
+        expect([atOne.count, atTwo.count]).toEqual([COUNT, COUNT]);
+      } finally {
+        await world.close();
+      }
+    });
+  },
+  (pair) => newest(pair) && isolatesMessages(pair.hub),
 );
 
 acrossLeafs((pair) => {
-  test("a spoke that requests isolation receives no interest of other spokes, which receive its interest", async () => {
-    const world = await star(pair, {}, { remote: { request_isolation: true } });
-    try {
-      const [hub, one, two] = await threeClients(world);
-      const subject = unique("apart");
-      const [atOne, atTwo] = [await collect(one, subject), await collect(two, subject)];
-      await reaches(two, one);
-      await allReach(hub, two);
-      await allReach(hub, one);
-      await publishNumbers(one, subject, COUNT);
-      await publishNumbers(two, subject, COUNT);
-      await atOne.has(COUNT * 2);
-      await reaches(one, hub);
-      await reaches(hub, two);
-      expect([atOne.count, atTwo.count]).toEqual([COUNT * 2, COUNT]);
-    } finally {
-      await world.close();
-    }
-  });
-
-  test("an isolated remote sends the interest of clients to the hub, but not that of leaf nodes", async () => {
+  test("an isolated remote sends the hub the interest of clients, but not of leaf nodes", async () => {
     const world = await LeafWorld.up({
       clusters: [
         { name: "TOP", kind: pair.hub, tapped: true },
@@ -97,7 +102,6 @@ acrossLeafs((pair) => {
       const subject = unique("shy");
       const collectors = [await collect(middle, `${subject}.m`), await collect(edge, `${subject}.e`)];
       await reaches(top, middle);
-      await reaches(edge, top);
       await allReach(middle, edge);
       for (const tail of ["m", "e"]) top.publish(`${subject}.${tail}`, "from the top");
       await reaches(top, middle);
@@ -111,6 +115,11 @@ acrossLeafs((pair) => {
     }
   });
 }, newest);
+
+/** Older nats-servers hide only the interest. */
+function isolatesMessages(kind: Kind): boolean {
+  return kind === "isthmus" || (kind === "2.15" && hasNewestRelease());
+}
 
 function everyoneHearsEveryone(world: () => LeafWorld, names: readonly string[]): void {
   test("messages published in any place arrive in all others, once and in order", async () => {
@@ -160,9 +169,8 @@ async function isolatedBothWays(world: LeafWorld): Promise<void> {
   await collectors[0]!.has(COUNT * 3);
   await allReach(hub, one);
   await allReach(hub, two);
-  // Interest of the hub itself brings the message there, and the hub forwards it to all leaf nodes with
-  // interest.
-  expect(collectors.map(({ count }) => count)).toEqual([COUNT * 3, COUNT * 3, COUNT * 3]);
+  // Interest of the hub itself brings each message there, but it stays there.
+  expect(collectors.map(({ count }) => count)).toEqual([COUNT * 3, COUNT * 2, COUNT * 2]);
   const alone = `${subject}.alone`;
   const [atOne, atTwo] = [await collect(one, alone), await collect(two, alone)];
   await reaches(hub, one);

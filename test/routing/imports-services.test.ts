@@ -378,3 +378,12 @@ describe("a queue group with members that only import the subject as a stream", 
     expect([member.received().at(-1), region.received()]).toEqual(["own", []]);
   });
 });
+
+test.each(["hub", "spoke"] as const)("an isolated leaf node serves the imported requests of a %s", (kind) => {
+  const server = new TestServer({ traffic: [SERVICES], leaf: { remotes: [{ account: "ACC2" }] } });
+  const responder = server.spoke("s1", { ...A, isolate: true });
+  responder.send("LS+ svc.a");
+  responder.received();
+  server[kind]("h1", kind === "spoke" ? B : {}).send("LMSG my.a 2\r\nhi");
+  expect(responder.received().at(-1)).toBe("hi");
+});

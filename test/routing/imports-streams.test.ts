@@ -206,6 +206,26 @@ describe("over leaf nodes", () => {
     expect(importer.received()).toEqual(["LMSG im.st.y 1", "z"]);
   });
 
+  test.each(["leaf node", "route"])("a queue group gets what a %s of its cluster has exported", (kind) => {
+    const server = new TestServer({ traffic: [STREAMS], route: {}, leaf: {} });
+    const importer = server.spoke("e1", { ...B, cluster: "edge" });
+    const exporter = server.spoke("e2", { ...A, cluster: "edge" });
+    importer.send("LS+ same.q workers 1");
+    importer.received();
+    if (kind === "route") server.route("R").send("LMSG edge ACC same.q | workers 0 2\r\nhi");
+    else exporter.send("LMSG same.q | workers 2\r\nhi");
+    expect(importer.received()).toEqual(["LMSG same.q | workers 2", "hi"]);
+  });
+
+  test("an isolated leaf node imports the messages of clients, but not of leaf nodes", () => {
+    const { server, spoke } = leafs();
+    const importer = server.spoke("s1", { ...B, isolate: true });
+    importer.send("LS+ same.p", "LS+ same.q workers 1");
+    spoke("s2", "a").send("LMSG same.p 1\r\na", "LMSG same.q | workers 1\r\nb");
+    server.client(A).send("PUB same.p 1\r\nc");
+    expect(importer.received()).toEqual(["LMSG same.p 1", "c"]);
+  });
+
   test("a queue group behind a leaf node in the importing account receives its share, with its name", () => {
     const { server, spoke } = leafs();
     const leaf = spoke("s1", "b");

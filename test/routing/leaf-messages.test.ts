@@ -95,17 +95,35 @@ describe("a message from", () => {
     expect([one.received(), two.received()]).toEqual([[], ["LMSG foo 2", "hi"]]);
   });
 
-  test("an isolated leaf node reaches others, and theirs reach it: only interest is isolated", () => {
+  test("an isolated leaf node reaches others, but gets no message of theirs", () => {
     const server = new TestServer();
     const [alone, other] = [server.spoke("1", { isolate: true }), server.spoke("2")];
     for (const leaf of [alone, other]) leaf.send("LS+ foo");
     other.received();
     alone.send("LMSG foo 1\r\na");
-    other.send("LMSG foo 1\r\nb");
-    expect([alone.received(), other.received()]).toEqual([
-      ["LMSG foo 1", "b"],
-      ["LMSG foo 1", "a"],
-    ]);
+    // Often enough for the fast path.
+    for (let i = 0; i < 5; i++) other.send("LMSG foo 1\r\nb");
+    expect([alone.received(), other.received()]).toEqual([[], ["LMSG foo 1", "a"]]);
+  });
+
+  test("a leaf node's message for a queue group goes to a member that is not isolated", () => {
+    const server = new TestServer();
+    const [alone, from, to] = [server.spoke("1", { isolate: true }), server.spoke("2"), server.spoke("3")];
+    alone.send("LS+ foo q 100");
+    to.send("LS+ foo q 1");
+    for (let i = 0; i < 20; i++) from.send("LMSG foo | q 1\r\nb");
+    expect([alone, to].map((leaf) => leaf.received().filter((line) => line === "b").length)).toEqual([0, 20]);
+  });
+
+  test("an isolated leaf node gets messages of clients behind a route, not of leaf nodes there", () => {
+    const server = new TestServer({ route: {}, leaf: {} });
+    const [alone, route] = [server.spoke("1", { isolate: true }), server.route("R")];
+    alone.send("LS+ foo");
+    alone.received();
+    for (let i = 0; i < 5; i++) route.send("RMSG $G foo 1\r\na");
+    for (const origin of ["EDGE", "_"])
+      for (let i = 0; i < 5; i++) route.send(`LMSG ${origin} $G foo 0 1\r\nb`);
+    expect(alone.received().filter((line) => line.length === 1)).toEqual([..."aaaaa"]);
   });
 
   test("a remote with hub: true is forwarded like a message from a spoke", () => {

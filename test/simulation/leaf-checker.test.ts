@@ -73,8 +73,8 @@ test("a missing connection, and one that closed without a reason, are found", ()
 
 test("the topology knows whose interest is told where, and where messages may go", () => {
   const fleet = new Topology(FLEET.regions, FLEET.links);
-  expect(fleet.owes("s", "u", "ONE")).toBe(true);
-  expect(fleet.owes("u", "s", "ONE")).toBe(false); // u is isolated: it doesn't receive the interest of s,
+  expect(fleet.passes("s", "u", "ONE")).toBe(false);
+  expect(fleet.owes("u", "s", "ONE")).toBe(false); // u is isolated: it gets no interest of s either,
   expect(fleet.passes("u", "s", "ONE")).toBe(true); // but messages that it sends anyway are forwarded there.
   expect(fleet.owes("s", "t", "ONE") || fleet.passes("s", "t", "ONE")).toBe(false);
   expect(fleet.owes("s", "w", "TWO")).toBe(true);

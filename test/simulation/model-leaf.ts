@@ -200,7 +200,9 @@ export class ModelLeafServer implements LeafLinkHost, UserServer {
     listed: readonly string[] | null,
   ): void {
     const links = this.#linksOf(account)
-      .filter((link) => link !== source && !(source !== null && isOneCluster(link, source)))
+      .filter(
+        (link) => link !== source && !(source !== null && (link.isolated || isOneCluster(link, source))),
+      )
       .map((link) => ({ link, chosen: [] as string[], ...link.wants(subject) }));
     const subs = (this.#subs.get(account) ?? []).filter(
       ({ user, wish }) => covers(wish.subject, subject) && (user !== from || from.party.echo),

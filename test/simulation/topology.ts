@@ -130,9 +130,10 @@ function isOneCluster(came: Edge, goes: Edge): boolean {
   return came.cluster === goes.cluster;
 }
 
-/** Whether a message received on one link is forwarded to another. Source: leafnode.md §18. */
+/** Whether a message received on one link is forwarded to another. Source: leafnode.md §12, §18. */
 function mayPass(came: Edge, goes: Edge): boolean {
   if (came.role === "gateway" && goes.role === "gateway") return false;
+  if (came.role !== "gateway" && goes.isolated) return false;
   return !isOneCluster(came, goes);
 }
 

@@ -40,6 +40,11 @@ export function findNatsServer(line: NatsLine): Found | undefined {
   return found.get(line);
 }
 
+/** False if the tests run beside an earlier release of the newest line, because Go is missing. */
+export function hasNewestRelease(): boolean {
+  return findNatsServer("2.15")?.version === NATS_LINES["2.15"][0];
+}
+
 /** Why tests of this release line are skipped, as a sentence; undefined if they can run. */
 export function whyMissing(line: NatsLine): string | undefined {
   if (findNatsServer(line) !== undefined) return undefined;

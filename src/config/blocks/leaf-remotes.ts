@@ -115,7 +115,7 @@ const INTEREST = {
   hub: key(flag(), "Takes the hub role on this link, although this server opens the connection.", {
     default: false,
   }),
-  isolate_leafnode_interest: key(flag(), "Does not report the interest of other leaf nodes on this link.", {
+  isolate_leafnode_interest: key(flag(), "Sends no interest or messages of other leaf nodes on this link.", {
     default: false,
     aliases: ["isolate"],
   }),

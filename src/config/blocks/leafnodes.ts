@@ -145,7 +145,7 @@ const LISTENER = {
   ),
   isolate_leafnode_interest: key(
     flag(),
-    "Does not report the interest of accepted leaf nodes to each other.",
+    "Sends accepted leaf nodes no interest or messages of other leaf nodes.",
     { default: false, aliases: ["isolate"], later: true },
   ),
 };

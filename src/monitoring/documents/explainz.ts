@@ -14,7 +14,13 @@ import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
-import { isFrom, isOfOrigin, isWanted } from "../../routing/origin.ts";
+import {
+  isMemberSkipped,
+  isSkipped,
+  isWanted,
+  type Origin,
+  originBehindService,
+} from "../../routing/origin.ts";
 import { Resolver } from "../../routing/resolve.ts";
 import type {
   ImportedLeaf,
@@ -160,7 +166,7 @@ class Explainer {
       subject,
       0,
       subject.length,
-      depth === 0 ? except : null,
+      depth === 0 ? this.sender : null,
     );
     const set =
       depth === 0 ? all : this.#resolver.withoutStreamImports(all, account, subject, 0, subject.length);
@@ -190,10 +196,10 @@ class Explainer {
     });
   }
 
-  /** The connection whose cluster does not get the message back. In another account that is only a hub's. */
-  #exceptAt(depth: number): LeafSession | null {
+  /** The origin of the message behind this many service imports. */
+  #exceptAt(depth: number): Origin | null {
     const { sender } = this;
-    return sender !== null && (depth === 0 || leadsToHub(sender)) ? sender : null;
+    return sender === null || depth === 0 ? sender : originBehindService(sender);
   }
 
   #client(subscription: Subscription, subject: string): ExplainedReceiver {
@@ -212,11 +218,11 @@ class Explainer {
   #queue(
     queue: QueueTarget,
     imported: readonly ImportedSubscription[],
-    except: LeafSession | null,
+    except: Origin | null,
     subject: string,
   ): ExplainedQueue[] {
     const { name, members, routes } = queue;
-    const leafs = queue.leafs.filter((member) => !isFrom(member, except));
+    const leafs = queue.leafs.filter((member) => !isMemberSkipped(member, except));
     const all = [...members, ...imported.map(({ subscription }) => subscription)].filter(isSubscribed);
     if (all.length + routes.length + leafs.length === 0) return [];
     const [one] = all;
@@ -244,15 +250,10 @@ class Explainer {
   }
 
   /** Leaf nodes with plain interest; those chosen as queue members are listed with the queue groups. */
-  #leafs(
-    set: TargetSet,
-    patterns: Patterns,
-    except: LeafSession | null,
-    subject: string,
-  ): ExplainedReceiver[] {
+  #leafs(set: TargetSet, patterns: Patterns, except: Origin | null, subject: string): ExplainedReceiver[] {
     const reached = new Set(set.leafs.map(({ session }) => session.id));
     const plain = this.#firstOf(
-      set.leafs.filter((target) => target.plain && !isOfOrigin(target.session, except)),
+      set.leafs.filter((target) => target.plain && !isSkipped(target, except)),
       (target) => ({
         ...serverNames(target),
         by: patterns.of(target.session.id),
@@ -262,7 +263,7 @@ class Explainer {
     );
     const refused = patterns.leafs().filter((id) => {
       const link = this.core.leaf(id);
-      return !reached.has(id) && link?.closing === null && !isOfOrigin(link, except);
+      return !reached.has(id) && link?.closing === null && link.originKey !== except?.originKey;
     });
     return [
       ...plain,
@@ -278,8 +279,8 @@ class Explainer {
   *#imports(imports: ImportTargets, depth: number): Sliced<ExplainedSubject> {
     const { core } = this;
     const { services, answers, clients, leafs } = imports;
-    const getsCopy = ({ target: { plain, session } }: ImportedLeaf): boolean =>
-      plain && !(leadsToHub(session) && isOfOrigin(session, this.#exceptAt(depth + 1)));
+    const getsCopy = ({ target }: ImportedLeaf): boolean =>
+      target.plain && !isSkipped(target, this.#exceptAt(depth));
     const asked: ServiceReceivers[] = [];
     for (const { service, subject } of services) {
       asked.push({

@@ -116,7 +116,7 @@ export class FastPath {
   fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account) || from.prefixed.hasAny(now)) return 0;
     const { originKey, share } = from;
-    if (originKey !== "" && this.#mayHaveLeafOf(account, originKey)) return 0;
+    if (originKey !== "" && this.#maySkipLeaf(account, originKey)) return 0;
     this.#writeServer(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
     this.#account = account;
     const scope = sharedScope(account, Source.Route);
@@ -125,10 +125,12 @@ export class FastPath {
     return this.#run(from, window, this.#prefixBytes, scope, 0, isQuiet, headers);
   }
 
-  /** The cache ignores origins, so it could send a leaf node the messages of its own cluster. */
-  #mayHaveLeafOf(account: number, originKey: string): boolean {
+  /** The cache ignores origins, so it could send a leaf node a message that must skip it. */
+  #maySkipLeaf(account: number, originKey: string): boolean {
     const leafs = this.host.leafsOf(account);
-    return leafs.size > LEAFS_MAX || leafs.values().some((leaf) => leaf.originKey === originKey);
+    return (
+      leafs.size > LEAFS_MAX || leafs.values().some((leaf) => leaf.isolated || leaf.originKey === originKey)
+    );
   }
 
   /** @hot The same for a leaf node. */

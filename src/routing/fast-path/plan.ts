@@ -13,7 +13,7 @@ import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { LINE_BYTES } from "../encode.ts";
-import { isFrom, isOfOrigin, isWanted } from "../origin.ts";
+import { isMemberSkipped, isSkipped, isWanted } from "../origin.ts";
 import { isListed, longListOf, type QueueList } from "../queue-list.ts";
 import {
   type GatewayTarget,
@@ -110,8 +110,8 @@ function serversAndGroups(set: TargetSet, frame: QueueList, from: Session): Rece
   const long = from.kind === Kind.Client ? null : longListOf(frame);
   const isNamed = (name: Uint8Array): boolean =>
     from.kind === Kind.Client || isListed(frame, name, 0, name.length, long);
-  const isBack = ({ session }: LeafTarget): boolean => from.kind === Kind.Leaf && isOfOrigin(session, from);
-  if (plain.length + leafs.filter((leaf) => leaf.plain && !isBack(leaf)).length > TARGETS_MAX) return null;
+  const isOmitted = (leaf: LeafTarget): boolean => from.kind === Kind.Leaf && isSkipped(leaf, from);
+  if (plain.length + leafs.filter((leaf) => leaf.plain && !isOmitted(leaf)).length > TARGETS_MAX) return null;
   const served = new Map<ServerTarget, Uint8Array[]>();
   const choices: { name: Uint8Array; clients: readonly Subscription[]; able: readonly ServerMember[] }[] = [];
   const groups: FastPathTarget[][] = [];
@@ -125,7 +125,7 @@ function serversAndGroups(set: TargetSet, frame: QueueList, from: Session): Rece
       const able =
         elsewhere.length > 0
           ? elsewhere
-          : behind.filter((member) => from.kind !== Kind.Leaf || !isFrom(member, from));
+          : behind.filter((member) => from.kind !== Kind.Leaf || !isMemberSkipped(member, from));
       // A region may have members; the slow path looks for them.
       if (able.length === 0) return null;
       if (able.length + clients.length > 1) {
@@ -148,7 +148,7 @@ function serversAndGroups(set: TargetSet, frame: QueueList, from: Session): Rece
   }
   const targets = [
     ...leafs
-      .filter((leaf) => served.has(leaf) || (leaf.plain && !isBack(leaf)))
+      .filter((leaf) => served.has(leaf) || (leaf.plain && !isOmitted(leaf)))
       .map((leaf) => toServer(leaf, served.get(leaf) ?? [], origin)),
     ...routes
       .filter((route) => served.has(route) || isPlain(route, origin))

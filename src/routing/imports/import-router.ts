@@ -11,10 +11,10 @@ import { isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reser
 import type { SharedInterest } from "../../sessions/common/core.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { Forwarder } from "../forward.ts";
 import type { RoutingHost } from "../host.ts";
 import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "../message-view.ts";
+import { type Origin, originBehindService } from "../origin.ts";
 import type { Resolver } from "../resolve.ts";
 import { rewrite } from "../rewrite.ts";
 import type { Handler } from "../system-subscriptions.ts";
@@ -125,13 +125,9 @@ export class ImportRouter {
       this.forwarder.delivery.writer.toClient(frame, viewAs(shown, subject), subscription);
     }
     let reached = clients.length;
-    // A spoke may get its own message back, because its cluster has not seen it in the other account. A hub
-    // does not: it would forward it again.
-    const except = from?.kind === Kind.Leaf && !(from as LeafSession).isHub ? from : null;
-    for (const { target, subject } of leafs) {
-      const source = target.session.isHub ? null : except;
-      reached += this.forwarder.delivery.toLeafs(frame, viewAs(sent, subject), [target], source, now);
-    }
+    const sender = from?.kind === Kind.GatewayInbound ? null : from;
+    for (const { target, subject } of leafs)
+      reached += this.forwarder.delivery.toLeafs(frame, viewAs(sent, subject), [target], sender, now);
     return reached;
   }
 
@@ -161,7 +157,7 @@ export class ImportRouter {
       ? withRequestInfo(frame, this.host.accounts.text(importer), from, service.share ? this.#place() : null)
       : null;
     const sent = this.#write(frame, exporter, to, reply, header);
-    const except = from.kind === Kind.Leaf && !from.isHub ? from : null;
+    const except = originBehindService(from);
     const reached = this.#pass(service, () => this.#publish(sent, except, from, !isKept, now));
     if (reached === 0 && !isKept) this.answers.close(reply);
     return reached;
@@ -217,7 +213,7 @@ export class ImportRouter {
    *  group. Stream imports forward it only if it `isOwn`: from this server, not from a service import. */
   #publish(
     frame: Frame,
-    except: LeafSession | null,
+    except: Origin | null,
     from: Asker | null,
     maps: boolean,
     now: Millis,

@@ -139,7 +139,7 @@ export class ReplyRouter {
 
 /** A leaf node that gets a response, whatever its interest. */
 export function plainTarget(session: LeafTarget["session"]): LeafTarget {
-  return { session, plain: true, chosenBy: NO_QUEUE, chosenBytes: 0 };
+  return { session, isImported: false, plain: true, chosenBy: NO_QUEUE, chosenBytes: 0 };
 }
 
 function prefixesOf(cluster: string, serverId: string): ReplyPrefixes {

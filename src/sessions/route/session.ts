@@ -223,7 +223,7 @@ export class RouteSession extends CompressibleSession {
   /** Returns the cluster that lines name as the sender of a message; null for clients, and if the other
    *  server gets the message like one of a client. */
   senderFor(originKey: string): string | null {
-    return originKey === "" || originKey.startsWith("#") ? null : this.originFor(originKey);
+    return originKey === "" ? null : this.originFor(originKey);
   }
 
   /** The weight of this server's interest in subject[0, length) changed; 0: there is none any more. */
