@@ -29,6 +29,7 @@ const SOCKETS: Sockets = {
   ...SYSTEM_SOCKETS,
   listen: (options) => Bun.listen(withoutPort(options)) as unknown as ReturnType<Sockets["listen"]>,
   connect: (options) => Bun.connect(withoutPort(options)),
+  lookup: null,
   // One region would wait for its sockets while the other has work.
   openPoll: () => null,
 };

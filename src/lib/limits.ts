@@ -101,6 +101,10 @@ export const FIRST_PING_MILLIS = 1_000;
 /** Timeout of a connection attempt in milliseconds. Source: gateway.md §5.4. */
 export const DIAL_MILLIS = 1_000;
 
+/** Maximum time in milliseconds to resolve a host name before a dial. The system asks its next name server
+ *  after 5 s of silence. */
+export const LOOKUP_MILLIS = 20_000;
+
 /** Maximum time in milliseconds until a connected gateway sends its first INFO. Servers send it immediately,
  *  so an address that stays silent is given up and the next URL is tried. */
 export const FIRST_INFO_MILLIS = 2_000;

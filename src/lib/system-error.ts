@@ -3,7 +3,7 @@
 
 import { getSystemErrorMap } from "node:util";
 
-interface SystemError {
+export interface SystemError {
   readonly name?: string;
   readonly message: string;
   readonly code?: string;

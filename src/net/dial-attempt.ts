@@ -1,9 +1,13 @@
 // One attempt to connect to another server. It ends once: with a connection, or with the reason why there is
 // none.
 
+import { isIP } from "node:net";
 import type { Socket } from "bun";
 import { after, type Millis } from "../lib/clock.ts";
-import { authority, dialFault } from "../lib/system-error.ts";
+import { LOOKUP_MILLIS } from "../lib/limits.ts";
+import { authority, dialFault, type SystemError } from "../lib/system-error.ts";
+import type { Outage } from "../sessions/common/outage.ts";
+import { inTurn } from "./address-turns.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link.ts";
 import { socketHandlers } from "./socket-handlers.ts";
@@ -15,6 +19,21 @@ export interface DialTls {
   readonly names: ServerNames;
 }
 
+/** The region, hub or route that is dialed. */
+interface Dialed {
+  readonly outage: Outage;
+  /** Addresses that have led to this server itself. */
+  readonly ownAddresses?: ReadonlySet<string>;
+}
+
+interface Place {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Reports that an address takes no connection. */
+export type Unreached = (cause: SystemError | string) => void;
+
 export class DialAttempt {
   #isOver = false;
   #cancelTimer = (): void => {};
@@ -24,45 +43,82 @@ export class DialAttempt {
   /** `onFailure` tells the core. */
   constructor(
     private readonly driver: Driver,
+    private readonly remote: Dialed,
     private readonly onFailure: (why: string) => void,
   ) {}
 
   /** Opens a TCP connection and calls `opened`, after the handshake if there is TLS. The handshake has its
    *  own time in addition to `timeoutMillis`. */
   connect(
-    { host: hostname, port }: { readonly host: string; readonly port: number },
+    place: Place,
     tls: DialTls | null,
     timeoutMillis: Millis,
     opened: (socket: Socket<Link>) => void,
   ): void {
-    const unreached = (cause: Error | string): void => this.fail(dialFault(authority(hostname, port), cause));
     const ready = (socket: Socket<Link>): void => {
-      if (this.#isOver) return void socket.terminate();
+      if (this.#isOver) return;
       socket.setNoDelay(true);
       opened(socket);
     };
-    this.expireAfter(timeoutMillis + (tls?.context.timeoutMillis ?? 0), unreached);
-    const connecting = this.driver.sockets.connect({
-      hostname,
-      port,
-      ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
-      socket: {
-        ...socketHandlers(this.driver, () => this.fail("connection closed during the handshake")),
-        open: (socket) => {
-          this.socket = socket;
-          socket.data = new Link(this.driver.clock, socket);
-          if (tls === null) ready(socket);
+    this.tryAddresses(place, timeoutMillis + (tls?.context.timeoutMillis ?? 0), (hostname, unreached) => {
+      const connecting = this.driver.sockets.connect({
+        hostname,
+        port: place.port,
+        ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
+        socket: {
+          ...socketHandlers(this.driver, () => this.fail("connection closed during the handshake")),
+          open: (socket) => {
+            this.socket = socket;
+            socket.data = new Link(this.driver.clock, socket);
+            // Bun.connect cannot be aborted: this is the first moment at which a late socket can be closed.
+            if (this.#isOver) socket.terminate();
+            else if (tls === null) ready(socket);
+          },
+          handshake: (socket, success, error) => {
+            if (tls === null) return;
+            const refusal = tls.context.refusalOfServer(socket, success, error, tls.names);
+            if (refusal === null) ready(socket);
+            else this.fail(`TLS handshake error: ${refusal}`);
+          },
+          connectError: (_socket, error) => unreached(error),
         },
-        handshake: (socket, success, error) => {
-          if (tls === null) return;
-          const refusal = tls.context.refusalOfServer(socket, success, error, tls.names);
-          if (refusal === null) ready(socket);
-          else this.fail(`TLS handshake error: ${refusal}`);
-        },
-        connectError: (_socket, error) => unreached(error),
-      },
+      });
+      connecting.catch(unreached);
     });
-    connecting.catch(unreached);
+  }
+
+  /** Resolves the name anew, and tries its addresses one after the other. `timeoutMillis` is for all of them,
+   *  and begins after the lookup. */
+  tryAddresses(
+    { host, port }: Place,
+    timeoutMillis: Millis,
+    open: (address: string, unreached: Unreached) => void,
+  ): void {
+    const place = authority(host, port);
+    const unreached: Unreached = (cause) => this.fail(dialFault(place, cause));
+    const begin = (addresses: readonly string[]): void => {
+      if (this.#isOver) return;
+      this.expireAfter(timeoutMillis, unreached);
+      const others = addresses.filter((address) => this.remote.ownAddresses?.has(address) !== true);
+      const left = inTurn(others.length > 0 ? others : addresses, place, this.remote.outage);
+      const next: Unreached = (cause) => {
+        if (this.#isOver) return;
+        const { done, value } = left.next();
+        if (done === true) return unreached(cause);
+        // Bun reports a failure twice.
+        let hasFailed = false;
+        open(value, (why) => {
+          if (hasFailed) return;
+          hasFailed = true;
+          next(why);
+        });
+      };
+      next("no such host");
+    };
+    const { lookup } = this.driver.sockets;
+    if (lookup === null || isIP(host) !== 0) return begin([host]);
+    this.expireAfter(LOOKUP_MILLIS, () => unreached("i/o timeout of the name server"));
+    lookup(host).then(begin).catch(unreached);
   }
 
   /** Replaces the time limit: `late` is called after this time unless the attempt is over. */

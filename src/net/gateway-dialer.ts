@@ -11,7 +11,7 @@ export function dialGateway(driver: Driver, request: DialRequest): void {
   const { clock, core } = driver;
   const { context } = driver.gatewayTls(request.remote);
   const tls = context && { context, names: [request.tlsName, request.url.host] as const };
-  const attempt = new DialAttempt(driver, (why) => core.dialFailed(request, why, clock.now()));
+  const attempt = new DialAttempt(driver, request, (why) => core.dialFailed(request, why, clock.now()));
   attempt.connect(request.url, tls, DIAL_MILLIS, (socket) => {
     attempt.succeed();
     const { data: link } = socket;

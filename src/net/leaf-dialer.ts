@@ -29,7 +29,7 @@ export class LeafDialer {
     private readonly tls: LeafDialTls,
   ) {
     this.#names = [request.tlsName, request.url.host];
-    this.#attempt = new DialAttempt(driver, (why) =>
+    this.#attempt = new DialAttempt(driver, request.remote, (why) =>
       driver.core.leafDialFailed(request, why, driver.clock.now()),
     );
   }

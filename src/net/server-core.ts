@@ -4,6 +4,7 @@ import type { Arena } from "../lib/arena.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import type { DirtyList } from "../sessions/common/egress.ts";
+import type { Outage } from "../sessions/common/outage.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../sessions/common/transport.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
@@ -12,7 +13,7 @@ import type { RouteRemote } from "../sessions/route/remotes.ts";
 
 /** A hub to connect to. */
 export interface LeafDialTarget {
-  readonly remote: { readonly options: LeafRemoteOptions };
+  readonly remote: { readonly options: LeafRemoteOptions; readonly outage: Outage };
   readonly url: LeafUrl;
   /** The host name for verifying the certificate. */
   readonly tlsName: string;

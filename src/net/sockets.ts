@@ -13,10 +13,10 @@ export type SocketPoll = Pick<Epoll, "add" | "remove" | "wait" | "ready" | "read
 
 export interface Sockets {
   listen(options: TCPSocketListenOptions<Link>): TCPSocketListener<Link>;
-  /** For a name with several addresses, the one that answers first. */
   connect(options: TCPSocketConnectOptions<Link>): Promise<Socket<Link>>;
-  /** Returns all addresses of a host name. */
-  lookup(host: string): Promise<readonly string[]>;
+  /** Returns all addresses of a host name, without a cache: that of Bun.connect keeps them for 30 s. null:
+   *  these sockets have only names. */
+  readonly lookup: ((host: string) => Promise<readonly string[]>) | null;
   /** `fd`: any socket of the event loop. null: this system has no such call, or no descriptor is free. */
   openPoll(fd: number): SocketPoll | null;
   /** null: this system cannot limit the unsent bytes of a socket. */

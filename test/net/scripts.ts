@@ -3,6 +3,7 @@
 
 import type { LeafDialTarget } from "../../src/net/server-core.ts";
 import type { TlsOptions } from "../../src/net/tls/options.ts";
+import { Outage } from "../../src/sessions/common/outage.ts";
 import type { LeafProxy, LeafRemoteOptions, LeafUrl } from "../../src/sessions/leaf/options.ts";
 import type { FakeSession } from "./fake-core.ts";
 
@@ -96,7 +97,7 @@ export function dialOf(
   path = "",
 ): LeafDialTarget {
   const url: LeafUrl = { scheme, host: "127.0.0.1", port, path, user: null, password: null };
-  return { remote: { options: { ...REMOTE, ...options } }, url, tlsName: "localhost" };
+  return { remote: { options: { ...REMOTE, ...options }, outage: new Outage() }, url, tlsName: "localhost" };
 }
 
 /** The content of the files of a tls block, as the network code expects it. */

@@ -122,10 +122,8 @@ export class SimulatedProcess implements Clock, Sockets {
     return new Promise(() => {});
   }
 
-  /** No server of the simulation has several addresses. */
-  lookup(): Promise<readonly string[]> {
-    return new Promise(() => {});
-  }
+  /** The simulated network has only names. */
+  readonly lookup = null;
 
   openPoll(): SocketPoll {
     return new SimulatedPoll(this, this.random);

@@ -2,7 +2,7 @@
 
 import { authority, dialFault } from "../../lib/system-error.ts";
 import type { LeafProxy } from "../../sessions/leaf/options.ts";
-import { DialAttempt } from "../dial-attempt.ts";
+import { DialAttempt, type Unreached } from "../dial-attempt.ts";
 import type { Driver } from "../driver.ts";
 import type { LeafDialTls } from "../leaf-dialer.ts";
 import { Link } from "../link.ts";
@@ -16,22 +16,41 @@ const PREAMBLE = /^WebSocket connection to '[^']*' failed: /;
 /** Reports the result to the core by leafDialed or leafDialFailed, once. */
 export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: LeafDialTls): void {
   const { core, clock } = driver;
-  const { options } = request.remote;
-  const { url } = request;
-  const attempt = new DialAttempt(driver, (why) => core.leafDialFailed(request, why, clock.now()));
+  const { remote, url } = request;
+  const { options } = remote;
+  const attempt = new DialAttempt(driver, remote, (why) => core.leafDialFailed(request, why, clock.now()));
   const proxy = options.proxy === null ? null : proxyAddress(options.proxy);
   if (typeof proxy === "string") return attempt.fail(proxy);
-  const hub = authority(url.host, url.port);
-  const unreached = (cause: { message: string; code?: string } | string): void =>
-    attempt.fail(dialFault(proxy === null ? hub : authority(proxy.host, proxy.port), cause));
-  const secure = url.scheme === "wss" ? tls.hub.webSocketClient([request.tlsName, url.host]) : null;
+  // The upgrade is part of the wait for the first INFO, as in nats-server.
   const timeoutMillis =
     options.dialTimeoutMillis +
-    (secure === null ? 0 : tls.hub.timeoutMillis) +
+    options.firstInfoTimeoutMillis +
+    (url.scheme === "wss" ? tls.hub.timeoutMillis : 0) +
     (options.proxy === null ? 0 : options.proxy.timeoutMillis);
+  const dial = { driver, request, tls, attempt };
+  if (proxy === null) return attempt.tryAddresses(url, timeoutMillis, (at, failed) => open(dial, at, failed));
+  // The proxy resolves the name of the hub.
+  const unreached: Unreached = (cause) => attempt.fail(dialFault(authority(proxy.host, proxy.port), cause));
   attempt.expireAfter(timeoutMillis, unreached);
-  const socket = new WebSocket(`${url.scheme}://${hub}${url.path}/leafnode`, {
+  open(dial, url.host, unreached);
+}
+
+interface WebSocketDial {
+  readonly driver: Driver;
+  readonly request: LeafDialTarget;
+  readonly tls: LeafDialTls;
+  readonly attempt: DialAttempt;
+}
+
+function open({ driver, request, tls, attempt }: WebSocketDial, host: string, unreached: Unreached): void {
+  const { core, clock } = driver;
+  const { options } = request.remote;
+  const { url } = request;
+  const secure = url.scheme === "wss" ? tls.hub.webSocketClient([request.tlsName, url.host]) : null;
+  const origin = (name: string): string => `${url.scheme}://${authority(name, url.port)}`;
+  const socket = new WebSocket(`${origin(host)}${url.path}/leafnode`, {
     perMessageDeflate: options.webSocketCompression,
+    headers: { Host: new URL(origin(url.host)).host },
     ...(secure === null ? {} : { tls: secure.tls }),
     ...(options.proxy === null ? {} : { proxy: proxyOf(options.proxy, tls) }),
   });
@@ -47,7 +66,7 @@ export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: Leaf
     if (refusal !== null) return attempt.fail(`TLS handshake error: ${refusal}`);
     if (!attempt.succeed()) return;
     const transport = { secure: secure !== null, webSocket: true, certificate: null };
-    const address = { ip: url.host, port: url.port };
+    const address = { ip: host, port: url.port };
     driver.bind(link, core.leafDialed(request, address, clock.now(), transport));
   };
   socket.onmessage = ({ data }: MessageEvent<ArrayBuffer | string>) => {
@@ -61,7 +80,7 @@ export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: Leaf
     unreached({ message: message.replace(PREAMBLE, ""), code: error?.code });
   };
   socket.onclose = () => {
-    attempt.fail("connection closed during the handshake");
+    unreached("connection closed during the handshake");
     driver.linkClosed(link, "Client Closed");
   };
 }

@@ -16,6 +16,8 @@ export class Outage {
   since: Millis | null = null;
   /** Failed attempts since then. */
   attempts = 0;
+  /** For each `host:port` with several addresses, the one that was dialed last. It outlasts the outage. */
+  readonly lastAddresses = new Map<string, string>();
   #reported: DownReason | null = null;
 
   /** The remote is down. A failed attempt during an outage does not restart it. */

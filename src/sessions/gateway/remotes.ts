@@ -10,6 +10,7 @@ import { shuffled } from "../../lib/random.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CloseReason } from "../common/close.ts";
+import type { Outage } from "../common/outage.ts";
 import type { RemotesContext } from "../common/remotes.ts";
 import {
   type ReachedServer,
@@ -25,6 +26,7 @@ import { UrlOwners } from "./url-owners.ts";
 /** A connection to open. */
 export interface DialRequest {
   readonly remote: string;
+  readonly outage: Outage;
   readonly url: GatewayUrl;
   /** The host name for certificate verification. */
   readonly tlsName: string;
@@ -190,10 +192,10 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
     this.#continueRound(remote, now);
   }
 
-  protected dial({ name, round, urls }: GatewayRemote): void {
+  protected dial({ name, round, urls, outage }: GatewayRemote): void {
     const url = round.at(-1)!;
     const listed = entryOf(this.options, name)?.urls ?? [];
-    this.world.dial({ remote: name, url, tlsName: urls.tlsNameOf(url, listed) });
+    this.world.dial({ remote: name, outage, url, tlsName: urls.tlsNameOf(url, listed) });
   }
 
   protected tryNext(remote: GatewayRemote, now: Millis): void {

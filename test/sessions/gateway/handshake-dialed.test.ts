@@ -1,6 +1,7 @@
 // The dialing end of a gateway handshake, from the first byte: gateway.md §1.2–§1.4, §5.10, §6.
 
 import { expect, test } from "bun:test";
+import { Outage } from "../../../src/sessions/common/outage.ts";
 import { infoOf, SERVER_ID, SERVER_NAME, start, TestServer } from "../../support/test-server.ts";
 
 test("the dialer waits for INFO, then sends CONNECT and INFO together", () => {
@@ -133,7 +134,7 @@ test("an acceptor that sends no INFO is disconnected after two seconds, and the 
 test("a second connection to the same cluster is closed and not dialed again", () => {
   const server = new TestServer();
   const remote = server.outbound("B");
-  const request = { remote: "B", url: remote.session.url, tlsName: "b" };
+  const request = { remote: "B", outage: new Outage(), url: remote.session.url, tlsName: "b" };
   const second = server.core.dialed(request, { ip: "10.0.0.2", port: 1 }, server.now);
   expect(second.closing).toBe("Duplicate Remote Gateway");
   second.lost("Client Closed", server.now);

@@ -1,0 +1,23 @@
+// Chooses among the addresses of a host name. A remote stays with the address that it used last. After a
+// failed attempt it begins with the next one, so an address that accepts and closes cannot hide the others.
+
+import type { Outage } from "../sessions/common/outage.ts";
+
+/** Names that are remembered for one remote, which may announce any number. Over it, all are forgotten. */
+const NAMES_MAX = 1_000;
+
+/** Yields the addresses of `place` in the order in which one attempt tries them, and notes each one in the
+ *  remote's `outage`. The first attempt keeps the system's order. */
+export function* inTurn(addresses: readonly string[], place: string, outage: Outage): Generator<string> {
+  const { lastAddresses, attempts } = outage;
+  if (lastAddresses.size > NAMES_MAX) lastAddresses.clear();
+  // Name servers shuffle their answers.
+  const all = lastAddresses.has(place) ? addresses.toSorted() : addresses;
+  const last = all.indexOf(lastAddresses.get(place) ?? "");
+  const first = last < 0 ? 0 : last + Math.min(1, attempts);
+  for (let i = 0; i < all.length; i++) {
+    const address = all[(first + i) % all.length]!;
+    if (all.length > 1) lastAddresses.set(place, address);
+    yield address;
+  }
+}
