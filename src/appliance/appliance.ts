@@ -115,12 +115,12 @@ export class IsthmusServer {
 
   #start(): void {
     const { log } = this;
-    const { configuration, digest, warnings } = this.#loaded;
+    const { configuration, digest } = this.#loaded;
     log.info(`Starting isthmus v${PRODUCT_VERSION}, as nats-server ${NATS_VERSION}`);
     log.info(`  Name:     ${configuration.serverName ?? this.#serverId}`);
     log.info(`  ID:       ${this.#serverId}`);
     log.info(`  Config:   ${digest}`);
-    for (const { message, path } of warnings) log.warn(`${path}: ${message}`);
+    this.#logWarnings();
     const { ports, use } = this.#listeners.stage(configuration, this.#tls);
     use();
     const credentials = this.#credentials.read(configuration);
@@ -171,6 +171,10 @@ export class IsthmusServer {
     this.#driver.start();
     this.#isReady = true;
     log.info("Server is ready");
+  }
+
+  #logWarnings(): void {
+    for (const { message, path } of this.#loaded.warnings) this.log.warn(`${path}: ${message}`);
   }
 
   /** Plans a flush after an asynchronous password check, so that its result is sent at once. */
@@ -318,6 +322,7 @@ export class IsthmusServer {
     const { parts, options, tls, credentials, accountFiles } = prepared;
     parts.use();
     this.#loaded = next;
+    this.#logWarnings();
     this.#loadedAt = dateOf(this.#clock);
     this.#tls = tls;
     this.#certificates.replace(tls.uses, () => tls.renew());

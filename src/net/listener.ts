@@ -177,7 +177,7 @@ export class Listener implements PortOwner {
     const report = (refused: number): void => {
       core.world.log.warn(`Rejected ${refused} ${this.kind} connections due to connection_rate`);
     };
-    if (rate.admit(clock.now(), report)) return true;
+    if (rate.admit(clock, report)) return true;
     this.#throttle(link, socket);
     return false;
   }
@@ -188,7 +188,7 @@ export class Listener implements PortOwner {
     const report = (refused: number): void => {
       core.world.log.warn(`Rejected ${refused} connections due to TLS rate limiting`);
     };
-    if (this.#handshakes.admit(clock.now(), report)) return true;
+    if (this.#handshakes.admit(clock, report)) return true;
     this.#throttle(link, socket);
     return false;
   }

@@ -2,7 +2,7 @@
 // are closed before any state is allocated. Counts per window without smoothing, as nats-server does for
 // handshakes.
 
-import type { Millis } from "../lib/clock.ts";
+import { after, type Clock, type Millis } from "../lib/clock.ts";
 
 const WINDOW_MILLIS = 1_000;
 
@@ -13,8 +13,8 @@ export class RateLimit {
   refused = 0;
   #max: number | null;
   #admitted = 0;
-  /** Refused in this window. */
-  #refusedNow = 0;
+  /** Refused since the last report. */
+  #unreported = 0;
   #until: Millis = Number.NEGATIVE_INFINITY;
 
   /** `max`: how many may begin in a window of one second, which begins with the first of them; null: no
@@ -28,13 +28,11 @@ export class RateLimit {
     this.#max = max;
   }
 
-  /** Whether one more may begin. `report` is called with the number refused in the previous window, if
-   *  any. */
-  admit(now: Millis, report: (refused: number) => void): boolean {
+  /** Whether one more may begin. A second after a refusal, `report` gets the number refused since then. */
+  admit(clock: Clock, report: (refused: number) => void): boolean {
     if (this.#max === null) return true;
+    const now = clock.now();
     if (now >= this.#until) {
-      if (this.#refusedNow > 0) report(this.#refusedNow);
-      this.#refusedNow = 0;
       this.#admitted = 0;
       this.#until = now + WINDOW_MILLIS;
     }
@@ -42,8 +40,12 @@ export class RateLimit {
       this.#admitted += 1;
       return true;
     }
-    this.#refusedNow += 1;
     this.refused += 1;
+    if (this.#unreported++ > 0) return false;
+    after(clock, WINDOW_MILLIS, () => {
+      report(this.#unreported);
+      this.#unreported = 0;
+    });
     return false;
   }
 }

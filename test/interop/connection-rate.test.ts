@@ -61,6 +61,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus with connection_rate", () => {
       expect(taken.length).toBeGreaterThanOrEqual(RATE);
       expect(taken.length).toBeLessThanOrEqual(2 * RATE);
       expect(await refusedAt()).toEqual({ [kind]: away.length });
+      await member.process.logged(new RegExp(`Rejected \\d+ ${kind} connections`), 10_000);
       await until("who was sent away is cut", () => away.every(({ closed }) => closed));
       expect(taken.every(({ closed }) => closed)).toBe(false);
       const metrics = await (await fetch(`${member.monitorUrl}/metrics`)).text();

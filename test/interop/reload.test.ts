@@ -206,6 +206,12 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
     await isthmus.reload((config) => ({ ...config, listen: `127.0.0.1:${isthmus.ports.client}` }));
   });
 
+  test("a reload logs the warnings of the file, like a start", async () => {
+    const said = await isthmus.reload((config) => ({ ...config, prof_port: 6060 }));
+    expect(said).toContain("prof_port: without effect");
+    await isthmus.reload(({ prof_port: _, ...config }) => config);
+  });
+
   test("a reload with an invalid file or a key that requires a restart changes nothing", async () => {
     const kept = await gatewayz(isthmus);
     const wrong = await isthmus.reload((config) => ({ ...config, gatewayy: {} }));

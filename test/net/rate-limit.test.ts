@@ -4,13 +4,20 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { RateLimit } from "../../src/net/rate-limit.ts";
 
-test("the limit starts again after a second, and the number of refused connections is reported", () => {
+test("the limit starts again after a second, and refusals are reported without a later connection", () => {
   const rate = new RateLimit(2);
   const told: number[] = [];
-  const admit = (now: number) => rate.admit(now, (refused: number) => told.push(refused));
+  const timers: (() => void)[] = [];
+  const after = (_millis: number, act: () => void) => {
+    timers.push(act);
+    return () => {};
+  };
+  const admit = (now: number) => rate.admit({ now: () => now, after }, (refused) => told.push(refused));
   expect([0, 1, 2, 3, 999].map(admit)).toEqual([true, true, false, false, false]);
-  expect(told).toEqual([]);
+  for (const act of timers.splice(0)) act();
+  expect(told).toEqual([3]);
   expect([1_000, 1_500, 1_999, 2_000].map(admit)).toEqual([true, true, false, true]);
+  for (const act of timers.splice(0)) act();
   expect(told).toEqual([3, 1]);
 });
 
@@ -22,7 +29,7 @@ test("no second accepts more than twice the limit, and none is refused below it"
       let now = 0;
       const all = gaps.map((gap) => {
         now += gap;
-        return { at: now, taken: rate.admit(now, () => {}) };
+        return { at: now, taken: rate.admit({ now: () => now, after: () => () => {} }, () => {}) };
       });
       return all.every(({ at, taken }) => {
         const before = all.filter((other) => other.at > at - 1_000 && other.at <= at);

@@ -162,8 +162,7 @@ class WebSocketLink extends Link {
     const report = (refused: number): void => {
       core.world.log.warn(`Rejected ${refused} websocket connections due to connection_rate`);
     };
-    if (!connectionRates.websocket.admit(clock.now(), report))
-      return this.#respond(429, "Retry-After: 1\r\n");
+    if (!connectionRates.websocket.admit(clock, report)) return this.#respond(429, "Retry-After: 1\r\n");
     const refusal = refusalOf(request, this.options());
     if (refusal !== null) return this.#refuse(refusal);
     if (isEarly) return this.#refuse({ status: 400, why: "client sent data before handshake is complete" });
