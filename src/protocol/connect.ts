@@ -72,10 +72,12 @@ const OF_SERVER: Connect = {
   cluster: "",
   streamVersion: 0,
 };
-const OF_CLIENT: Connect = { ...OF_SERVER, verbose: true, pedantic: true };
+
+/** What counts for a client until it sends CONNECT. */
+export const NO_CONNECT: Connect = { ...OF_SERVER, verbose: true, pedantic: true };
 
 /** `before`: the last CONNECT of the same connection. Its values remain for absent fields. */
-export function connect(fields: Fields, server: boolean, before = server ? OF_SERVER : OF_CLIENT): Connect {
+export function connect(fields: Fields, server: boolean, before = server ? OF_SERVER : NO_CONNECT): Connect {
   return {
     verbose: flag(fields, "verbose", before.verbose),
     pedantic: flag(fields, "pedantic", before.pedantic),

@@ -45,6 +45,13 @@ export class LineReader extends Scanner {
     this.#accountHash = hashStart(this.host.seed, account);
   }
 
+  /** Moves the line in the frame to the account that bind() has set after it was read. */
+  rebindFrame(): void {
+    const { frame } = this;
+    frame.account = this.account;
+    frame.hash = hashBytes(this.#accountHash, frame.buf, frame.subjectFrom, frame.subjectTo);
+  }
+
   /** @hot */
   protected scan(): Op {
     if (this.at >= this.end) return Op.Starved;

@@ -13,8 +13,11 @@ guardProcesses();
 
 const QUIET = { verbose: false, pedantic: false, headers: true, no_responders: true, protocol: 0 };
 
-/** A name, the CONNECT options, and the lines after CONNECT. */
-const SCRIPTS: readonly (readonly [string, Record<string, unknown>, string])[] = [
+/** A name, the CONNECT options or null for no CONNECT, and the lines after CONNECT. */
+const SCRIPTS: readonly (readonly [string, Record<string, unknown> | null, string])[] = [
+  ["SUB without CONNECT", null, "SUB a 1\r\nPUB a 1\r\n1\r\n"],
+  ["PUB without CONNECT", null, "PUB a 1\r\n1\r\nSUB a 1\r\nPUB a 1\r\n2\r\n"],
+  ["SUB before CONNECT", null, 'SUB a 1\r\nCONNECT {"verbose":false}\r\nPUB a 1\r\n1\r\n'],
   ["a message to oneself", QUIET, "SUB a.b 1\r\nPUB a.b 5\r\nhello\r\n"],
   ["a message with a reply", QUIET, "SUB a.b 1\r\nPUB a.b back.here 5\r\nhello\r\n"],
   ["an empty message", QUIET, "SUB a.b 1\r\nPUB a.b 0\r\n\r\n"],
@@ -75,11 +78,16 @@ describeWith("Isthmus and nats-server 2.15, told the same", ["isthmus", "2.15"],
 });
 
 /** Everything sent in response to the script after INFO, and whether the connection was closed. */
-async function answerOf(port: number, options: Record<string, unknown>, script: string): Promise<string> {
+async function answerOf(
+  port: number,
+  options: Record<string, unknown> | null,
+  script: string,
+): Promise<string> {
   const { link } = await dialRaw(port);
   link.answersPings = false;
   const greeting = link.text.length;
-  link.send(`CONNECT ${JSON.stringify(options)}\r\n${script}PING\r\n`);
+  const first = options === null ? "" : `CONNECT ${JSON.stringify(options)}\r\n`;
+  link.send(`${first}${script}PING\r\n`);
   const answer = () => link.text.slice(greeting).replace(/^PING\r\n/gm, "");
   await until("it has answered", () => link.closed || /PONG\r\n$/.test(answer()));
   const closed = link.closed;

@@ -14,7 +14,7 @@ import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
-import { type Connect, connect, isSameLogin, readConnect } from "../../protocol/connect.ts";
+import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../../protocol/connect.ts";
 import { FAULTS } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
@@ -90,6 +90,7 @@ export class ClientSession extends ProtocolSession {
     this.reader.lineMax = Math.max(options.maxControlLine, UNKNOWN_LINE_BYTES);
     this.limits = limitsOf(options, null);
     this.reader.payloadMax = options.maxPayload;
+    if (!options.authRequired) this.reader.messageFault = null;
     this.nonce = options.asksSignatures ? base62(core.random, NONCE_CHARACTERS) : "";
   }
 
@@ -103,6 +104,10 @@ export class ClientSession extends ProtocolSession {
     if (this.closing !== null) return NEVER;
     if (this.#connected) return Math.min(super.deadline, endOf(this.identity, this.log.clock));
     return this.wantsTls ? NEVER : this.#authDeadline;
+  }
+
+  override get isUnauthenticated(): boolean {
+    return !this.#connected;
   }
 
   get webSocket(): boolean {
@@ -159,6 +164,7 @@ export class ClientSession extends ProtocolSession {
   protected onMessage(now: Millis): void {
     const { frame } = this.core;
     const { counters } = this;
+    if (!this.#connected && !this.#loginWithoutConnect(now)) return;
     if (frame.headerBytes >= 0 && !this.headers) return this.#headersUnannounced();
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += frame.size;
@@ -206,7 +212,7 @@ export class ClientSession extends ProtocolSession {
       case Op.Ok:
         return;
     }
-    if (!this.#connected) return this.close("Authentication Failure", "Authorization Violation");
+    if (!this.#connected && !this.#loginWithoutConnect(now)) return;
     if (op === Op.Subscribe) return subscribe(this, now);
     if (op === Op.Unsubscribe) return unsubscribe(this);
     if (op === Op.Err) return this.close("Client Closed");
@@ -217,7 +223,22 @@ export class ClientSession extends ProtocolSession {
     this.egress.text("PONG\r\n");
     if (!this.#connected) return;
     const remote_account = this.core.accounts.text(this.account);
-    this.asyncInfo.pinged(() => ({ connect_info: true, remote_account }));
+    const system = this.core.isSystem(this.account) ? { acc_is_sys: true } : {};
+    this.asyncInfo.pinged(() => ({ connect_info: true, remote_account, ...system }));
+  }
+
+  /** Where no login is required, CONNECT is optional, as in nats-server. The line in the frame is then for
+   *  the account of this login. Returns false if the connection was closed instead. */
+  #loginWithoutConnect(now: Millis): boolean {
+    const login = this.options.authRequired ? null : this.host.login(NO_CONNECT, this);
+    if (login === null || login === "waits") this.close("Authentication Failure", "Authorization Violation");
+    else if (login.isFull) this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+    else {
+      [this.#verbose, this.#pedantic] = [NO_CONNECT.verbose, NO_CONNECT.pedantic];
+      this.#begin(login, now);
+      this.reader.rebindFrame();
+    }
+    return this.closing === null;
   }
 
   #connect(now: Millis): void {
@@ -231,18 +252,18 @@ export class ClientSession extends ProtocolSession {
     [this.headers, this.noResponders, this.clientName] = [asked.headers, asked.noResponders, asked.name];
     [this.lang, this.version] = [asked.lang, asked.version];
     this.#lastConnect = asked;
-    if (before === undefined) this.#authorize(asked, now);
-    else this.#connectAgain(asked, before);
+    if (this.#connected) this.#connectAgain(asked, before);
+    else this.#authorize(asked, now);
   }
 
-  /** Ends all subscriptions, like nats-server. Another login needs another connection, so that no permission
-   *  of the first one remains. */
-  #connectAgain(asked: Connect, before: Connect): void {
-    if (!isSameLogin(asked, before)) {
+  /** A second CONNECT ends all subscriptions, like nats-server. Another login needs another connection, so
+   *  that no permission of the first one remains. */
+  #connectAgain(asked: Connect, before: Connect | undefined): void {
+    if (!isSameLogin(asked, before ?? NO_CONNECT)) {
       const why = "second CONNECT with a different login; use a new connection";
       return this.refuse("Authentication Failure", why, "Authorization Violation");
     }
-    this.host.unsubscribeAll(this);
+    if (before !== undefined) this.host.unsubscribeAll(this);
     this.#accept(asked);
   }
 

@@ -100,7 +100,7 @@ export abstract class ProtocolSession extends Session {
   /** @hot Tries to forward the next messages by the fast path. */
   #tryFastPath(now: Millis): void {
     if (!this.#fastPathBackoff.shouldTry(this.reader.near) || this.closing !== null || this.isTraced) return;
-    if (this.reader.messageFault !== null) return;
+    if (this.reader.messageFault !== null || this.isUnauthenticated) return;
     const messages = this.fastPath(now);
     this.#fastPathBackoff.record(messages);
     this.linesLeft -= messages >> FAST_SHIFT;

@@ -31,6 +31,27 @@ test("the server sends INFO first, with all fields that client libraries need", 
   expect(JSON.parse(locked.slice(5))).toMatchObject({ auth_required: true });
 });
 
+test("the INFO after the first PING says whether the account is the system account", () => {
+  const server = new TestServer({ accounts: { systemAccount: "ACC" } });
+  const isSystem = (user: string): unknown => {
+    const client = server.client({ user, pass: user, protocol: 1 });
+    client.send("PING");
+    return JSON.parse(client.received().at(-1)!.slice(5)).acc_is_sys;
+  };
+  expect(["a", "b"].map(isSystem)).toEqual([true, undefined]);
+});
+
+test.each([
+  ["no logins", OPEN, {}],
+  ["no_auth_user", { accounts: { noAuthUser: "a" } }, { user: "a", pass: "a" }],
+])("with %s, a client may publish without CONNECT, in the account of others", (_, options, login) => {
+  const server = new TestServer(options);
+  const [subscriber, other] = [server.client(login), server.rawClient()];
+  subscriber.send("SUB foo 1");
+  other.send("PUB foo 2", "hi");
+  expect(subscriber.received()).toEqual(["MSG foo 1 2", "hi"]);
+});
+
 describe("CONNECT", () => {
   test("is answered by +OK if it sets verbose or omits the field", () => {
     const server = new TestServer();
