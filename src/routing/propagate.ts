@@ -78,19 +78,22 @@ export class Propagator implements SharedInterest {
     if (streams !== undefined) traffic.shadows.added(row, streams, interest);
   }
 
-  remove(row: number): void {
+  remove(row: number, isSilent = false): void {
     const { store } = this.host;
     const group = store.rowGroup(row);
     const holder = store.groupClass(group) as InterestKind;
     const node = store.groupNode(group);
     const account = store.nodeAccount(node);
     const queue = store.groupQueue(group);
-    this.host.traffic.shadows.removed(row);
+    this.host.traffic.shadows.removed(row, isSilent);
     this.#copy(node);
     this.#invalidate(account, node, this.#pattern, 0, this.#length);
     if (this.#isAlone(group, account, holder)) {
       this.#sendToGateways(false, account, this.#pattern, 0, this.#length, queue);
-    } else if (holder !== InterestKind.Client || queue !== 0 || store.groupCount(group) === 1) {
+    } else if (
+      store.groupCount(group) === 1 ||
+      (!isSilent && (holder !== InterestKind.Client || queue !== 0))
+    ) {
       this.#changed(group, holder, store.rowOwner(row), -store.rowWeight(row), true);
     }
     store.remove(row);

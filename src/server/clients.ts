@@ -83,14 +83,14 @@ export class Clients implements ClientHost {
     this.core.recentInterest(account, buf, from, to, now);
   }
 
-  unsubscribed(subscription: Subscription): void {
-    this.core.interest.remove(subscription.row);
+  unsubscribed(subscription: Subscription, isSilent = false): void {
+    this.core.interest.remove(subscription.row, isSilent);
     this.core.subscriptions.remove(subscription);
   }
 
   unsubscribeAll({ account, subscriptions }: ClientSession): void {
     if (subscriptions.size === 0) return;
-    this.core.cleanup.removeSubscriptions(subscriptions.takeAll(), (each) => this.unsubscribed(each));
+    this.core.cleanup.removeSubscriptions(subscriptions.takeAll(), this.unsubscribed.bind(this));
     if (!this.core.cleanup.isIdle) this.core.stale(account);
   }
 

@@ -74,16 +74,27 @@ export class InterestCleanup {
   }
 
   /** Schedules the removal of all subscriptions that the iterator yields; it yields undefined for empty
-   *  places. Removes at once as many as this turn has time for. */
+   *  places. Removes at once as many as this turn has time for. One member of each queue group is removed
+   *  last and the others silently, so that peers get one line for the group. */
   removeSubscriptions(
     subscriptions: Iterator<Subscription | undefined>,
-    remove: (subscription: Subscription) => void,
+    remove: (subscription: Subscription, isSilent: boolean) => void,
   ): void {
+    const last = new Map<number, Subscription>();
+    // An iterator of a map also yields the entries that are added later.
+    const members = last.values();
     this.#pending.push(() => {
       const { done, value } = subscriptions.next();
-      if (done === true) return 0;
+      if (done === true) {
+        const member = members.next().value;
+        if (member !== undefined) remove(member, false);
+        return member === undefined ? 0 : ROW_WORK;
+      }
       if (value === undefined) return VISIT_WORK;
-      remove(value);
+      const group = this.store.rowGroup(value.row);
+      const isSilent = last.has(group);
+      if (value.queue !== 0 && !isSilent && this.store.groupCount(group) > 1) last.set(group, value);
+      else remove(value, isSilent);
       return ROW_WORK;
     });
     this.continueTurn();

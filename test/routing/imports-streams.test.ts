@@ -275,3 +275,19 @@ test("the server's own events reach the subscribers and groups of an importing a
   server.settle();
   expect(client.received()).toEqual(["MSG events.CONNECT 2 2", "{}", "MSG events.CONNECT 1 2", "{}"]);
 });
+
+test("a client with many members of a queue group closes: one line tells each account's leaf node", () => {
+  const server = world();
+  const leafs = [server.spoke("s1", A), server.spoke("s2", B)];
+  const [first, second] = [server.client(B), server.client(B)];
+  for (let sid = 0; sid < 1_000; sid++) first.send(`SUB im.st.y q ${sid}`);
+  second.send("SUB im.st.y q 1", "SUB im.st.y q 2");
+  const afterClose = (client: typeof first): string[][] => {
+    for (const leaf of leafs) leaf.received();
+    client.disconnect();
+    server.wait(100);
+    return leafs.map((leaf) => leaf.received());
+  };
+  expect(afterClose(first)).toEqual([["LS+ st.y q 2"], ["LS+ im.st.y q 2"]]);
+  expect(afterClose(second)).toEqual([["LS- st.y q"], ["LS- im.st.y q"]]);
+});

@@ -55,12 +55,12 @@ export class Shadows {
   }
 
   /** Removes the shadows of a row that is about to be removed. */
-  removed(row: number): void {
+  removed(row: number, isSilent = false): void {
     const made = this.#rows.get(row);
     if (made === undefined) return;
     this.#rows.delete(row);
     for (const { row: at, tag } of made) {
-      this.interest.remove(at);
+      this.interest.remove(at, isSilent);
       this.#all[tag] = undefined;
       this.#free.push(tag);
     }

@@ -76,7 +76,8 @@ export interface SharedInterest {
   /** Reads the next lines of a gateway's plain interest from the batch reader, and returns how many. Reads
    *  none if each line must be sent to other peers. */
   receiveInterest(owner: number, room: number): number;
-  remove(row: number): void;
+  /** `isSilent`: the removal of another member of the same queue group follows, and reports the weight. */
+  remove(row: number, isSilent?: boolean): void;
   /** Changes the number of queue group members behind this row. */
   changeWeight(row: number, weight: number): void;
 }
