@@ -181,7 +181,7 @@ describe("interest and messages", () => {
       ...["LMSG E ACC b 12 13", "NATS/1.0", "", "!"],
     ]);
     nameless.send("LMSG b 2", "hi");
-    expect(peer.received()).toEqual(["RMSG ACC b 2", "hi"]);
+    expect(peer.received()).toEqual(["LMSG _ ACC b 0 2", "hi"]);
     peer.send("LMSG E ACC a 0 2", "ho");
     expect(named.received()).toEqual([]);
     expect(nameless.received().filter((line) => !line.startsWith("LS"))).toEqual(["LMSG a 2", "ho"]);
