@@ -7,6 +7,7 @@ type Allowed = readonly [path: RegExp, reason: string];
  *  whose keys are names, are written as *. */
 const MISSING: readonly Allowed[] = [
   [/^\/varz\.feature_flags$/, "flags of JetStream"],
+  [/^\/varz\.(max_connect_line|key_algorithms)$/, "neither can be configured"],
   [/^\/varz\.disk_io_wait_stats$/, "no disk is waited for"],
   [/^\/varz\.git_commit$/, "only released binaries of nats-server have it"],
   [/^\/accountz\.account_detail\.update_time$/, "accounts change with the configuration; /varz has its time"],

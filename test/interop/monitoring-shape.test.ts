@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, headers, type NatsConnection } from "@nats-io/transport-node";
 import { HAS_STAND_IN, type JsonObject, type Kind, Member, whyAbsent } from "../support/member.ts";
+import { hasNewestRelease } from "../support/nats-server.ts";
 import { freePort } from "../support/ports.ts";
 import { guardProcesses } from "../support/process.ts";
 import { until, within } from "../support/wait.ts";
@@ -224,7 +225,8 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(
         "/connz",
         "/connz?state=closed",
         "/connz?acc=A",
-        "/connz?user=a",
+        // Earlier releases count the connections of other users in the total.
+        ...(hasNewestRelease() ? ["/connz?user=a"] : []),
         "/connz?acc=nope",
       ]) {
         expect([path, await kinds(isthmus, path)]).toEqual([path, await kinds(real, path)]);

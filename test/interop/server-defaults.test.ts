@@ -23,6 +23,7 @@ const FIGURES =
 
 const DIFFERENCES: readonly (readonly [path: RegExp, reason: string])[] = [
   [/^cluster\.name$/, "Isthmus without a cluster is one of its own, under the name of the server"],
+  [/^(max_connect_line|key_algorithms\.0)$/, "Isthmus has neither setting"],
   [/\.write_deadline$/, "shown where it is that of clients, too"],
   [/^websocket\.(handshake_timeout|auth_timeout)$/, "shown where it is not written, too"],
 ];

@@ -89,7 +89,7 @@ export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Con
   const { cid, user, mqttClient, filterSubject, sort, subs } = options;
   // As in nats-server, the subject filters open connections only.
   const interested = filterSubject === "" ? open : yield* interestedIn(core, open, filterSubject);
-  const { items: shown } = yield* pick([...interested, ...closed], {
+  const { items: shown, total } = yield* pick([...interested, ...closed], {
     // There is no MQTT listener, so no client has an MQTT id.
     wanted: ({ session }) =>
       mqttClient === "" && (cid === 0 || session.id === cid) && (user === "" || userOf(session) === user),
@@ -105,7 +105,7 @@ export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Con
   return {
     ...head(source),
     num_connections: shown.length,
-    total: open.length + closed.length,
+    total,
     offset,
     limit,
     connections,
