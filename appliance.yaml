@@ -183,6 +183,12 @@ gateway:
   # Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.
   #connect_backoff: false
 
+  # Time between two PINGs on a gateway connection, at most 15s (default: ping_interval).
+  #ping_interval: 15s
+
+  # Number of unanswered PINGs after which a gateway connection is closed (default: ping_max).
+  #ping_max: 2
+
   # Maximum time a write to a gateway may block before it is closed (default: write_deadline).
   #write_deadline: 10s
 
@@ -426,7 +432,7 @@ gateway:
   # minimum_version.
   #min_version: "2.10.0"
 
-  # Does not report the interest of accepted leaf nodes to each other. Also: isolate.
+  # Sends accepted leaf nodes no interest or messages of other leaf nodes. Also: isolate.
   #isolate_leafnode_interest: false
 
   # Time between two connection attempts to a hub. Also: reconnect_delay, reconnect_interval.
@@ -434,6 +440,12 @@ gateway:
 
   # Time limit for the connection to a hub. A remote can have its own dial_timeout.
   #dial_timeout: 1s
+
+  # Time between two PINGs on a leaf node connection (default: ping_interval).
+  #ping_interval: 2m
+
+  # Number of unanswered PINGs after which a leaf node connection is closed (default: ping_max).
+  #ping_max: 2
 
   # Maximum time a write to a leaf node or hub may block before it is closed (default: write_deadline).
   #write_deadline: 10s
@@ -492,7 +504,7 @@ gateway:
       #inspect: false
       # Takes the hub role on this link, although this server opens the connection.
       #hub: false
-      # Does not report the interest of other leaf nodes on this link. Also: isolate.
+      # Sends no interest or messages of other leaf nodes on this link. Also: isolate.
       #isolate_leafnode_interest: false
       # Asks the hub not to report the interest of its other leaf nodes. Not for a server with a standby.
       #request_isolation: false
@@ -720,8 +732,8 @@ listen: 127.0.0.1:4222
           # Subjects the user may subscribe to ("orders.> workers": in that queue group). Leaf node: may
           # receive. Also: sub, export.
           #subscribe: {allow: ["orders.> workers", "_INBOX.>"], deny: ["orders.audit"]}
-          # Allows replies to received requests. Other messages need publish.allow. Also: allow_response.
-          # true allows one reply within two minutes.
+          # Allows replies to received requests. Other messages need publish.allow. Also: allow_response,
+          # publish_allow_responses. true allows one reply within two minutes.
           #allow_responses:
             # Maximum number of replies to one request; -1: no limit. Also: max_msgs, max_messages,
             # max_responses.

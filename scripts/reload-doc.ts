@@ -19,11 +19,12 @@ const HERE: Record<Seen, string> = {
   none: "none",
 };
 
-/** Keys that nats-server 2.15.2 doesn't reload; a test with a real server checks this. */
+/** Keys that nats-server 2.15.4 doesn't reload; a test with a real server checks this. */
 const REFUSED = [
   /^(server_name|host|port|listen|allow_non_tls|max_pending|max_subscriptions|max_sub_tokens)$/,
   /^(no_auth_user|system_account|operator|http|http_port|https|https_port|http_base_path)$/,
   /^(trusted_keys|log_size_limit|log_max_num|lame_duck_duration|lame_duck_grace_period)$/,
+  /^resolver\.(type|dir|ttl|allow_delete|hard_delete|interval|limit|timeout)$/,
   /^cluster\.(host|port|listen)$/,
   /^tls\.(verify_and_map|connection_rate_limit)$/,
   /^gateway\.(?!(gateways\.\*\.)?tls\.)/,
@@ -70,7 +71,7 @@ const HEAD = `# Reload
 
 <!-- Written by \`bun run docs\` from the schema and plans; tests compare it. -->
 
-What a reload (SIGHUP) does with a change of each configuration key, compared with nats-server 2.15.2. A
+What a reload (SIGHUP) does with a change of each configuration key, compared with nats-server 2.15.4. A
 reload applies all changes or none: if one changed key requires a restart, the reload is rejected.
 \`isthmus plan\` shows the result before. To apply a rejected change, restart the server.
 

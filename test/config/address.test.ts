@@ -67,7 +67,6 @@ describe("gateway URLs", () => {
 
   test.each([
     ["gw:7222", "a URL needs a scheme; write nats://host:7222"],
-    ["http://gw:7222", "a gateway URL starts with nats:// or tls://, not http://"],
     ["nats://", "the URL has no host; write nats://host:7222"],
     ["nats://gw:0", "the port must be between 1 and 65535"],
     ["nats://gw:70000", "not a URL (special characters in a user or password are percent-encoded)"],

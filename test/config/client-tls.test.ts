@@ -206,7 +206,10 @@ describe("findings", () => {
     ],
     ["https: 8443", ["2:1 https: requires a certificate; write tls with cert_file and key_file"]],
     ["https_port: 8443", ["2:1 https_port: requires a certificate; write tls with cert_file and key_file"]],
-    [`tls: {${FILES}}\nhttps: 1\nhttps_port: 2`, ["4:1 https_port: cannot be combined with https"]],
+    [
+      `tls: {${FILES}}\nhttps: 1\nhttps_port: 2`,
+      ["4:1 https_port: contradicts https; remove one of the two"],
+    ],
     [
       `tls: {${FILES}}\nhttps: 4222`,
       ["3:8 https: monitoring with TLS cannot listen on h:4222, where clients do"],

@@ -163,8 +163,8 @@ describe("values", () => {
 
 describe("the file as a whole", () => {
   const CASES: Case[] = [
-    ["listen: h:1\nport: 2", ["isthmus.yaml:2:1 port: cannot be combined with listen"]],
-    ["http: h:1\nhttp_port: 2", ["isthmus.yaml:2:1 http_port: cannot be combined with http"]],
+    ["listen: h:1\nport: 2", ["isthmus.yaml:2:1 port: contradicts listen; remove one of the two"]],
+    ["http: h:1\nhttp_port: 2", ["isthmus.yaml:2:1 http_port: contradicts http; remove one of the two"]],
     [
       "listen: localhost:4222\nhttp: 127.0.0.1:4222",
       ["isthmus.yaml:2:7 http: monitoring cannot listen on 127.0.0.1:4222, where clients do"],
@@ -390,7 +390,7 @@ test("all findings are reported at once, in the order of the text", () => {
     "  name: a b",
     "  host: h",
     "  gateways:",
-    "    - url: http://x",
+    "    - url: x",
     "no_auth_user: nobody",
   ].join("\n");
   expect(findings(text).map((line) => line.split(" ", 2).join(" "))).toEqual([

@@ -45,7 +45,7 @@ describe("leaf nodes together with other blocks", () => {
     ],
     [
       "leafnodes: {listen: 'h:1', port: 2}",
-      ["isthmus.yaml:1:28 leafnodes.port: cannot be combined with listen"],
+      ["isthmus.yaml:1:28 leafnodes.port: contradicts listen; remove one of the two"],
     ],
     [
       "leafnodes: {host: h, compression: off, remotes: [{url: nats://h}]}",
@@ -81,7 +81,6 @@ describe("leaf nodes together with other blocks", () => {
 
 describe("keys of leaf nodes", () => {
   test.each<Case>([
-    ["ping_interval: 5s", ["1 leafnodes.ping_interval: unknown key"]],
     ["isolated: true", ["1 leafnodes.isolated: unknown key; did you mean isolate?"]],
     [
       "jetstream: true",

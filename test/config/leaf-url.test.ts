@@ -31,12 +31,9 @@ describe("hub URLs", () => {
     expect(value(parseLeafUrl(text))).toEqual(url as never);
   });
 
-  const SCHEMES = "a leaf URL starts with nats://, nats-leaf://, tls://, ws:// or wss://";
   test.each([
     ["hub:7422", "a URL needs a scheme; write nats://host:7422"],
-    ["http://hub", `${SCHEMES}, not http://`],
-    ["constructor://hub", `${SCHEMES}, not constructor://`],
-    ["hunter2@x://hub", SCHEMES],
+    ["hunter2@x://hub", "a URL needs a scheme; write nats://host:7422"],
     ["wss://", "the URL has no host; write wss://host:7422"],
     ["nats://hub:0", "the port must be between 1 and 65535"],
     ["nats://hub:70000", "not a URL (special characters in a user or password are percent-encoded)"],

@@ -6,7 +6,7 @@ import { formatFinding } from "../../src/config/finding.ts";
 import { imported } from "./import-support.ts";
 import { configuration, findings, isNoDanger, read } from "./support.ts";
 
-/** Blocks and their keys; 0 is an entry of a list. Source: nats-server 2.15.2, server/opts.go. */
+/** Blocks and their keys; 0 is an entry of a list. Source: nats-server 2.15.4, server/opts.go. */
 const KEYS: readonly (readonly [blocks: readonly string[], keys: string])[] = [
   [
     [""],
@@ -23,7 +23,7 @@ const KEYS: readonly (readonly [blocks: readonly string[], keys: string])[] = [
     no_auth_user system_account system no_system_account no_system no_sys_acc no_header_support trusted
     trusted_keys connect_error_reports reconnect_error_reports websocket ws mqtt server_tags
     server_metadata feature_flags default_js_domain ocsp_cache no_fast_producer_stall max_closed_clients
-    proxies`,
+    proxies max_connect_line allowed_algorithms`,
   ],
   [
     ["cluster"],
@@ -34,14 +34,14 @@ const KEYS: readonly (readonly [blocks: readonly string[], keys: string])[] = [
   [
     ["gateway"],
     `name listen port host net authorization tls advertise connect_retries connect_backoff gateways
-    reject_unknown reject_unknown_cluster write_deadline write_timeout`,
+    reject_unknown reject_unknown_cluster write_deadline write_timeout ping_interval ping_max`,
   ],
   [["gateway.gateways.0"], `name tls url urls`],
   [
     ["leafnodes"],
     `listen port host net authorization remotes reconnect reconnect_delay reconnect_interval dial_timeout
     tls leafnode_advertise advertise no_advertise min_version minimum_version compression
-    isolate_leafnode_interest isolate write_deadline write_timeout`,
+    isolate_leafnode_interest isolate write_deadline write_timeout ping_interval ping_max`,
   ],
   [["leafnodes.authorization"], `user username pass password nkey timeout users account proxy_required`],
   [["leafnodes.authorization.users.0"], `user username pass password account proxy_required`],
@@ -143,6 +143,7 @@ test.each([
     "store_dir: data",
     "jetstream: {store_dir: data, Enabled: false}",
   ],
+  ...["max_connect_line: 65536", 'allowed_algorithms: ["ed25519", "ML-DSA-44"]'],
   "websocket: {host: h, port: 80, no_tls: true, ping_interval: 5}",
   'leafnodes: {remotes: [{url: "nats://h", jetstream_cluster_migrate: true}]}',
   "gateway: {name: a, host: h, tls: {cert_file: c, key_file: k, connection_rate_limit: 5}}",
@@ -179,4 +180,43 @@ test("of a region that is listed twice the last entry counts, as in nats-server"
 
 test("a second entry for a region cannot remove its rules", () => {
   expect(() => read(twice(", deny: secret"))).toThrow("already listed as gateways[0]; merge the two entries");
+});
+
+test("verify: optional admits clients without a certificate, and warns that it asks for none", () => {
+  const text = "tls: {cert_file: c, key_file: k, verify: optional}";
+  expect(configuration(text).client.tls?.verify).toBe(false);
+  expect(findings(text)).toEqual([expect.stringContaining("warning: without effect: optional")]);
+  expect(imported(text).isUsable).toBe(true);
+});
+
+test("gateways and leaf nodes can have PINGs of their own", () => {
+  const text = `ping_max: 9
+gateway: {name: a, host: h, ping_interval: "3s"}
+leafnodes: {host: h, port: 7422, ping_interval: "4s", ping_max: 5}`;
+  expect(configuration(text)).toMatchObject({
+    gateway: { pingMillis: 3_000, pingMax: 9 },
+    leaf: { limits: { pingMillis: 4_000, pingMax: 5 } },
+  });
+  expect(imported(text)).toMatchObject({ notes: [], isUsable: true });
+});
+
+test.each([
+  [
+    'gateway: {name: a, host: h, gateways: [{name: b, urls: ["nats-gw://b:80", "http://c:80"]}]}',
+    { gateway: { remotes: [{ urls: [{ scheme: "nats" }, { scheme: "nats", port: 80 }] }] } },
+  ],
+  [
+    'leafnodes: {remotes: [{url: ["leafnode://a", "nats-leaf2://b"]}]}',
+    { leaf: { remotes: [{ urls: [{ scheme: "nats", host: "a" }, { host: "b" }] }] } },
+  ],
+  ['listen: "h:4333"\nport: 4333\nhost: h', { client: { listen: { host: "h", port: 4333 } } }],
+  [
+    "gateway: {name: a, listen: 7333, port: 7333, host: h}",
+    { gateway: { listen: { host: "h", port: 7333 } } },
+  ],
+  ['http: "localhost:8333"\nhttp_port: 8333', { monitor: { listen: { host: "localhost", port: 8333 } } }],
+  ["authorization: {users: [{user: u, password: p, permissions: {publish_allow_responses: true}}]}", {}],
+])("%p is accepted, as by nats-server", (text, built) => {
+  expect(configuration(text)).toMatchObject(built);
+  expect(imported(text).isUsable).toBe(true);
 });

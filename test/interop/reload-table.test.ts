@@ -8,13 +8,16 @@ import { join } from "node:path";
 import { type There, thereOf } from "../../scripts/reload-doc.ts";
 import { changes, type KeyChange, NAMED_FILES } from "../config/reload-changes.ts";
 import { Authority, whyNoCertificates } from "../support/certificates.ts";
-import { findNatsServer, whyMissing } from "../support/nats-server.ts";
+import { findNatsServer, hasNewestRelease, whyMissing } from "../support/nats-server.ts";
 import { guardProcesses, ServerProcess } from "../support/process.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
-const why = whyNoCertificates() ?? whyMissing("2.15");
+const why =
+  whyNoCertificates() ??
+  whyMissing("2.15") ??
+  (hasNewestRelease() ? undefined : "the page is about a later release");
 if (why !== undefined) console.error(`SKIPPED reloads of nats-server: ${why}`);
 
 /** If the log has a new destination, the result can't be seen, and without a resolver that responds it

@@ -4,7 +4,14 @@ import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
 import { advertise, count, duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
 import { CHECKS_AGAIN, key } from "../schema/schema.ts";
-import { authTimeout, LOOPBACK, listenAddress, listenerKeys, writtenHost } from "./listener.ts";
+import {
+  authTimeout,
+  checkBesideListen,
+  LOOPBACK,
+  listenAddress,
+  listenerKeys,
+  writtenHost,
+} from "./listener.ts";
 import { buildTcpTls, CLIENT_TLS, checkListenerTls } from "./tls.ts";
 import { checkMapping } from "./users.ts";
 
@@ -71,10 +78,7 @@ export const CLIENTS = {
 
 export function checkClients(settings: Settings, places: Places): void {
   const { listen } = settings;
-  for (const key of ["host", "port"]) {
-    if (listen === undefined || !places.isGiven([key])) continue;
-    places.onKey([key], "cannot be combined with listen");
-  }
+  checkBesideListen(settings, [], places);
   const port = listen === undefined ? "port" : "listen";
   const isWritten = (places.get([port])?.key.line ?? 0) > 0;
   if (!isWritten || places.isGiven(["host"]) || writtenHost(settings) !== null) return;

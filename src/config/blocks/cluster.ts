@@ -18,7 +18,7 @@ import {
 import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
-import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
+import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import { rule, ruleOf } from "./permissions.ts";
 import { buildTls, checkCertificate, HANDSHAKE_TIME, ROUTE_TLS } from "./tls.ts";
@@ -124,14 +124,7 @@ export const CLUSTER = block(
       "Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.",
       { default: false },
     ),
-    ping_interval: key(
-      duration(TIME),
-      "Time between two PINGs on a route, at most 30s (default: ping_interval).",
-    ),
-    ping_max: key(
-      count("PINGs", { min: 1, max: 1_000 }),
-      "Number of unanswered PINGs after which a route is closed (default: ping_max).",
-    ),
+    ...pingKeys("a route", "30s"),
     write_deadline: key(
       duration(TIME),
       "Maximum time a write to a route may block before it is closed (default: write_deadline).",

@@ -22,7 +22,7 @@ import {
 } from "./gateway-remotes.ts";
 import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
 import { streamOf } from "./link-stream.ts";
-import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
+import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
@@ -69,6 +69,7 @@ export const GATEWAY = block(
       "Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.",
       { default: false, later: true },
     ),
+    ...pingKeys("a gateway connection", "15s"),
     write_deadline: key(
       duration(WRITE_TIME),
       "Maximum time a write to a gateway may block before it is closed (default: write_deadline).",
@@ -196,8 +197,8 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
     logins: loginsOf(remotes),
     verifyAndMap: tls?.verify_and_map ?? false,
     knownHosts: tls?.verify_cert_and_check_known_urls === true ? knownHosts(entries) : null,
-    pingMillis: Math.min(settings.ping_interval, GATEWAY_PING_MILLIS_MAX),
-    pingMax: settings.ping_max,
+    pingMillis: Math.min(gateway.ping_interval ?? settings.ping_interval, GATEWAY_PING_MILLIS_MAX),
+    pingMax: gateway.ping_max ?? settings.ping_max,
     authTimeoutMillis: authorization?.timeout ?? authTimeout(tls?.timeout ?? null),
     tls: tls === undefined ? null : buildTls(tls),
     rejectUnknown: gateway.reject_unknown,

@@ -63,7 +63,10 @@ const LEAF_REMOTE_TLS = block(
   {
     // nats-server accepts `verify` for a remote, but verifies the hub in any case.
     ...UNSUPPORTED_CERTIFICATES,
-    verify: { what: "verify for a remote (hubs are always verified, see insecure)", off: [true, false] },
+    verify: {
+      what: "verify for a remote (hubs are always verified, see insecure)",
+      off: [true, false, "optional"],
+    },
     verify_and_map: { what: "verify_and_map for a remote (set it in leafnodes.tls)", off: OFF },
     verify_cert_and_check_known_urls: KNOWN_URLS,
   },
@@ -71,7 +74,7 @@ const LEAF_REMOTE_TLS = block(
 
 const HUB = {
   url: key(
-    leafUrl(),
+    listOrOne(leafUrl(), "a list of URLs", '["nats://host:7422"]'),
     "URL of a hub: nats-leaf://, nats://, tls://, ws:// or wss://. A user without a password is a token.",
   ),
   urls: key(
@@ -262,7 +265,7 @@ function checkLogin(
   if (login.includes("token") && login.length > 1) {
     places.onKey([...path, "token"], "cannot be combined with user and password");
   }
-  const urls = [remote.url, ...(remote.urls ?? [])].filter((url) => url !== undefined);
+  const urls = [...(remote.url ?? []), ...(remote.urls ?? [])];
   if (login[0] !== undefined && urls.length > 0 && urls.every(({ user }) => user !== null)) {
     places.onKey([...path, login[0]], "without effect: every URL has a login of its own", "warning");
   }
@@ -305,9 +308,7 @@ function checkTransport(remote: LeafRemoteSettings, path: Path, places: Places):
  *  them. */
 export function leafUrlsOf({ url, urls, user, password, token }: LeafRemoteSettings): readonly LeafUrl[] {
   const login = { user: user ?? token ?? null, password: password ?? null };
-  return [...(url === undefined ? [] : [url]), ...(urls ?? [])].map((each) =>
-    each.user === null ? { ...each, ...login } : each,
-  );
+  return [...(url ?? []), ...(urls ?? [])].map((each) => (each.user === null ? { ...each, ...login } : each));
 }
 
 /** The options of a session with a hub, with credentials and certificates still as file names. */

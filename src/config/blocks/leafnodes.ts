@@ -24,7 +24,7 @@ import { WAIT } from "./leaf-proxy.ts";
 import { buildRemote, checkIsolation, checkRemotes, hubName, REMOTE } from "./leaf-remotes.ts";
 import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
 import { streamOf } from "./link-stream.ts";
-import { authTimeout, checkListener, listenAddress, listenerKeys } from "./listener.ts";
+import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import {
   buildTcpTls,
@@ -163,6 +163,7 @@ export const LEAFNODES = block(
       "Time limit for the connection to a hub. A remote can have its own dial_timeout.",
       { default: "1s", touches: "reconnects to all hubs" },
     ),
+    ...pingKeys("a leaf node connection"),
     write_deadline: key(
       duration(WAIT),
       "Maximum time a write to a leaf node or hub may block before it is closed (default: write_deadline).",
@@ -296,8 +297,8 @@ export function buildLeaf(settings: Settings, leaf: LeafSettings) {
     remotes: (leaf.remotes ?? []).map((remote, index) => buildRemote(leaf, remote, index)),
     writeDeadlineMillis: leaf.write_deadline ?? settings.write_deadline,
     limits: {
-      pingMillis: settings.ping_interval,
-      pingMax: settings.ping_max,
+      pingMillis: leaf.ping_interval ?? settings.ping_interval,
+      pingMax: leaf.ping_max ?? settings.ping_max,
       pendingMax: leaf.max_pending ?? settings.max_pending,
       link: linkOf(leaf.link),
       maxControlLine: CONTROL_LINE_FACTOR * settings.max_control_line,

@@ -1,8 +1,8 @@
-// What all listeners have in common: host, port, listen, and the time limit for logins.
+// What all listeners have in common: host, port, listen, PINGs, and the time limit for logins.
 
 import type { Path, Places } from "../finding.ts";
 import type { AdvertisedAddress, BoundAddress, ListenAddress } from "../schema/address.ts";
-import { count, host, listen, port } from "../schema/kinds.ts";
+import { count, duration, HOUR_MILLIS, host, listen, port } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 
 const MOVES = { touches: "keeps existing connections open" };
@@ -35,6 +35,21 @@ export function listenerKeys<const P extends { default?: number }>(
   };
 }
 
+/** The keys that replace the top-level ones for `connection`. `longest`: the interval is cut to this. */
+export function pingKeys(connection: string, longest?: string) {
+  const atMost = longest === undefined ? "" : `, at most ${longest}`;
+  return {
+    ping_interval: key(
+      duration({ min: 1, max: 24 * HOUR_MILLIS }),
+      `Time between two PINGs on ${connection}${atMost} (default: ping_interval).`,
+    ),
+    ping_max: key(
+      count("PINGs", { min: 1, max: 1_000 }),
+      `Number of unanswered PINGs after which ${connection} is closed (default: ping_max).`,
+    ),
+  };
+}
+
 /**
  * The default host. nats-server listens on 0.0.0.0 instead; here other machines can connect only if
  * configured.
@@ -49,7 +64,7 @@ export interface HostAndPort {
 
 /** Returns the host given in `listen` or `host`; null: none. */
 export function writtenHost(block: HostAndPort): string | null {
-  return block.listen === undefined ? (block.host ?? null) : block.listen.host;
+  return block.listen?.host ?? block.host ?? null;
 }
 
 /** Null without a port: the listener is then disabled, as in nats-server. */
@@ -78,14 +93,27 @@ export function checkListener(
   places: Places,
 ): void {
   const isGiven = (key: string): boolean => places.isGiven([...path, key]);
-  for (const key of ["host", "port"]) {
-    if (block.listen === undefined || !isGiven(key)) continue;
-    places.onKey([...path, key], "cannot be combined with listen");
-  }
+  checkBesideListen(block, path, places);
   const isRead = !isGiven("host") && (block.listen !== undefined || !isGiven("listen"));
   if (writtenHost(block) !== null || !isRead) return;
   const message = `without a host ${who} on ${LOOPBACK} only; write host: 0.0.0.0 for all`;
   places.onKey(at, message, "warning");
+}
+
+export function checkBesideListen(block: HostAndPort, path: Path, places: Places): void {
+  for (const key of ["host", "port"] as const)
+    checkSame([...path, key], block[key], ["listen", block.listen?.[key] ?? undefined], places);
+}
+
+/** Two keys may name the same host or port. If they differ, nats-server takes either one at each start. */
+export function checkSame<T>(
+  path: Path,
+  value: T | undefined,
+  [name, other]: [string, T | undefined],
+  places: Places,
+): void {
+  if (value === undefined || other === undefined || value === other || !places.isGiven(path)) return;
+  places.onKey(path, `contradicts ${name}; remove one of the two`);
 }
 
 /** Time for a peer to authenticate. Source: nats-server 2.15, AUTH_TIMEOUT. */

@@ -5,7 +5,7 @@ import type { Places } from "../finding.ts";
 import type { BoundAddress, ListenAddress } from "../schema/address.ts";
 import { listen, port, text } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
-import { listenAddress } from "./listener.ts";
+import { checkSame, listenAddress } from "./listener.ts";
 
 export const MONITORING = {
   http: key(listen(), "host:port for monitoring over HTTP (default: no monitoring)."),
@@ -19,10 +19,8 @@ export const MONITORING = {
 
 export function checkMonitoring(settings: Settings, places: Places): void {
   const { http, http_port, https, https_port } = settings;
-  if (http !== undefined && http_port !== undefined)
-    places.onKey(["http_port"], "cannot be combined with http");
-  if (https !== undefined && https_port !== undefined)
-    places.onKey(["https_port"], "cannot be combined with https");
+  checkSame(["http_port"], http_port, ["http", http?.port], places);
+  checkSame(["https_port"], https_port, ["https", https?.port], places);
   for (const key of ["https", "https_port"] as const) {
     if (settings[key] === undefined || !places.isMissing(["tls"])) continue;
     places.onKey([key], "requires a certificate; write tls with cert_file and key_file");

@@ -4,7 +4,7 @@ import { type AllowedResponses, allowedResponses, publishWithResponses } from ".
 import type { Permission } from "../../accounts/permission.ts";
 import type { Settings } from "../config.ts";
 import type { Path, Places } from "../finding.ts";
-import { count, duration, flag, OFF, subject, subjectOrGroup, subjects } from "../schema/kinds.ts";
+import { count, duration, flag, subject, subjectOrGroup, subjects } from "../schema/kinds.ts";
 import { block, choice, key, list, type ValueOf } from "../schema/schema.ts";
 
 const WANTS = "a subject, a list of subjects, or allow and deny";
@@ -42,28 +42,21 @@ const RESPONSES = choice(
   { wants: "true, or max and expires", example: "true" },
 );
 
-export const PERMISSIONS = block(
-  {
-    publish: key(
-      rule(subject()),
-      "Subjects the user may publish to. For a leaf node: what it may send to this server.",
-      { aliases: ["pub", "import"] },
-    ),
-    subscribe: key(
-      rule(subjectOrGroup()),
-      'Subjects the user may subscribe to ("orders.> workers": in that queue group). Leaf node: may receive.',
-      { aliases: ["sub", "export"] },
-    ),
-    allow_responses: key(
-      RESPONSES,
-      "Allows replies to received requests. Other messages need publish.allow.",
-      { aliases: ["allow_response"] },
-    ),
-  },
-  {
-    publish_allow_responses: { what: "publish_allow_responses (use allow_responses)", off: OFF },
-  },
-);
+export const PERMISSIONS = block({
+  publish: key(
+    rule(subject()),
+    "Subjects the user may publish to. For a leaf node: what it may send to this server.",
+    { aliases: ["pub", "import"] },
+  ),
+  subscribe: key(
+    rule(subjectOrGroup()),
+    'Subjects the user may subscribe to ("orders.> workers": in that queue group). Leaf node: may receive.',
+    { aliases: ["sub", "export"] },
+  ),
+  allow_responses: key(RESPONSES, "Allows replies to received requests. Other messages need publish.allow.", {
+    aliases: ["allow_response", "publish_allow_responses"],
+  }),
+});
 
 export type PermissionsSettings = ValueOf<typeof PERMISSIONS>;
 

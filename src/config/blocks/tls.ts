@@ -87,6 +87,18 @@ export function handshakeFirst() {
   });
 }
 
+/** "optional" admits peers without a certificate, like false. Only an auth callout has a use for theirs. */
+function verifies() {
+  const isOptional = (value: unknown): boolean => String(value).toLowerCase() === "optional";
+  const caution = (value: unknown) =>
+    isOptional(value) ? "without effect: optional counts as false; write true to require certificates" : null;
+  const note = { wants: "true or false", example: "true", caution };
+  return scalar(["boolean", "string"], note, (value): Parsed<boolean> => {
+    if (typeof value === "boolean") return { value };
+    return isOptional(value) ? { value: false } : { problem: OTHER_KIND };
+  });
+}
+
 /** Limits for handshake and authentication timeouts; longer ones would only help an attacker. */
 export const HANDSHAKE_TIME = { min: 1, max: 10 * 60_000 };
 
@@ -128,7 +140,7 @@ export const GATEWAY_TLS = block(
   {
     ...BETWEEN_GATEWAYS,
     verify: key(
-      flag(),
+      verifies(),
       "Gateways always verify each other's certificate. false is accepted with a warning.",
       { default: true, withoutEffect: "gateways always verify" },
     ),
@@ -148,7 +160,7 @@ export const GATEWAY_TLS = block(
 
 export const REMOTE_TLS = block(BETWEEN_GATEWAYS, {
   ...unsupportedBetween("gateways"),
-  verify: { what: "verify of a remote (gateways always verify)", off: [true] },
+  verify: { what: "verify of a remote (gateways always verify)", off: [true, "optional"] },
   verify_and_map: { what: "verify_and_map of a remote (set it in gateway.tls)", off: [false] },
   verify_cert_and_check_known_urls: {
     what: "verify_cert_and_check_known_urls of a remote (set it in gateway.tls)",
@@ -158,7 +170,7 @@ export const REMOTE_TLS = block(BETWEEN_GATEWAYS, {
 
 export const ROUTE_TLS = block(between("route", "other servers"), {
   ...unsupportedBetween("routes"),
-  verify: { what: "verify of routes (servers always verify each other)", off: [true] },
+  verify: { what: "verify of routes (servers always verify each other)", off: [true, "optional"] },
   verify_and_map: { what: "verify_and_map of routes", off: OFF },
   verify_cert_and_check_known_urls: KNOWN_URLS,
 });
@@ -187,7 +199,7 @@ export const SHOWN = {
     text(FILE, "ca.pem"),
     "PEM file with the CA certificates that verify peers (default: the system's CA certificates).",
   ),
-  verify: key(flag(), "Requires a client certificate that was signed by a CA in ca_file.", {
+  verify: key(verifies(), "Requires a client certificate that was signed by a CA in ca_file.", {
     default: false,
   }),
   verify_and_map: key(

@@ -1,6 +1,6 @@
 // Addresses and URLs in a configuration.
 
-import { LEAF_SCHEMES, parseLeafUrl as readLeafUrl } from "../../sessions/leaf/leaf-url.ts";
+import { leafSchemeOf, parseLeafUrl as readLeafUrl } from "../../sessions/leaf/leaf-url.ts";
 import type { LeafUrl } from "../../sessions/leaf/options.ts";
 
 /** A listen address as written. `host` null: not given. `port` 0: any free port (nats-server writes -1). */
@@ -102,27 +102,24 @@ function splitHostPort(text: string): { host: string; port: string } | null {
   return host === "" || isHost(host) ? { host, port: match[2]! } : null;
 }
 
+const SCHEME = /^([a-z][a-z\d+.-]*):\/\//i;
+
 /** What URLs of servers look like. */
 interface UrlKind {
   readonly what: "gateway" | "route";
-  /** With the colon. nats-server checks only for tls; the other schemes are accepted because they are used in
-   *  practice. */
-  readonly schemes: Readonly<Record<string, WrittenGatewayUrl["scheme"]>>;
-  /** How the first of them is written. */
+  /** The usual scheme. Any is accepted, as in nats-server, and only tls:// has a meaning. */
   readonly usual: string;
   readonly port: number;
 }
 
 const GATEWAY: UrlKind = {
   what: "gateway",
-  schemes: { "nats:": "nats", "nats-gateway:": "nats", "tls:": "tls" },
   usual: "nats://",
   port: GATEWAY_PORT,
 };
 
 const ROUTE: UrlKind = {
   what: "route",
-  schemes: { "nats-route:": "nats", "nats:": "nats", "tls:": "tls" },
   usual: "nats-route://",
   port: ROUTE_PORT,
 };
@@ -144,18 +141,12 @@ export function parseRouteUrl(text: string): Parsed<WrittenGatewayUrl> {
 function parseServerUrl(text: string, kind: UrlKind): Parsed<WrittenGatewayUrl> {
   const example = `${kind.usual}host:${kind.port}`;
   const trimmed = text.trim();
-  if (!trimmed.includes("://")) return { problem: `a URL needs a scheme; write ${example}` };
-  let url: URL;
-  try {
-    url = new URL(trimmed);
-  } catch {
-    return { problem: "not a URL (special characters in a user or password are percent-encoded)" };
-  }
-  const scheme = kind.schemes[url.protocol];
-  if (scheme === undefined) {
-    const problem = `a ${kind.what} URL starts with ${kind.usual} or tls://, not ${url.protocol}//`;
-    return { problem };
-  }
+  const written = SCHEME.exec(trimmed)?.[1];
+  if (written === undefined) return { problem: `a URL needs a scheme; write ${example}` };
+  const scheme = written.toLowerCase() === "tls" ? "tls" : "nats";
+  // Parse with the scheme nats: URL drops the default port of a scheme that it knows.
+  const url = readUrl(`nats${trimmed.slice(written.length)}`);
+  if (url === null) return { problem: NOT_A_URL };
   if (url.hostname === "") return { problem: `the URL has no host; write ${example}` };
   if (!["", "/"].includes(url.pathname) || url.search !== "" || url.hash !== "") {
     const problem = `a ${kind.what} URL ends after the port; percent-encode special characters in a password`;
@@ -203,18 +194,11 @@ export function isWebSocket({ scheme }: LeafUrl): boolean {
  */
 export function parseLeafUrl(text: string): Parsed<LeafUrl> {
   const trimmed = text.trim();
-  const at = trimmed.indexOf("://");
-  if (at < 0) return { problem: `a URL needs a scheme; write nats://host:${LEAF_PORT}` };
-  const written = trimmed.slice(0, at).toLowerCase();
-  const scheme = Object.hasOwn(LEAF_SCHEMES, written) ? LEAF_SCHEMES[written]! : null;
-  if (scheme === null) {
-    const known = "nats://, nats-leaf://, tls://, ws:// or wss://";
-    return {
-      problem: `a leaf URL starts with ${known}${/^[a-z]+$/.test(written) ? `, not ${written}://` : ""}`,
-    };
-  }
+  const written = SCHEME.exec(trimmed)?.[1];
+  if (written === undefined) return { problem: `a URL needs a scheme; write nats://host:${LEAF_PORT}` };
+  const scheme = leafSchemeOf(written);
   // Parse with the scheme nats: URL drops port 80 from ws:// URLs as the default, but our default is 7422.
-  const url = readUrl(`nats${trimmed.slice(at)}`);
+  const url = readUrl(`nats${trimmed.slice(written.length)}`);
   if (url === null) return { problem: NOT_A_URL };
   if (url.hostname === "") return { problem: `the URL has no host; write ${written}://host:${LEAF_PORT}` };
   const port = url.port === "" ? LEAF_PORT : Number(url.port);

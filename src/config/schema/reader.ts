@@ -147,7 +147,7 @@ export class SettingsReader {
     if (opened.origin !== null) this.places.set(path, { ...this.places.get(path)!, origin: opened.origin });
     const outcome = readScalar(kind, opened.value);
     if ("problem" in outcome) return this.#refuse(kind, opened, outcome.problem, path);
-    const caution = kind.caution?.(outcome.value) ?? null;
+    const caution = kind.caution?.(opened.value) ?? null;
     if (caution !== null) this.places.onValue(path, caution, "warning");
     return outcome.value;
   }

@@ -11,37 +11,31 @@ export function leafUrlKey({ host, port }: LeafUrl): string {
 const DEFAULT_PORT = 7422;
 const PORT_MAX = 65_535;
 
-/** Accepted URL schemes; the first three mean the same, as in nats-server. */
-export const LEAF_SCHEMES: Readonly<Record<string, LeafUrl["scheme"]>> = {
-  nats: "nats",
-  "nats-leaf": "nats",
-  "nats+leaf": "nats",
-  tls: "tls",
-  ws: "ws",
-  wss: "wss",
-};
+/** Any other scheme, such as nats-leaf, means nats, as in nats-server. */
+export function leafSchemeOf(written: string): LeafUrl["scheme"] {
+  const scheme = written.toLowerCase();
+  return scheme === "tls" || scheme === "ws" || scheme === "wss" ? scheme : "nats";
+}
 
 /** In characters. Longer URLs are refused unread, because hubs can announce anything. */
 const URL_LENGTH_MAX = 4_096;
 
 /** scheme, user and password up to the last @, host, port, path. */
 const URL_PARTS =
-  /^([a-z+-]+):\/\/(?:([^/?#]*)@)?(\[[0-9a-f:.]+\]|[a-z0-9_-][\w.-]*)(?::(\d{0,5}))?((?:\/[^?#@]*)?)$/i;
+  /^([a-z][a-z\d+.-]*):\/\/(?:([^/?#]*)@)?(\[[0-9a-f:.]+\]|[a-z0-9_-][\w.-]*)(?::(\d{0,5}))?((?:\/[^?#@]*)?)$/i;
 
-/** Parses `scheme://user:password@host:port/path`; null if it is invalid or has another scheme. An @ in a
- *  password needs no escape. Percent escapes in user and password are decoded; invalid ones are kept as they
- *  are. */
+/** Parses `scheme://user:password@host:port/path`; null if it is invalid. An @ in a password needs no escape.
+ *  Percent escapes in user and password are decoded; invalid ones are kept as they are. */
 export function parseLeafUrl(text: string): LeafUrl | null {
   const trimmed = text.trim();
   if (trimmed.length > URL_LENGTH_MAX || /[\s\u0000-\u001f\u007f]/.test(trimmed)) return null;
   const parts = URL_PARTS.exec(trimmed);
   if (parts === null) return null;
   const [, name, login, place, digits, path] = parts;
-  const written = name!.toLowerCase();
-  const scheme = Object.hasOwn(LEAF_SCHEMES, written) ? LEAF_SCHEMES[written] : undefined;
+  const scheme = leafSchemeOf(name!);
   const host = hostOf(place!);
   const port = digits === undefined || digits === "" ? DEFAULT_PORT : Number(digits);
-  if (scheme === undefined || host === null || port < 1 || port > PORT_MAX) return null;
+  if (host === null || port < 1 || port > PORT_MAX) return null;
   const webPath = scheme === "ws" || scheme === "wss" ? webPathOf(path!) : "";
   return { scheme, host, port, path: webPath, ...loginOf(login) };
 }
