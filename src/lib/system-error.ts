@@ -29,6 +29,6 @@ export function dialFault(place: string, cause: SystemError | string): string {
 /** The system's words for the error's code; the error's own message where it has none. */
 export function causeOf({ name, code, message }: SystemError): string {
   if (name === "TimeoutError") return "timeout";
-  if (code === "ENOTFOUND") return "no such host";
+  if (code === "ENOTFOUND" || code === "DNS_ENOTFOUND") return "no such host";
   return [...getSystemErrorMap().values()].find(([name]) => name === code)?.[1] ?? message;
 }

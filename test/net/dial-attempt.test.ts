@@ -142,3 +142,12 @@ test("the upgrade to a WebSocket has the time of first_info_timeout", async () =
   rig.driver.dialLeaf(dialOf("ws", port, { dialTimeoutMillis: 100, firstInfoTimeoutMillis: 5_000 }));
   await rig.core.session();
 });
+
+test("a name that the system does not know is reported as such", async () => {
+  const rig = rigWith({});
+  const { url, ...rest } = dialOf("nats", 7422);
+  // A label of this length is refused without a name server.
+  const host = `${"x".repeat(64)}.invalid`;
+  rig.driver.dialLeaf({ ...rest, url: { ...url, host } });
+  expect(await rig.core.failure()).toBe(`dial ${host}:7422: no such host`);
+});
