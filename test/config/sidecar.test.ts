@@ -47,6 +47,12 @@ test("each account has a connection to every server, and the system account one 
   expect(() => plan(ACCOUNTS, { servers: [] })).toThrow("write --servers HOST,HOST");
 });
 
+test("the sidecars get the max_payload of each account, which the cluster does not announce", () => {
+  const limited = ACCOUNTS.replace("A {", "B { users: [] }, A { limits { max_payload: 1KB },");
+  expect(plan(limited).yaml.accounts).toEqual({ B: {}, A: { limits: { max_payload: 1_024 } } });
+  expect(plan(ACCOUNTS).yaml.accounts).toBeUndefined();
+});
+
 test("the cluster's files only get additions, each in the file that has the key", () => {
   const included =
     "accounts {\n  # ours\n  A {\n    users: [\n      {user: a, password: $UNSET}\n    ]\n  }\n}\n";

@@ -6,7 +6,14 @@ import type { Finding } from "../finding.ts";
 import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
 import { checkCluster } from "./sidecar-checks.ts";
-import { addUsers, hasOperator, type MakePassword, OPERATOR_LOGINS, usersScript } from "./sidecar-logins.ts";
+import {
+  addUsers,
+  hasOperator,
+  type Logins,
+  type MakePassword,
+  OPERATOR_LOGINS,
+  usersScript,
+} from "./sidecar-logins.ts";
 
 const LEAF_PORT = 7422;
 
@@ -64,6 +71,7 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
     http: "127.0.0.1:8221",
     admin: "/run/isthmus/admin.sock",
     max_control_line: lineMax > DEFAULT_LINE_BYTES ? lineMax : undefined,
+    accounts: accountLimitsOf(root, logins),
     gateway: gatewayOf(root.get("gateway"), request),
     leafnodes: { remotes: logins.remotes.map((login) => ({ ...login, ...hub })) },
   });
@@ -76,6 +84,17 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
     steps: stepsOf(root, request, yaml, changed.size > 0),
     warnings: cluster.findings,
   };
+}
+
+/** nats-server does not announce the max_payload of an account, and closes the connection for a larger
+ *  message. Returns undefined if no account has one: the accounts then follow from the remotes. */
+function accountLimitsOf(root: ConfKey, { remotes }: Logins): object | undefined {
+  const crossing = remotes.flatMap((remote) => ("account" in remote ? [remote.account] : []));
+  const accounts = root.get("accounts").keys.filter(({ name }) => crossing.includes(name));
+  const limits = accounts.map((account) => Number(account.get("limits").get("max_payload", "max_pay").text));
+  if (!limits.some((bytes) => bytes > 0)) return undefined;
+  const entryOf = (bytes: number): object => (bytes > 0 ? { limits: { max_payload: bytes } } : {});
+  return Object.fromEntries(accounts.map(({ name }, at) => [name, entryOf(limits[at]!)]));
 }
 
 function addListener(root: ConfKey, more: readonly string[]): void {
