@@ -24,6 +24,7 @@ export function explanationOf(found: Explainz): ExplanationLine {
   return {
     text: `${subject} in account ${account}, from ${senderText(found)}`,
     below: [
+      ...(found.problems ?? []).map(({ kind, reason }) => ({ text: `problem (${kind}): ${reason}` })),
       ...remark(active && `this server is a standby: ask ${active}, which carries the messages`),
       ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
       ...(found.kept_by ?? []).map(importLine),

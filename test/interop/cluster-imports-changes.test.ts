@@ -129,6 +129,14 @@ describeWith("pairs beside clusters with imports", ["2.15"], () => {
     expect(await explain("B1", "svc.x")).toContain('the cluster imports the service "svc.>" from account A1');
     expect(await explain("B0", "other")).not.toContain("imports");
   });
+
+  test("explain says first that the account's connection to the cluster is down", async () => {
+    const { name } = (await regions.pair("east")).active;
+    await regions.world.member("east").kill();
+    const firstLine = async () =>
+      (await isthmus("explain", "--admin", socketOf(name), "A0", "ev.x")).out.split("\n")[1];
+    await until("explain says so", async () => /problem \(account down\)/.test((await firstLine())!));
+  });
 });
 
 describeWith("an account whose JWT has a lower max_payload in one region", ["2.15"], () => {

@@ -2,7 +2,7 @@
 // responds with nonsense. test/interop/cluster-imports.test.ts has real ones.
 
 import { expect, test } from "bun:test";
-import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import { problemsOf, problemsOfAccount } from "../../src/monitoring/problems/problems.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import { interestIn } from "../region/scene.ts";
 import type { Peer } from "../support/peer.ts";
@@ -154,6 +154,16 @@ test.each([
   const cluster = new Cluster(permissions);
   cluster.server.wait(100);
   expect([cluster.entering, cluster.problems]).toEqual([["svc.x", "own.x"], [expect.stringContaining(why)]]);
+});
+
+test("an account's problems include those of the inspecting remote", () => {
+  const { server, hub } = new Cluster(null);
+  hub.disconnect();
+  const kindsOf = (account: string) => problemsOfAccount(server.core, account).map(({ kind }) => kind);
+  expect([kindsOf("$G"), kindsOf("OTHER")]).toEqual([
+    ["account down", "imports unknown"],
+    ["imports unknown"],
+  ]);
 });
 
 test("the inspecting connection forwards no message and no interest", () => {

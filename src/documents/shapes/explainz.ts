@@ -1,6 +1,7 @@
 // The shape of /explainz. docs/operate/tools.md describes its fields.
 
 import type { DocumentHead } from "./parts.ts";
+import type { Problem } from "./servers.ts";
 
 export interface Explainz extends DocumentHead, ExplainedSubject {
   readonly account: string;
@@ -12,6 +13,8 @@ export interface Explainz extends DocumentHead, ExplainedSubject {
   /** This server is the standby of another one. */
   readonly standby_of?: string;
   readonly reply?: ExplainedReply;
+  /** The problems of this account, and of the remote that reads its imports. */
+  readonly problems?: readonly Problem[];
   /** Imports of the cluster that keep the subject from crossing in this account. */
   readonly kept_by?: readonly KeepingImport[];
   /** Number of copies, and their bytes before compression and TLS. */

@@ -37,6 +37,7 @@ import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { declared, type OptionValue, parsed, text, uint } from "../options.ts";
+import { problemsOfAccount } from "../problems/problems.ts";
 import { QueryError } from "../query.ts";
 import type { Sliced } from "../slices.ts";
 import type { MonitorSource } from "../source.ts";
@@ -102,7 +103,10 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
     from,
     size,
     ...omitEmpty({ leaf: sender?.remoteName, standby_of: standbyOf(core, name) }),
-    ...omitEmpty({ kept_by: core.sidecar.inspector.keeping(name, bytesOf(subject)) }),
+    ...omitEmpty({
+      problems: problemsOfAccount(core, name),
+      kept_by: core.sidecar.inspector.keeping(name, bytesOf(subject)),
+    }),
     ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped) }),
     ...found,
     receivers: explainer.cost.receivers,

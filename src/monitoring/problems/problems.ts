@@ -1,5 +1,5 @@
 // The list of problems: what this server finds wrong and cannot cure. It is computed from the present state
-// each time, so an entry ends with its cause. /healthz, the metrics and the log show this one list.
+// each time, so an entry disappears with its cause. /healthz, the metrics and the log show this one list.
 
 import type { Problem } from "../../documents/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
@@ -19,4 +19,11 @@ const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
 export function problemsOf(core: Core): Problem[] {
   const found = CHECKS.flatMap((check) => [...check(core)]);
   return found.map((each) => ({ ...each, remedy: REMEDIES[each.kind] }));
+}
+
+/** Without the remote that inspects, the imports of every account are unknown. */
+export function problemsOfAccount(core: Core, name: string): Problem[] {
+  return problemsOf(core).filter(
+    ({ kind, account }) => (account ?? (kind === "imports unknown" && name)) === name,
+  );
 }
