@@ -53,6 +53,7 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
   [/authorization violation/i, "Authentication Failure"],
   [/authentication timeout/i, "Authentication Timeout"],
   [/authentication expired/i, "Authentication Expired"],
+  [/authentication revoked/i, "Credentials Revoked"],
   [/stale connection/i, "Stale Connection"],
   [/duplicate name/i, "Duplicate Server Name"],
   [/to gateway ".*" (rejected|using wrong port)/i, "Wrong Gateway"],

@@ -5,6 +5,7 @@ test.each([
   ["'Authorization Violation'", "Authentication Failure"],
   ["'Authentication Timeout'", "Authentication Timeout"],
   ["'User Authentication Expired'", "Authentication Expired"],
+  ["'User Authentication Revoked'", "Credentials Revoked"],
   ["'Stale Connection'", "Stale Connection"],
   ["'remote server has a duplicate name: \"east-1\"'", "Duplicate Server Name"],
   ["'Connection to gateway \"B\" rejected'", "Wrong Gateway"],
