@@ -57,7 +57,11 @@ sidecar() {
   cp "$certificates/password" "$files/tls"
   rm -f "$files/users.sh"
   send /etc/isthmus/
-  there 'chown -R root:isthmus /etc/isthmus/ && chmod -R u=rwX,g=rX,o= /etc/isthmus/'
+  for file in $(cd "$files" && find . -name '*.creds'); do
+    there "cmp -s - /etc/isthmus/$file" <"$files/$file" || echo "install.sh: $host keeps its $file, which differs" >&2
+  done
+  # Only new files: Isthmus takes a change of the owner for a new password.
+  there 'find /etc/isthmus/ \( ! -perm -g=r -o -perm -o=r \) -exec chown root:isthmus {} + -exec chmod u=rwX,g=rX,o= {} +'
   there 'set -a; [ ! -e /etc/default/isthmus ] || . /etc/default/isthmus; cd /etc/isthmus/ && isthmus check -c appliance.yaml'
   there 'systemctl enable --now isthmus'
 }

@@ -55,6 +55,8 @@ create() {
   nsc generate creds --account "$account" --name "$name" --output-file "$file"
 }
 system=${system || `$(nsc describe operator --field nats.system_account | tr -d '"')`}
+nsc describe account --name "$system" >/dev/null ||
+  { echo "users.sh: select the operator of ${region} first: nsc env -o NAME" >&2; exit 1; }
 create inspect.creds "$system" isthmus-${region}-inspect \\
   --allow-pub '${INSPECT.publish}' --allow-sub '${INSPECT.subscribe}'
 for each in "$@"; do create "creds/$each.creds" "$each" isthmus-${region}; done
