@@ -275,7 +275,7 @@ describe("/healthz", () => {
             kind: "region down",
             about: "WEST",
             reason: "not connected to WEST: connection refused",
-            remedy: "look up the code in the troubleshooting guide",
+            remedy: "check that its servers run, and the network, certificates and login between the regions",
             code: "Dial Failed",
             since: began,
           },
@@ -300,7 +300,7 @@ describe("/healthz", () => {
       ...name,
       account: "SHOP",
       reason: "not connected to hub.example:7422: connection refused",
-      remedy: "look up the code in the troubleshooting guide",
+      remedy: "check that the hub runs, and that it accepts this account's user",
       code: "Dial Failed",
       since: dateText(instance.now),
     };

@@ -11,10 +11,11 @@ export const REMEDIES = {
   "cluster partitioned": "check the routes between the nats-servers",
   "standby hidden":
     "turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
-  "region down": "look up the code in the troubleshooting guide",
-  "server down": "look up the code in the troubleshooting guide",
-  "account down": "look up the code in the troubleshooting guide",
-  "credentials unusable": "replace the file with valid credentials of this account alone, or remove it",
+  "region down": "check that its servers run, and the network, certificates and login between the regions",
+  "server down": "check that it runs, and the network, certificates and login between the servers",
+  "account down": "check that the hub runs, and that it accepts this account's user",
+  "credentials unusable":
+    "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",
   "duplicate link": "remove one of the two connections",
   "link too slow": "send less, or give the link more bandwidth",
@@ -23,8 +24,8 @@ export const REMEDIES = {
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
   "message too large": "give all clusters and accounts the same max_payload, or send smaller messages",
   "imports unknown":
-    "give the remote with inspect a user of the system account that may publish to " +
-    "$SYS.REQ.SERVER.*.ACCOUNTZ and subscribe to _ISTHMUS.>",
+    "imports that were not read duplicate messages, after a restart all of them; give the remote with inspect " +
+    "a user of the system account that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and subscribe to _ISTHMUS.>",
   "import of all subjects": "give the import a prefix or a narrower subject, or use a bridge",
   "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
   "equal JetStream names": "give it another name in each region, or turn on js_ack_fc_v2 for consumers",
