@@ -17,6 +17,7 @@ const SERVED = [
   [WORKER, ACK],
   ["$JS.FC.S.C.*", "$JS.FC.S.C.abcd"],
   ["$JS.ACK._.hash.S.C.*.*.*.*.>", "$JS.ACK._.hash.S.C.1.2.3.4.5"],
+  ["$JS.ACK.same.hash.S.C.*.*.*.*.>", "$JS.ACK.same.hash.S.C.1.2.3.4.5"],
   ["$JS.FC._.hash.S.C.*", "$JS.FC._.hash.S.C.abcd"],
   ["$O.files.C.>", "$O.files.C.abcd"],
   ["$O.bücher.M.>", "$O.bücher.M.ZG9j"],

@@ -1,4 +1,4 @@
-// Subjects that name a consumer or an object store, but no JetStream domain, and the patterns to which a
+// Subjects that name a consumer or an object store, which two clusters may both have, and the patterns to which a
 // nats-server subscribes for them. Source: jsAckT and jsFlowControl in jetstream_api.go of nats-server; ADR
 // 20 of NATS for object stores.
 
@@ -11,15 +11,15 @@ const LETTER_O = 0x4f;
 /** nats-server limits the names of streams and consumers to 255 bytes. */
 const NAME = "[^.*>]{1,255}";
 const CONSUMER = `(${NAME}\\.${NAME})`;
-/** What the format v2 has in place of domain and account in a cluster without a domain. */
-const NO_DOMAIN = `_\\.${NAME}`;
+/** The format v2 names domain and account first. Two clusters may have no domain, or the same one. */
+const DOMAIN = `${NAME}\\.${NAME}`;
 
 /** A subject is `start`, and then the tokens that `wildcards` stands for. */
 const FORMS = [
   form("consumer", `\\$JS\\.ACK\\.${CONSUMER}`, "{5}", ".*.*.*.*.*"),
   form("consumer", `\\$JS\\.FC\\.${CONSUMER}`, "", ".*"),
-  form("consumer", `\\$JS\\.ACK\\.${NO_DOMAIN}\\.${CONSUMER}`, "{5,}", ".*.*.*.*.>"),
-  form("consumer", `\\$JS\\.FC\\.${NO_DOMAIN}\\.${CONSUMER}`, "", ".*"),
+  form("consumer", `\\$JS\\.ACK\\.${DOMAIN}\\.${CONSUMER}`, "{5,}", ".*.*.*.*.>"),
+  form("consumer", `\\$JS\\.FC\\.${DOMAIN}\\.${CONSUMER}`, "", ".*"),
   form("object store", `\\$O\\.(${NAME})\\.[CM]`, "+", ".>"),
 ];
 
