@@ -35,8 +35,8 @@ interface Candidate {
 }
 
 /**
- * Reads the files that have changed since `before`. Throws an Error that names a single file, not one of a
- * folder, that is unusable and has no previous credentials. `isPatient`: an account whose file is missing for
+ * Reads the files that have changed since `before`. Throws an Error that names the single file of an
+ * account that is unusable and has no previous credentials. `isPatient`: an account whose file is missing for
  * the first time stays, because some tools remove a file before they write it again.
  */
 export function* readCredentials(
@@ -77,11 +77,16 @@ export function* readCredentials(
       }
     }
   }
-  const broken = candidates.find(({ isOfFolder, fault, previous }) => !isOfFolder && fault && !previous);
+  const broken = candidates.find((each) => isRequired(each) && each.fault && !each.previous);
   if (broken !== undefined) throw new Error(broken.fault!);
   refuseDuplicates(candidates);
   yield;
   return { configuration, contents, listings, ...resultOf(candidates, statuses) };
+}
+
+/** Messages flow without the other accounts of a folder, and without the remote that inspects. */
+function isRequired({ isOfFolder, remote }: Candidate): boolean {
+  return !isOfFolder && remote.inspect !== true;
 }
 
 /** Returns null if the folder cannot be read. Adds that to `statuses`, and files with invalid names. */
@@ -146,13 +151,17 @@ function refuseDuplicates(candidates: readonly Candidate[]): void {
 function resultOf(candidates: readonly Candidate[], statuses: CredentialsStatus[]) {
   const remotes: LeafRemoteOptions[] = [];
   const logins = new Map<string, LeafCredentials>();
-  for (const { remote, isOfFolder, credentials, fault } of candidates) {
+  for (const { remote, credentials, fault } of candidates) {
     const { credentialsFile: file = null, inspect, account } = remote;
-    if (credentials !== null || !isOfFolder) remotes.push({ ...remote, credentials });
+    if (credentials !== null || fault === null) remotes.push({ ...remote, credentials });
     if (file === null || remote.disabled) continue;
     if (credentials !== null) logins.set(file, credentials);
     const outcome =
-      credentials === null ? "the account is not connected" : "the previous credentials stay in use";
+      credentials === null
+        ? inspect === true
+          ? "imports are not read, and may arrive twice"
+          : "the account is not connected"
+        : "the previous credentials stay in use";
     statuses.push({
       file,
       account: inspect === true ? null : account,

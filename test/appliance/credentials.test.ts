@@ -38,6 +38,18 @@ async function write(name: string, account: AccountKeys, options: UserOptions = 
   writeFileSync(dir + name, await operator.credentials(account, "user", options));
 }
 
+test("a half-written file of the remote that inspects is a problem, and the accounts connect", async () => {
+  await write("A.creds", a);
+  writeFileSync(`${dir}inspect`, "-----BEGIN");
+  const set = runAtOnce(
+    readCredentials(configured(`, {url: "nats://h", credentials: ${dir}inspect, inspect: true}`)),
+  );
+  expect([accountsOf(set), problemsOf(set)]).toEqual([
+    ["A"],
+    [expect.stringContaining("imports are not read")],
+  ]);
+});
+
 test("each .creds file is an account, and hidden and other files are ignored", async () => {
   expect(accountsOf(read())).toEqual([]);
   await write("B.creds", b);
