@@ -16,7 +16,9 @@ const ROUND_MILLIS: Millis = 1_000;
 /** Each account is polled this often, while a round has room for it. With 1,000 accounts it is 40 s. */
 const POLL_MILLIS: Millis = 3_000;
 const ROUND_REQUESTS_MAX = 25;
-/** A new connection waits this long for its first result, and then forwards without one. */
+/** A large response, as of a service with thousands of open requests, is requested less often. */
+const POLL_MILLIS_PER_BYTE = 0.01;
+/** After its first login, an account waits this long for a result, and then forwards without one. */
 const FIRST_RESULT_MILLIS: Millis = 3_000;
 
 /** What is known of one account of one cluster. It outlasts connections. */
@@ -30,8 +32,7 @@ export interface InspectedAccount {
   details: AccountDetails | null;
   /** Why the last request failed; null if it did not. */
   error: string | null;
-  /** null: the connection has not been polled yet. */
-  polledAt: Millis | null;
+  pollsAt: Millis;
   isPending: boolean;
   readonly waitsUntil: Millis;
 }
@@ -43,6 +44,11 @@ export class Inspector {
   #remotes: readonly LeafRemote[] = [];
   #remote: LeafRemote | null = null;
   #roundAt: Millis = 0;
+  #dialedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** Importers of accounts that have logged in for the first time. Their rule is made once for all. */
+  readonly #outdated = new Set<InspectedAccount>();
+  /** By local name: whether the rules let the account reach another region. */
+  readonly #reaches = new Map<string, boolean>();
 
   constructor(private readonly core: Core) {}
 
@@ -91,26 +97,29 @@ export class Inspector {
     const name = session.options.account;
     const clusterName = session.remoteAccount || name;
     const known = this.#accounts.get(keyOf(session));
-    const state = { details: known?.details ?? null, error: null, polledAt: null, isPending: false };
-    const waitsUntil = isInspected ? now + FIRST_RESULT_MILLIS : 0;
+    const state = { details: known?.details ?? null, error: null, pollsAt: now, isPending: false };
+    const waitsUntil = known?.waitsUntil ?? (isInspected ? now + FIRST_RESULT_MILLIS : 0);
     const account = { name, clusterName, session, waitsUntil, ...state };
     this.#accounts.set(keyOf(session), account);
     this.#apply(account);
-    if (known === undefined) this.#added(account);
+    if (known === undefined) this.#added(account, now);
     if (isInspected) this.#poll(account, now);
   }
 
-  #added({ name, clusterName }: InspectedAccount): void {
+  #added({ name, clusterName }: InspectedAccount, now: Millis): void {
+    // The cluster has just come up, perhaps: the remote must not wait for its next attempt.
+    if (this.#remote?.state === "waiting" && now - this.#dialedAt >= ROUND_MILLIS)
+      this.#remote.nextAt = this.#dialedAt = now;
     for (const [key, other] of this.#accounts) {
       // The remote led to another cluster or account before.
       if (other.name === name && other.session === null) this.#accounts.delete(key);
-      // Before an exporter forwards anything, its importers must stop forwarding their copies.
-      if (other.details?.imports.some(({ exporter }) => exporter === clusterName)) this.#apply(other);
+      if (other.details?.imports.some(({ exporter }) => exporter === clusterName)) this.#outdated.add(other);
     }
   }
 
   /** Call it when the regions that an account reaches may have changed. */
   review(): void {
+    this.#reaches.clear();
     for (const account of this.#accounts.values()) this.#apply(account);
   }
 
@@ -121,12 +130,18 @@ export class Inspector {
     this.#link?.forget(String(session.id));
   }
 
-  /** Whether the connection must not forward yet, because its first result is due. It does not wait for an
-   *  `inspect` remote whose last attempt has failed. */
+  /** Call it before a connection begins to forward. Returns true if it must wait for its first result. */
   isAwaited(session: HubSession, now: Millis): boolean {
     const account = this.#accounts.get(keyOf(session));
-    if (account === undefined || account.details !== null || account.error !== null) return false;
-    return now < account.waitsUntil && (this.#link !== null || this.remote?.lastError === "");
+    if (account?.details === null && account.error === null && now < account.waitsUntil) return true;
+    // Before an exporter forwards anything, its importers must stop forwarding their copies.
+    this.#applyOutdated();
+    return false;
+  }
+
+  #applyOutdated(): void {
+    for (const account of this.#outdated) this.#apply(account);
+    this.#outdated.clear();
   }
 
   /** The remote with `inspect` has logged in. */
@@ -145,8 +160,8 @@ export class Inspector {
     if (now < this.deadline) return;
     this.#roundAt = now;
     this.#link?.checkLiveness(now);
-    const isDue = ({ session, polledAt }: InspectedAccount): boolean =>
-      session !== null && (polledAt === null || now - polledAt >= POLL_MILLIS);
+    this.#applyOutdated();
+    const isDue = ({ session, pollsAt }: InspectedAccount): boolean => session !== null && now >= pollsAt;
     const due = this.#accounts.values().filter(isDue).take(ROUND_REQUESTS_MAX).toArray();
     for (const account of due) {
       // A change of the rule may have had to wait.
@@ -169,9 +184,10 @@ export class Inspector {
     this.#accounts.delete(keyOf(session));
     this.#accounts.set(keyOf(session), account);
     if (account.isPending && link !== null) account.error = "the cluster does not respond";
-    account.polledAt = now;
+    account.pollsAt = now + POLL_MILLIS;
     account.isPending = link !== null;
-    const done = (result: AccountDetails | string): void => {
+    const done = (result: AccountDetails | string, bytes = 0): void => {
+      account.pollsAt = now + Math.max(POLL_MILLIS, bytes * POLL_MILLIS_PER_BYTE);
       account.isPending = false;
       account.error = typeof result === "string" ? result : null;
       if (typeof result === "string") return;
@@ -193,9 +209,12 @@ export class Inspector {
 
   /** Whether the account has had a connection to the cluster, and the rules let it reach another region. */
   #crosses(clusterName: string, cluster: string): boolean {
-    const account = this.#accounts.get(`${cluster} ${clusterName}`);
+    const name = this.#accounts.get(`${cluster} ${clusterName}`)?.name;
+    if (name === undefined) return false;
     const { gateways, accounts } = this.core;
-    return account !== undefined && gateways!.regions.hashesOf(accounts.idOf(account.name)).length > 1;
+    const reaches = this.#reaches.get(name) ?? gateways!.regions.hashesOf(accounts.idOf(name)).length > 1;
+    this.#reaches.set(name, reaches);
+    return reaches;
   }
 }
 

@@ -45,7 +45,7 @@ class Cluster {
   /** Waits for the next request, and responds to it. */
   respond(body: string): void {
     let request: string | undefined;
-    for (let waited = 0; request === undefined && waited < 5_000; waited += 100) {
+    for (let waited = 0; request === undefined && waited < 35_000; waited += 100) {
       request = this.inspector!.received().findLast((line) => line.startsWith("LMSG"));
       if (request === undefined) this.server.wait(100);
     }
@@ -100,6 +100,7 @@ test("under an import of acknowledgements, only those for the account's own cons
   cluster.hub.received();
   for (const stream of ["OWN", "OTHER"])
     cluster.fromRegion.send(`RMSG $G $JS.ACK.${stream}.worker.1.2.3.4.5 0`, "");
+  cluster.fromRegion.send("RMSG $G $JS.ACK.west.HASH.OTHER.worker.1.2.3.4.5 0", "");
   expect(subjectsIn(cluster.hub.received(), 1)).toEqual(["$JS.ACK.OWN.worker.1.2.3.4.5"]);
 });
 
@@ -146,8 +147,37 @@ test("a frozen hub is left after seconds, and the last result holds", () => {
   expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: Stale Connection"]);
 });
 
+test("a remote that has failed is dialed again for a new account, which waits for it", () => {
+  const cluster = new Cluster(null);
+  cluster.server.wait(100);
+  expect([cluster.server.leafDials.length, cluster.entering]).toEqual([1, []]);
+  cluster.server.wait(3_000);
+  expect(cluster.entering).toEqual(["svc.x", "own.x"]);
+  expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: refused"]);
+});
+
+test("megabytes of open requests are left out, and make the next request later", () => {
+  const cluster = new Cluster();
+  cluster.respond(responseOf(SERVICE).replace(/}}}$/, `,"responses":{"a":"${"x".repeat(3_000_000)}"}}}}`));
+  expect([cluster.entering, cluster.problems]).toEqual([["own.x"], []]);
+  cluster.server.wait(25_000);
+  expect(subjectsIn(cluster.inspector!.received(), 1)).toEqual([]);
+  cluster.server.wait(3_000);
+  cluster.respond(responseOf());
+});
+
 test.each([
-  [null, "not connected to east:7422: refused"],
+  [[STREAM, { ...STREAM, account: "STAYS", local_subject: "ev.x" }], "imports overlap"],
+  [[{ ...STREAM, local_subject: "*.>" }], "import of all subjects"],
+])("imports that the rule cannot serve are a problem: %j", (imports, kind) => {
+  const cluster = new Cluster();
+  cluster.respond(responseOf(STREAM, { ...STREAM, account: "STAYS", local_subject: "other.>" }));
+  expect(cluster.problems).toEqual([]);
+  cluster.respond(responseOf(...imports));
+  expect(cluster.problems).toEqual([expect.stringContaining(kind)]);
+});
+
+test.each([
   [{ export: { allow: ["x"] } }, "the user may not publish to $SYS.REQ.SERVER.Neast.ACCOUNTZ"],
   [{ import: { allow: ["x"] } }, "the user may not subscribe to _ISTHMUS.>"],
 ])("with a remote that cannot inspect (%j), messages flow at once", (permissions, why) => {

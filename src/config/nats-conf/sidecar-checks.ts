@@ -77,7 +77,7 @@ function checkAccount(account: ConfKey): void {
     warnIfOn(entry.get("latency"), "requests that another region answers give no samples");
   for (const entry of account.get("imports").items) {
     const subject = entry.get("to").text || entry.get("stream", "service").get("subject").text;
-    if (subject !== ">" || entry.get("prefix").exists) continue;
+    if (!/^(?:\*\.)*>$/.test(subject) || entry.get("prefix").exists) continue;
     entry.warn(`imports all subjects, so none of this account's own cross; add a prefix, or see ${BRIDGE}`);
   }
 }

@@ -1,8 +1,10 @@
 // Problems of the cluster beside a sidecar: settings of its accounts with which regions do not behave as they
 // would with nats-server's gateways.
 
+import { bytesOf } from "../../lib/bytes.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
+import type { ClusterImport } from "../../sessions/leaf/account-details.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import type { Found } from "./kinds.ts";
 import { outageOf } from "./links.ts";
@@ -26,10 +28,15 @@ function* accountSettings({ sidecar }: Core): Iterable<Found> {
   for (const { name: account, details, session } of sidecar.inspector.accounts) {
     if (details === null || session === null) continue;
     const { repeatedMapping, trackedService } = details;
-    const all = session.rule.imports.find(({ subject }) => subject === ">");
+    const all = session.rule.imports.find(({ subject }) => /^(?:\*\.)*>$/.test(subject));
     if (all !== undefined) {
-      const reason = `it imports the ${all.type} ">", so none of its own messages cross in both directions`;
+      const reason = `it imports the ${all.type} "${all.subject}", so its own messages do not cross`;
       yield { kind: "import of all subjects", account, reason };
+    }
+    const covered = details.imports.find((each) => isCoveredStream(each, session));
+    if (covered !== undefined) {
+      const reason = `the stream "${covered.subject}" of account ${covered.exporter} does not cross, because the same subjects are imported from an account that does`;
+      yield { kind: "imports overlap", account, about: covered.subject, reason };
     }
     if (repeatedMapping !== null) {
       const reason = `the destination of the mapping "${repeatedMapping}" is mapped again in the receiving region`;
@@ -40,6 +47,13 @@ function* accountSettings({ sidecar }: Core): Iterable<Found> {
       yield { kind: "latency not tracked", account, about: trackedService, reason };
     }
   }
+}
+
+/** Its copies should cross, because its exporter does not. But they look like those of another import. */
+function isCoveredStream({ type, exporter, subject }: ClusterImport, { rule }: HubSession): boolean {
+  if (type !== "stream" || rule.exporters.has(exporter)) return false;
+  const bytes = bytesOf(subject);
+  return rule.streamList.overlaps(bytes, 0, bytes.length);
 }
 
 function* equalNames({ clashWatch }: Core): Iterable<Found> {

@@ -22,13 +22,16 @@ export const REMEDIES = {
   loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",
   "subscription refused":
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
-  "message too large": "give all clusters and accounts the same max_payload, or send smaller messages",
+  "message too large":
+    "give all clusters and accounts the same max_payload, with room for the header that a service import adds",
   "imports unknown":
     "imports that were not read duplicate messages, after a restart all of them; give the remote with inspect " +
     "a user of the system account that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and subscribe to _ISTHMUS.>",
   "import of all subjects": "give the import a prefix or a narrower subject, or use a bridge",
+  "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
   "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
-  "equal JetStream names": "give it another name in each region, or turn on js_ack_fc_v2 for consumers",
+  "equal JetStream names":
+    "give it another name in each region, or for consumers use js_ack_fc_v2 and different domains",
   "latency not tracked": "measure in the requester, or use nats-server's gateways",
   "leaf nodes not preferred":
     "give the group a member in the cluster itself, or give each region a group of its own",

@@ -9,6 +9,10 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 /** A larger response is not read: parsing it would delay messages. Usual ones have a few kilobytes. */
 const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 const ERROR_CHARACTERS_MAX = 200;
+const MAPPINGS_MAX = 1_000;
+/** The last member of the details lists each request that may still get a response, in 200 bytes. */
+const OPEN_REQUESTS = ',"responses":{';
+const END_OF_DETAILS = bytesOf("}}}");
 
 export interface ClusterImport {
   readonly type: "stream" | "service";
@@ -37,8 +41,12 @@ export function readAccountDetails(
   to: number,
   { account, system }: { readonly account: string; readonly system: string },
 ): AccountDetails | string {
-  if (to - from > RESPONSE_BYTES_MAX) return `the response has more than ${RESPONSE_BYTES_MAX} bytes`;
-  const response = readObject(buf, from, to);
+  const start = Buffer.from(buf.buffer, buf.byteOffset + from, Math.min(to - from, RESPONSE_BYTES_MAX));
+  const cut = start.indexOf(OPEN_REQUESTS);
+  if (cut < 0 && to - from > RESPONSE_BYTES_MAX)
+    return `the response has more than ${RESPONSE_BYTES_MAX} bytes`;
+  const json = cut < 0 ? start : Buffer.concat([start.subarray(0, cut), END_OF_DETAILS]);
+  const response = readObject(json, 0, json.length);
   const error = membersOf(response?.get("error"));
   if (error !== null) return JSON.stringify(text(error, "description").slice(0, ERROR_CHARACTERS_MAX));
   const detail = membersOf(membersOf(response?.get("data"))?.get("account_detail"));
@@ -66,10 +74,11 @@ function importOf(fields: Fields): ClusterImport[] {
 }
 
 function repeatedMapping(value: unknown): string | null {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return null;
   // A cluster with a JetStream domain has mappings of its own for the API.
-  const mappings = Object.entries(value ?? {}).filter(
-    ([from]) => isSubject(from) && !from.startsWith("$JS."),
-  );
+  const mappings = Object.entries(value)
+    .slice(0, MAPPINGS_MAX)
+    .filter(([from]) => isSubject(from) && !from.startsWith("$JS."));
   if (mappings.length === 0) return null;
   const sources = new SubjectList(mappings.map(([from]) => from));
   const isSource = (destination: Fields): boolean => {

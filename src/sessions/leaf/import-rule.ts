@@ -20,6 +20,8 @@ export class ImportRule {
   /** The hub gets no messages on these subjects, and its interest within them is withheld. Requests cross in
    *  the exporting account. */
   readonly services: readonly string[];
+  /** Those of `streams`. */
+  readonly exporters: ReadonlySet<string>;
   readonly streamList: SubjectList;
   readonly serviceList: SubjectList;
   /** The hub gets a message on these subjects only for a consumer of this account. For any other consumer
@@ -32,6 +34,7 @@ export class ImportRule {
       imports.filter((each) => each.type === type).map(({ subject }) => subject);
     this.streams = subjectsOf("stream");
     this.services = subjectsOf("service").filter((subject) => !CROSSING_SERVICES.test(subject));
+    this.exporters = new Set(imports.filter(({ type }) => type === "stream").map(({ exporter }) => exporter));
     this.streamList = new SubjectList(this.streams);
     this.serviceList = new SubjectList(this.services);
     this.consumerList = new SubjectList(

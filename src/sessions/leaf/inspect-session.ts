@@ -19,8 +19,8 @@ export interface Inspection {
   readonly server: string;
   /** The cluster's name of the account. */
   readonly account: string;
-  /** Called at most once, with the details or with why there are none. */
-  done(result: AccountDetails | string): void;
+  /** Called at most once, with the details or with why there are none, and the size of the response. */
+  done(result: AccountDetails | string, bytes?: number): void;
 }
 
 export class InspectSession extends LeafSolicited {
@@ -30,7 +30,6 @@ export class InspectSession extends LeafSolicited {
   #probedAt: Millis = 0;
 
   override joined(now: Millis): void {
-    this.host.remotes.logins?.end(this.request);
     this.host.remotes.ready(this, now);
     this.listedAt = now;
     this.reader.messageFault = null;
@@ -74,7 +73,7 @@ export class InspectSession extends LeafSolicited {
     this.#pending.delete(key);
     const names = { account: inspection.account, system: this.remoteAccount };
     const from = payloadFrom + Math.max(0, headerBytes);
-    inspection.done(readAccountDetails(buf, from, payloadFrom + size, names));
+    inspection.done(readAccountDetails(buf, from, payloadFrom + size, names), size);
   }
 
   override takesInterest(): boolean {

@@ -160,7 +160,8 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
   }
 
   #dial(request: LeafDialRequest): void {
-    if (this.logins === null) this.world.dialLeaf(request);
+    // The other connections wait for the one that inspects.
+    if (this.logins === null || request.remote.options.inspect === true) this.world.dialLeaf(request);
     else this.logins.add(request);
   }
 

@@ -158,7 +158,7 @@ export class LeafSolicited extends HubSession {
     const before = this.#setFilters();
     if (!this.ready) return;
     if (allowsMore) interestSender.again((...subject) => this.maySendInterest(...subject, before));
-    else if (rule.streams.length !== old.streams.length) interestSender.removeDenied();
+    else if (rule.streams.join() !== old.streams.join()) interestSender.removeDenied();
     if (rule.services.join() !== old.services.join()) this.reviewInterest();
   }
 
