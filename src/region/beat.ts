@@ -2,6 +2,7 @@
 // second and after each change. It is the only field of an INFO line.
 
 import type { Millis } from "../lib/clock.ts";
+import type { DampedCause } from "./damping.ts";
 import type { HubLogin } from "./mark.ts";
 import { ROLES } from "./roles.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionRole } from "./status.ts";
@@ -35,6 +36,8 @@ export interface Standing extends Reach, HubLogin {
   readonly key: string;
   /** Active: a part of its list. */
   readonly clashes?: readonly ReportedClash[];
+  /** The causes of recent switchovers to a better standby. */
+  readonly damping?: readonly DampedCause[];
 }
 
 export interface Beat extends Standing {
@@ -49,6 +52,8 @@ const isTexts = (value: unknown): boolean => Array.isArray(value) && value.every
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
 const isClash = (value: unknown): boolean =>
   Array.isArray(value) && isCount(value[2]) && isTexts(value.toSpliced(2, 1));
+const isDamped = (value: unknown): boolean =>
+  Array.isArray(value) && isText(value[0]) && isCount(value[1]) && Number.isFinite(value[2]);
 
 const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
   role: (value) => isText(value) && Object.hasOwn(ROLES, value),
@@ -65,6 +70,7 @@ const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
   cluster: isText,
   key: isText,
   clashes: (value) => value === undefined || (Array.isArray(value) && value.every(isClash)),
+  damping: (value) => value === undefined || (Array.isArray(value) && value.every(isDamped)),
   time: Number.isFinite,
   echo: (value) => value === null || Number.isFinite(value),
 };
@@ -88,8 +94,12 @@ export function compareReach(one: Reach, other: Reach): number {
 
 /** Rule 9: only what both have configured counts, because a reload reaches one server before the other. */
 function shortfall(one: Reach, other: Reach): number {
-  const accounts = Math.min(other.accountsUp - one.accountsUp, one.accountsDown - other.accountsDown);
-  return regionsBehind(one, other).length + Math.max(0, accounts);
+  return regionsBehind(one, other).length + accountsBehind(one, other);
+}
+
+/** How many more of their common accounts `other` has connected than `one`. */
+export function accountsBehind(one: Reach, other: Reach): number {
+  return Math.max(0, Math.min(other.accountsUp - one.accountsUp, one.accountsDown - other.accountsDown));
 }
 
 /** The regions that `one` lacks and `other` reaches. */

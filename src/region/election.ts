@@ -13,10 +13,12 @@
 //   9. Compare only the regions and accounts that both servers have configured.
 //  10. Partners exchange beats, and neither interest nor messages.
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
+//  12. Switchovers to a better standby that repeat for one cause wait for a growing pause.
 
 import type { Millis } from "../lib/clock.ts";
 import { PARTNERS_MAX } from "../lib/limits.ts";
-import { type Beat, compareReach, type Reach, regionsBehind } from "./beat.ts";
+import { accountsBehind, type Beat, compareReach, type Reach, regionsBehind } from "./beat.ts";
+import { causesOf, Damping } from "./damping.ts";
 import type { MarkSign } from "./hub-marks.ts";
 import { Partner } from "./partner.ts";
 import { carries, type RegionEvent, ROLES } from "./roles.ts";
@@ -47,6 +49,8 @@ export interface Situation {
   readonly isCarrying: boolean;
   /** For a leaving server. withdrawing: it can no longer go back. */
   readonly handOver: "running" | "withdrawing" | "over" | "stuck";
+  /** The names of the accounts that `reach` counts as down. */
+  downAccounts(): readonly string[];
   /** Whether the cluster has removed all marks of the named server. */
   isMarkGone(name: string): boolean;
   /** Whether it has a mark of that server, proved or not: the key changes with a restart. */
@@ -70,6 +74,7 @@ export class Election {
   heir: Partner | null = null;
   /** Rule 1: the server to fence, on each connection to the cluster before it carries. */
   replaced: Partner | null = null;
+  readonly damping = new Damping();
   #steppedAt: Millis;
   /** How long the leader has been silent. */
   #silentMillis = 0;
@@ -100,6 +105,7 @@ export class Election {
 
   onBeat(name: string, beat: Beat, now: Millis): void {
     this.#partner(name).onBeat(beat, now);
+    if (beat.echo !== null) this.damping.merge(beat.damping ?? [], beat.time, Math.min(beat.echo, now));
     this.#signAt = now;
   }
 
@@ -161,6 +167,8 @@ export class Election {
     for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
       const cause = this.#events[event](seen);
       if (cause === null) continue;
+      if (this.role === "active" && cause === "lacks" && seen.reach.accountsUp > 0)
+        for (const each of this.#whyOutdone(seen)) this.damping.count(each, seen.now);
       this.#enter(role, cause, seen.now);
       happened = event;
       break;
@@ -315,10 +323,16 @@ export class Election {
     return this.#lackMillis >= LACK_MILLIS;
   }
 
-  /** Whether the best standby lacks less. Its beat must be recent, so that it has checked what we lack. */
-  #isOutdone({ now, reach }: Situation): boolean {
+  /** Rule 12: whether a standby is better, for a cause that need not wait. */
+  #isOutdone(seen: Situation): boolean {
+    return this.#whyOutdone(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
+  }
+
+  /** What we lack, if the best standby lacks less. Its beat must be recent, so that it has checked that. */
+  #whyOutdone({ now, reach, downAccounts }: Situation): string[] {
     const beat = this.#candidates(now)[0]?.heard(now, LACK_MILLIS) ?? null;
-    return beat !== null && compareReach(reach, beat) > 0;
+    if (beat === null || compareReach(reach, beat) <= 0) return [];
+    return causesOf(regionsBehind(reach, beat), accountsBehind(reach, beat) > 0 ? downAccounts() : []);
   }
 
   /** The partner with the best claim to be active. */

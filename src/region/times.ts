@@ -35,6 +35,14 @@ export const REPLACEABLE_MILLIS: Millis = 1_600;
 /** How long the active server may lack what a standby has. */
 export const LACK_MILLIS: Millis = 1_000;
 
+/** The pause after the second switchover to a better standby for one cause. It doubles with each further one,
+ *  up to the maximum. */
+export const DAMPING_MILLIS_MIN: Millis = 15_000;
+export const DAMPING_MILLIS_MAX: Millis = 300_000;
+
+/** A cause is forgotten after this time without a switchover for it. */
+export const DAMPING_FORGET_MILLIS: Millis = 900_000;
+
 /** After an outage of a region for all, the active server has this time to connect too. Its streams have kept
  *  the messages of the outage, which a take-over would drop. */
 export const RETURN_MILLIS: Millis = 3_000;

@@ -15,6 +15,7 @@ import { HAND_OVER_PREFIX } from "../sessions/common/hand-over-group.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import type { LeafRemote } from "../sessions/leaf/remotes.ts";
 import type { Core } from "./core.ts";
 import type { Gateways } from "./gateways.ts";
 import { HandOver } from "./hand-over.ts";
@@ -188,16 +189,25 @@ export class Region {
   }
 
   get #reach(): Reach {
-    const newSince = carries(this.election.role) ? this.core.now() - NEW_ACCOUNT_MILLIS : NEVER;
-    const all = this.core.leafs?.remotes.ofAccounts ?? [];
-    const remotes = all.filter(({ everConnected, addedAt }) => everConnected || addedAt < newSince);
-    const configured = remotes.filter(({ options, state }) => !options.hub && state !== "disabled").length;
     const accountsUp = this.hubs.answering.length;
     return {
       ...this.gateways.regions.configured,
       accountsUp,
-      accountsDown: Math.max(0, configured - accountsUp),
+      accountsDown: Math.max(0, this.#remotes.length - accountsUp),
     };
+  }
+
+  /** The remotes that should be connected to the cluster. */
+  get #remotes(): LeafRemote[] {
+    const newSince = carries(this.election.role) ? this.core.now() - NEW_ACCOUNT_MILLIS : NEVER;
+    const all = this.core.leafs?.remotes.ofAccounts ?? [];
+    const remotes = all.filter(({ everConnected, addedAt }) => everConnected || addedAt < newSince);
+    return remotes.filter(({ options, state }) => !options.hub && state !== "disabled");
+  }
+
+  #downAccounts(): string[] {
+    const up = new Set(this.hubs.answering.map(({ entry }) => entry));
+    return this.#remotes.filter((remote) => !up.has(remote)).map(({ options }) => options.account);
   }
 
   #situation(now: Millis): Situation {
@@ -212,6 +222,7 @@ export class Region {
       partnerCount: others.reduce((sum, count) => sum + count, 0),
       isCarrying: this.hubs.answering.some(({ ready }) => ready),
       handOver: this.#handOver?.progress(now) ?? "running",
+      downAccounts: () => this.#downAccounts(),
       hasMark: (gateway) => this.hubs.hasMark((each) => each === gateway),
       hasPartnerMark: () => this.hubs.hasMark((each) => this.core.sidecar.isPartner(each)),
       isMarkGone: (gateway) => this.hubs.isMarkGone(gateway),
@@ -227,7 +238,9 @@ export class Region {
     const login = { name: serverName, cluster: loginCluster };
     const { report } = this.core.clashWatch;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
-    return { role, term, cause, ...reach, ...steps, ...login, ...clashes, key: this.core.sidecar.key };
+    const damping = this.election.damping.report(this.core.now());
+    const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}) };
+    return { role, term, cause, ...reach, ...steps, ...login, ...reports, key: this.core.sidecar.key };
   }
 
   // ---- partners ----

@@ -11,6 +11,8 @@ export const REMEDIES = {
   "cluster partitioned": "check the routes between the nats-servers",
   "standby hidden":
     "turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
+  "switchovers damped":
+    "find out why the active server loses this region or account; isthmus yield switches over at once",
   "region down": "check that its servers run, and the network, certificates and login between the regions",
   "server down": "check that it runs, and the network, certificates and login between the servers",
   "account down": "check that the hub runs, and that it accepts this account's user",

@@ -14,6 +14,7 @@ import type { Found } from "./kinds.ts";
 export const LINK_CHECKS = [
   nameConflict,
   ownRegion,
+  switchoversDamped,
   gatewaysDown,
   accountsDown,
   credentials,
@@ -39,6 +40,18 @@ function* ownRegion({ region }: Core): Iterable<Found> {
     yield { kind: "standby hidden", about, reason };
   } else if (standbys === 0 && servers.length > 1)
     yield { kind: "no standby", about, reason: "there is no standby" };
+}
+
+function* switchoversDamped(core: Core): Iterable<Found> {
+  if (core.region === null) return;
+  const { damping } = core.region.election;
+  const now = core.now();
+  for (const [about, count] of damping.report(now)) {
+    const seconds = Math.ceil(damping.pauseMillis(about, now) / 1_000);
+    if (seconds === 0) continue;
+    const reason = `${count} switchovers began because the active server lost ${about}; the next waits ${seconds} s`;
+    yield { kind: "switchovers damped", about, reason };
+  }
 }
 
 function* gatewaysDown(core: Core): Iterable<Found> {
