@@ -9,7 +9,7 @@
 //   5. Neither is time in which the cluster did not read our questions.
 //   6. After losing all connections to the cluster, carry again only if no partner can have taken over.
 //   7. A silent server is replaced after 2 s, whatever the load.
-//   8. A mark without a proof never makes an active server leave.
+//   8. A mark without a proof never makes an active server leave, and one account alone decides nothing.
 //   9. Compare only the regions and accounts that both servers have configured.
 //  10. Partners exchange beats, and neither interest nor messages.
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.

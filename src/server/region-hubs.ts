@@ -2,8 +2,9 @@
 // who is active, fences, and lets the connections carry. The rules are those of src/region/election.ts.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
+import { MARKS_MAX } from "../lib/limits.ts";
 import type { Election } from "../region/election.ts";
-import { type Claim, type HubMarks, isCredible } from "../region/hub-marks.ts";
+import { type Claim, type HubMarks, isCredible, type MarkSign } from "../region/hub-marks.ts";
 import { carries } from "../region/roles.ts";
 import { BEAT_MILLIS, DOUBT_MILLIS, FORGET_MILLIS } from "../region/times.ts";
 import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
@@ -47,6 +48,8 @@ export class RegionHubs {
   /** The round of questions that the cluster has not confirmed yet. */
   #round = 1;
   #askedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The account of the latest question, and of the latest unproved answer, of each server. */
+  readonly #signAccounts = new Map<string, number>();
 
   constructor(
     private readonly sidecar: Sidecar,
@@ -89,6 +92,23 @@ export class RegionHubs {
   /** A new connection that has no mark proves nothing: a hub may not list marks. */
   isMarkGone(gateway: string): boolean {
     return !this.shows(gateway) && this.#all.some(({ marks }) => marks.removed.has(gateway));
+  }
+
+  /** Rule 8: whether a sign may count in the election. A leaf node can forge answers and repeat questions in
+   *  its own account. A real server shows both in several, so the previous one must be from another account,
+   *  unless we have no other. */
+  confirms({ gateway, mark, isProved }: MarkSign, account: number): boolean {
+    if (isProved && mark.term !== null) return true;
+    const accounts = this.#signAccounts;
+    const key = `${mark.term === null ? "question" : "answer"} ${gateway}`;
+    const before = accounts.get(key) ?? account;
+    accounts.set(key, account);
+    // An account that invents names displaces its own entries.
+    if (accounts.size > MARKS_MAX) {
+      const own = accounts.keys().find((each) => each !== key && accounts.get(each) === account);
+      accounts.delete(own ?? accounts.keys().next().value!);
+    }
+    return before !== account || !this.#all.some((hub) => hub.session.account !== account && answers(hub));
   }
 
   /** Lets time pass for the probes that are not answered. */

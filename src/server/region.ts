@@ -276,7 +276,8 @@ export class Region {
     else this.stepSoon();
   }
 
-  onSign(sign: MarkSign, now: Millis): void {
+  onSign(sign: MarkSign, account: number, now: Millis): void {
+    if (!this.hubs.confirms(sign, account)) return;
     this.election.onSign(sign, now);
     if (sign.mark.term !== null && this.election.role !== "standby") this.stepSoon();
   }

@@ -83,7 +83,7 @@ export class Sidecar implements SidecarHost {
     const sign = session.marks!.add(subject, now);
     region?.hubs.markAdded(session, now);
     if (sign === null) return;
-    if (this.isPartner(sign.gateway)) region?.onSign(sign, now);
+    if (this.isPartner(sign.gateway)) region?.onSign(sign, session.account, now);
     else if (sign.mark.term !== null) this.strangers.review(session, now);
   }
 

@@ -46,9 +46,19 @@ export class Strangers {
     private readonly sidecar: Sidecar,
   ) {}
 
-  /** The mistake for which a connection carries nothing, and what to do; null if there is none. */
+  /** The mistake for which this server carries no account at all, and what to do; else null. A leaf node can
+   *  pose as a stranger in its own account, which must not make the whole server unhealthy. */
   get problem(): string | null {
-    return [...this.#waiting.values()].find(({ problem }) => problem !== null)?.problem ?? null;
+    const [first] = this.conflicts();
+    if (first === undefined) return null;
+    const isFree = (session: HubSession): boolean =>
+      session.marks!.regions.length > 0 && this.#waiting.get(session)?.problem == null;
+    return this.sidecar.sessions.values().some(isFree) ? null : first[1];
+  }
+
+  /** The connections that carry nothing because of a mistake, and what to do. */
+  *conflicts(): Iterable<readonly [HubSession, string]> {
+    for (const [session, { problem }] of this.#waiting) if (problem !== null) yield [session, problem];
   }
 
   /** The gateway name of the stranger for which this connection waits; "" for none. */
@@ -173,7 +183,8 @@ export class Strangers {
     const region = namesServer(own) || !namesServer(stranger) ? stemOf(own) : regionOf(stranger);
     const advice = `write gateway.name "${region}/1" on one and "${region}/2" on the other`;
     const problem = isIntended ? null : `${fact}, so this server carries none: ${advice}`;
-    if (problem !== null && problem !== this.problem) this.core.world.log.error(problem, { kind: "leaf" });
+    const isNew = problem !== null && this.#waiting.values().every((each) => each.problem !== problem);
+    if (isNew) this.core.world.log.error(problem, { kind: "leaf", account: session.options.account });
     waiting.stranger = stranger;
     waiting.problem = problem;
     session.host.remotes.standsBy(session, problem ?? fact, now);
@@ -181,9 +192,8 @@ export class Strangers {
 
   /** A server of another region has one connection for our name, which must lead to the one that carries. */
   #sendRegionsToNamesake(): void {
-    const all = [...this.#waiting.values()];
-    if (all.length === 0 || all.length < this.sidecar.sessions.size) return;
-    if (!all.every(({ stranger, problem }) => stranger === this.#name && problem !== null)) return;
+    if (this.problem === null || this.#waiting.values().some(({ stranger }) => stranger !== this.#name))
+      return;
     for (const inbound of this.core.inbounds) inbound.close("Cluster Name Conflict");
   }
 

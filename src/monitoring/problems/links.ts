@@ -25,7 +25,9 @@ export const LINK_CHECKS = [
 
 function* nameConflict({ sidecar }: Core): Iterable<Found> {
   const reason = sidecar.strangers.problem;
-  if (reason !== null) yield { kind: "name conflict", reason };
+  if (reason !== null) return yield { kind: "name conflict", reason };
+  for (const [{ options }, reason] of sidecar.strangers.conflicts())
+    yield { kind: "name conflict", account: options.account, reason };
 }
 
 /** Only the worst problem of our own region. */
