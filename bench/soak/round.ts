@@ -3,7 +3,7 @@
 import { MachineDelay } from "../../examples/pair/machine-delay.ts";
 import { totalOf } from "../../examples/pair/outcome.ts";
 import { LOOP, logFromNow } from "../../examples/pair/pair.ts";
-import { DOUBT_MILLIS } from "../../src/region/times.ts";
+import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../src/region/times.ts";
 import type { Member } from "../../test/support/member.ts";
 import type { Delivery } from "../../test/support/steady-traffic.ts";
 import { until } from "../../test/support/wait.ts";
@@ -148,7 +148,7 @@ export async function recover(
     () => {},
   );
   await Bun.sleep(COPIES_MILLIS);
-  // The next round needs to know which servers are active.
-  await topology.whole(GIVE_UP_MILLIS).catch(giveUp);
+  // The next round needs to know which servers are active, and its promises hold only outside a pause.
+  await topology.whole(GIVE_UP_MILLIS + DAMPING_MILLIS_MAX, true).catch(giveUp);
   return [Math.round(wholeAt - overAt), stuck];
 }

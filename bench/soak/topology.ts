@@ -116,13 +116,15 @@ export class Topology {
     return this.world.client(place, { account, more: caFile === undefined ? {} : { tls: { caFile } } });
   }
 
-  /** Waits until each pair has an active server and a standby, and no Isthmus server misses a connection. */
-  async whole(withinMillis: number): Promise<void> {
+  /** Waits until each pair has an active server and a standby, and no Isthmus server misses a connection.
+   *  `isUndamped`: and no switchover would have to wait. */
+  async whole(withinMillis: number, isUndamped = false): Promise<void> {
+    // A link is listed as too slow for ten seconds after its last loss.
+    const ignored = isUndamped ? ["link too slow"] : ["link too slow", "switchovers damped"];
     const isWhole = async (): Promise<boolean> => {
       for (const server of this.isthmuses) {
         const problems = await problemsAt(server);
-        // A link is listed as too slow for ten seconds after its last loss.
-        if (problems.some(({ kind }) => kind !== "link too slow"))
+        if (problems.some(({ kind }) => !ignored.includes(kind)))
           throw new Error(`${server.name}: ${JSON.stringify(problems)}`);
       }
       await this.east.settled();

@@ -6,7 +6,7 @@ import { marksIn, YIELD } from "../../examples/pair/steps.ts";
 import type { Problem } from "../../src/documents/shapes/servers.ts";
 import { MARK_PREFIX, type Mark, markSubject, readMark } from "../../src/region/mark.ts";
 import { LACK_MILLIS } from "../../src/region/times.ts";
-import { monitor } from "../support/gatewayz.ts";
+import { problemsAt } from "../support/gatewayz.ts";
 import type { Member } from "../support/member.ts";
 import { allReach } from "../support/messages.ts";
 import { expectKept, usePair } from "../support/pair-suite.ts";
@@ -88,7 +88,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     }
     const { active, servers } = pair();
     for (const server of servers)
-      expect(await problemsAt(server, "switchovers damped")).toMatchObject([{ about: 'account "APP"' }]);
+      expect(await problemsOfKind(server, "switchovers damped")).toMatchObject([{ about: 'account "APP"' }]);
     const end = performance.now() + 3 * LACK_MILLIS;
     await closeActive("the attack has lasted", () => performance.now() > end);
     await otherAccountFlows();
@@ -112,7 +112,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     const { name, cluster } = await activeMark();
     // Only a new connection waits.
     const conflict = async () => {
-      const found = await problemsAt(active, "name conflict");
+      const found = await problemsOfKind(active, "name conflict");
       if (found.length === 0) (await leaf({ name, cluster, remote_account: "APP" })).close();
       return found[0];
     };
@@ -122,7 +122,6 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
   });
 });
 
-async function problemsAt(server: Member, kind: string): Promise<Problem[]> {
-  const { problems = [] } = await monitor<{ problems?: Problem[] }>(server, "healthz?details=1");
-  return problems.filter((each) => each.kind === kind);
+async function problemsOfKind(server: Member, kind: string): Promise<Problem[]> {
+  return (await problemsAt(server)).filter((each) => each.kind === kind);
 }
