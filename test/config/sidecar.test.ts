@@ -35,7 +35,7 @@ test("each account has a connection to every server, and the system account one 
   const hub = {
     urls: ["nats-leaf://n1:7422", "nats-leaf://n2:7422"],
     password: "secret",
-    tls: { ca_file: "tls/ca.crt" },
+    tls: { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" },
     ignore_discovered_servers: true,
     compression: "off",
   };
@@ -61,7 +61,8 @@ test("the cluster's files only get additions, each in the file that has the key"
     "server_name: $UNSET # its own\ninclude accounts.conf\nleafnodes {",
   );
   const lines = changed.get("accounts.conf")!.split("\n");
-  expect(lines.filter((line) => !line.includes("isthmus-")).join("\n")).toBe(included);
+  expect(lines.filter((line) => !/isthmus-|default_permissions/.test(line)).join("\n")).toBe(included);
+  expect(lines).toContain('    default_permissions { publish { deny: "$SYS.REQ.*.PING.CONNZ" } }');
   expect(lines.filter((line) => line.includes('"hash", allowed_connection_types: [LEAFNODE]')).length).toBe(
     2,
   );
@@ -133,6 +134,8 @@ test.each([
   ['mappings { "log.>": "log.east.>" }', 'mappings["log.>"]'],
   [account("limits { max_subs: 10 }"), "accounts.A.limits.max_subscriptions"],
   [account("limits { max_leafs: 1 }"), "accounts.A.limits.max_leafnodes"],
+  [account("users: [{user: u, permissions: {publish: '$SYS.>'}}]"), "accounts.A.users[0].permissions"],
+  [`leaf { port: 1, tls {} }, ${account("")}`, "accounts.A.users[0]"],
   [account("limits { max_payload: 1KB }"), "accounts.A.limits.max_payload"],
   [account('mappings { a: [{dest: b, weight: "20%"}] }'), "accounts.A.mappings.a"],
   [account('mappings { "a.*": "b.{{wildcard(1)}}", "b.x": c }'), 'accounts.A.mappings["a.*"]'],

@@ -69,6 +69,14 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
     servers.push(await ServerProcess.start(options));
   }
 
+  /** A client's user does not get in at the new listener. */
+  async function expectCertificateRequired(dir: string, port: number): Promise<void> {
+    const remote = `url: "tls://app:app@localhost:${port}", tls { ca_file: tls/ca.crt }`;
+    writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { ${remote} } ] }`);
+    await start("2.15", join(dir, "edge.conf"), {});
+    await until("it is refused", () => /didn't provide a certificate/.test(servers[0]!.log));
+  }
+
   test.each(CLUSTERS)("a cluster with %j", async (conf, login, accounts) => {
     const [client, http, leaf, monitor] = [freePort(), freePort(), freePort(), freePort()];
     const { dir, argv } = prepare(`listen: 127.0.0.1:${client}\nhttp: 127.0.0.1:${http}\n${conf}`);
@@ -84,10 +92,12 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
     await until("the sidecar is in each account", async () => `${await linked()}` === `${accounts}`);
     const app = await connect({ servers: `127.0.0.1:${client}`, ...login });
     app.subscribe("wanted");
+    if (conf.includes(USERS))
+      await expect(app.request("$SYS.REQ.ACCOUNT.PING.CONNZ")).rejects.toThrow(/permissions violation/i);
     await until("the sidecar may send to a client", async () =>
       (await leafsAt(monitor)).some((link) => link.subscriptions_list?.includes("wanted")),
     ).finally(() => app.close());
-    if (!conf.includes(LISTENER)) return;
+    if (!conf.includes(LISTENER)) return await expectCertificateRequired(dir, leaf);
     const url = `nats-leaf://${login.token === undefined ? "" : `${login.token}@`}127.0.0.1:${leaf}`;
     writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { url: '${url}' } ] }`);
     await start("2.15", join(dir, "edge.conf"), {});

@@ -111,6 +111,7 @@ test.skipIf(why !== undefined)("messages cross between the regions of compose", 
     for (let at = 0; at < MESSAGES; at++) east.publish("orders.new", `${at}`);
     await reaches(east, west);
     expect(orders.count).toBe(MESSAGES);
+    await expect(east.request("$SYS.REQ.ACCOUNT.PING.CONNZ")).rejects.toThrow(/permissions violation/i);
     await Promise.all([east.close(), west.close()]);
     const tls = { caFile: join(deployment.certificatesOf("client"), "ca.crt") };
     const servers = `tls://${deployment.addressOf("east-nats-1")}:4222`;
@@ -122,7 +123,10 @@ test.skipIf(why !== undefined)("messages cross between the regions of compose", 
     // A client's certificate is of the same authority, but not for a region.
     await deployment.stop("west-1");
     const env = { ...services["west-1"]!.environment, MONITORING: "client:8443" };
-    await deployment.start("client", { config: read("compose/isthmus.yaml"), env });
+    const intruder = await deployment.start("client", { config: read("compose/isthmus.yaml"), env });
+    await until("the client may not log in as a leaf node", () =>
+      intruder.log.includes("Authorization Violation"),
+    );
     await until("the client may not connect as a region", () =>
       gateway!.log.includes('gateway "west/1" may not connect: its certificate is for'),
     );

@@ -31,6 +31,7 @@ config:
       secretName: ""
   leafnodes:
     # How Isthmus connects to the NATS cluster beside it: an entry for each account, with the keys of `leafnodes.remotes`.
+    # Give these users the connection type LEAFNODE. Deny that type to all others, and publishing to $SYS.REQ.*.PING.CONNZ.
     remotes: []
     # - urls: ["nats-leaf://nats-0.nats-headless.nats:7422", "nats-leaf://nats-1.nats-headless.nats:7422"]
     #   account: APP

@@ -1,6 +1,7 @@
 // How sidecars log in at their cluster: the users that its configuration gets, or with an operator the
 // commands that create them. Source: nats-server 2.15 auth.go, isLeafNodeAuthorized.
 
+import { subjectsCollide } from "../blocks/traffic.ts";
 import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
 import type { ConfKey } from "./cluster-file.ts";
 
@@ -13,6 +14,9 @@ const INSPECT = { publish: "$SYS.REQ.SERVER.*.ACCOUNTZ", subscribe: "_ISTHMUS.>"
 
 /** Requests to an auth callout contain the passwords of clients. */
 const CALLOUT_SUBJECT = "$SYS.REQ.USER.AUTH";
+
+/** The responses list the sidecars' subscriptions, with which a client can stop the traffic of its account. */
+export const CONNECTION_LISTS = "$SYS.REQ.*.PING.CONNZ";
 
 /** A new password, and its bcrypt hash. */
 export type MakePassword = () => { readonly password: string; readonly hash: string };
@@ -106,6 +110,47 @@ export function addUsers(root: ConfKey, hasListener: boolean, makePassword: Make
   } else if (leafLogin.exists) leafLogin.add(`users: [ ${entries.join(", ")} ]`);
   else return { remotes, leafKeys: [`authorization { users: [ ${entries.join(", ")} ] }`] };
   return { remotes, leafKeys: [] };
+}
+
+/** Denies CONNECTION_LISTS by the default permissions of each account. Where users have other permissions,
+ *  it only warns. So it does of users that could log in at a listener which the cluster had before. */
+export function denyConnectionLists(root: ConfKey): void {
+  const leaf = root.get("leafnodes", "leaf");
+  const isOpen = leaf.get("port", "listen").exists && !leaf.get("tls").get("verify").isOn;
+  for (const name of crossingAccounts(root)) {
+    const owner = name === GLOBAL_ACCOUNT ? root.get("authorization") : accountOf(root, name);
+    const users = usersOf(root, name);
+    if (owner === undefined || !users.exists) continue;
+    const defaults = owner.get("default_permissions", "default_permission", "permissions");
+    if (!defaults.exists) owner.add(`default_permissions { publish { deny: "${CONNECTION_LISTS}" } }`);
+    const written = [
+      defaults,
+      ...users.items.map((user) => user.get("permissions", "permission", "authorization")),
+    ];
+    written
+      .find((each) => each.exists && mayListConnections(each))
+      ?.warn(`lets a client disturb the sidecars of its account; deny it to publish to ${CONNECTION_LISTS}`);
+    const mayBeLeaf = users.items.find(
+      (user) => !user.get("allowed_connection_types", "connection_types", "clients").exists,
+    );
+    if (isOpen && !leaf.get("authorization").exists)
+      mayBeLeaf?.warn(
+        "may log in as a leaf node, and close the sidecars' connections; give the users of clients allowed_connection_types",
+      );
+  }
+}
+
+function mayListConnections(permissions: ConfKey): boolean {
+  const publish = permissions.get("publish", "pub", "import");
+  const [allow, deny] = publish.isMap
+    ? [publish.get("allow"), publish.get("deny")]
+    : [publish, publish.get("deny")];
+  const matches = (list: ConfKey, subject: string) =>
+    list.items.some(({ text }) => subjectsCollide(text, subject));
+  return ["ACCOUNT", "SERVER"].some((word) => {
+    const subject = CONNECTION_LISTS.replace("*", word);
+    return (!allow.exists || matches(allow, subject)) && !matches(deny, subject);
+  });
 }
 
 /** The accounts of applications: $G too, if clients can be in it. */

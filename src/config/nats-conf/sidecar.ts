@@ -8,6 +8,8 @@ import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts"
 import { checkCluster } from "./sidecar-checks.ts";
 import {
   addUsers,
+  CONNECTION_LISTS,
+  denyConnectionLists,
   hasOperator,
   type Logins,
   type MakePassword,
@@ -22,6 +24,7 @@ const DEFAULT_LINE_BYTES = 4096;
 
 /** Where packaging/install.sh puts the certificate of a nats-server, and that of a sidecar. */
 const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
+const SIDECAR_AUTHORITY = "/etc/nats/leaf-tls/ca.crt";
 const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
 
 /** The authority of a listener's certificate that the cluster had before. */
@@ -54,6 +57,7 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
   const leaf = root.get("leafnodes", "leaf");
   const listen = leaf.get("port", "listen");
   const logins = hasOperator(root) ? OPERATOR_LOGINS : addUsers(root, listen.exists, request.makePassword);
+  if (!hasOperator(root)) denyConnectionLists(root);
   if (!listen.exists) addListener(root, logins.leafKeys);
   const port = /(\d+)$/.exec(listen.text)?.[1] ?? LEAF_PORT;
   const hub = {
@@ -99,7 +103,9 @@ function accountLimitsOf(root: ConfKey, { remotes }: Logins): object | undefined
 
 function addListener(root: ConfKey, more: readonly string[]): void {
   const leaf = root.get("leafnodes", "leaf");
-  const tls = `tls { cert_file: "${CLUSTER_TLS.cert_file}", key_file: "${CLUSTER_TLS.key_file}" }`;
+  // Without `verify`, each user of a client could log in as a leaf node, and close the sidecars' connections.
+  const files = `cert_file: "${CLUSTER_TLS.cert_file}", key_file: "${CLUSTER_TLS.key_file}"`;
+  const tls = `tls { ${files}, ca_file: "${SIDECAR_AUTHORITY}", verify: true }`;
   const host = leaf.get("host", "net").exists ? `port: ${LEAF_PORT}` : `listen: 0.0.0.0:${LEAF_PORT}`;
   const keys = [host, ...(leaf.get("tls").exists ? [] : [tls]), ...more];
   if (leaf.exists) for (const key of keys) leaf.add(key);
@@ -123,7 +129,7 @@ function hubTlsOf(leaf: ConfKey): object | undefined {
   }
   const isOurs = !tls.exists || tls.get("cert_file").secret === CLUSTER_TLS.cert_file;
   return {
-    ...(tls.get("verify").isOn ? OWN_TLS : {}),
+    ...(!tls.exists || tls.get("verify").isOn ? OWN_TLS : {}),
     ca_file: isOurs ? OWN_TLS.ca_file : CLUSTER_AUTHORITY,
     handshake_first: tls.get("handshake_first", "first", "immediate").isOn || undefined,
   };
@@ -184,6 +190,8 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChange
     hasOperator(root) &&
       "Create the sidecars' users with nsc: `sh users.sh ACCOUNT...`. The limits, imports and " +
         "mappings of an operator's accounts were not checked; `/healthz?details=1` of a sidecar lists problems.",
+    hasOperator(root) &&
+      `Deny the other users to publish to ${CONNECTION_LISTS}, which shows how to disturb the sidecars; see SECURITY.md.`,
     yaml.includes(CLUSTER_AUTHORITY) &&
       `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_AUTHORITY}.`,
     hasChanges &&
