@@ -1,6 +1,7 @@
 // Fetches the JWT of an account from a resolver's URL. Source: client-and-auth.md §4.1.
 
 import { causeOf } from "../lib/system-error.ts";
+import { checkServerName } from "./tls/context.ts";
 import { fileOptions, type TlsFiles } from "./tls/options.ts";
 
 /** Maximum time of one request, in milliseconds; a login waits no longer than this. Source:
@@ -8,6 +9,8 @@ import { fileOptions, type TlsFiles } from "./tls/options.ts";
 const FETCH_MILLIS = 1_900;
 /** Maximum size of a response and of a JWT, in bytes. */
 const RESPONSE_BYTES_MAX = 1024 * 1024;
+
+const VERIFIED = { rejectUnauthorized: true, checkServerIdentity: checkServerName };
 
 export interface FetchedAccount {
   readonly jwt: string | null;
@@ -28,9 +31,10 @@ export async function fetchAccount(
 ): Promise<FetchedAccount> {
   try {
     const tls = readTls();
+    const checks = tls?.insecure ? { rejectUnauthorized: false } : VERIFIED;
     const answer = await fetch(`${url}${key}`, {
       signal: AbortSignal.timeout(FETCH_MILLIS),
-      ...(tls === null ? {} : { tls: { ...fileOptions(tls), rejectUnauthorized: !tls.insecure } }),
+      tls: { ...(tls && fileOptions(tls)), ...checks },
     });
     if (!answer.ok) {
       await answer.body?.cancel();

@@ -80,6 +80,12 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)("a server that is dialed by i
 
   test.each([
     ["is for another address", { names: "IP:127.0.0.2" }, false, "altnames"],
+    [
+      "has the host only as its common name",
+      { subject: "/CN=localhost", names: "URI:urn:a" },
+      false,
+      "altnames",
+    ],
     ["has expired", { names: "IP:127.0.0.1", days: -1 }, false, "has expired"],
     ["is from another authority", { names: "IP:127.0.0.1" }, true, "unable to verify"],
   ])("is refused with a certificate that %s", async (_what, certified, isForeign, error) => {

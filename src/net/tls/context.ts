@@ -102,7 +102,7 @@ export class TlsContext {
   /** Whether our own certificate is valid for this host name; true without one. Peers ignore the subject. */
   covers(host: string): boolean {
     const { cert } = this.#options;
-    return cert === null || new X509Certificate(cert).checkHost(host, { subject: "never" }) !== undefined;
+    return cert === null || new X509Certificate(cert).checkHost(host, HOST_NAMES) !== undefined;
   }
 
   /** Options for Bun.connect, with the same certificate. Bun verifies only one name, so with two different
@@ -179,6 +179,7 @@ export class TlsContext {
       return this.#unpinned(socket);
     if (!success && !(insecure && isUnverifiedOnly(socket, error))) return reasonOf(error);
     if (!insecure && !socket.authorized) return error?.message ?? "certificate not verified";
+    if (!insecure && !isFor(socket.getPeerX509Certificate?.(), [name, other])) return OTHER_NAME;
     return this.#unpinned(socket);
   }
 
@@ -201,9 +202,20 @@ export class TlsContext {
 const NOT_PINNED = "certificate is not in pinned_certs";
 const OTHER_NAME = "Hostname/IP does not match certificate's altnames";
 
+/** As in nats-server, only alternative names count. Bun also accepts the common name, in which authorities
+ *  allow any text. */
+const HOST_NAMES = { subject: "never", partialWildcards: false } as const;
+
+/** For `checkServerIdentity` of fetch, which replaces Bun's own check of the name. */
+export function checkServerName(host: string, { raw }: { readonly raw: Buffer }): Error | undefined {
+  return isFor(new X509Certificate(raw), [host]) ? undefined : new Error(OTHER_NAME);
+}
+
 function isFor(certificate: X509Certificate | undefined, names: ServerNames): boolean {
   const find = (name: string) =>
-    isIP(name) === 0 ? certificate?.checkHost(name) : certificate?.checkIP(name);
+    isIP(name) === 0
+      ? certificate?.checkHost(name.replace(/\.$/, ""), HOST_NAMES)
+      : certificate?.checkIP(name);
   return names.some((name) => find(name) !== undefined);
 }
 
