@@ -69,9 +69,9 @@ export interface RouteInfo {
   /** A remote gateway and its URLs; "" if the INFO is about a server. */
   readonly gateway: string;
   readonly gatewayUrls: readonly string[];
-  /** Only from Isthmus: the servers of regions that are connected to the sender, with the names of their
-   *  clusters; null if the INFO is about something else. */
-  readonly regionServers: ReadonlyMap<string, string> | null;
+  /** Only from Isthmus: the names of the gateways that are connected to the sender; null if the INFO is about
+   *  something else. */
+  readonly regionServers: readonly string[] | null;
 }
 
 export function routeInfo(fields: Fields): RouteInfo {
@@ -104,7 +104,7 @@ export function routeInfo(fields: Fields): RouteInfo {
     lameDuck: flag(fields, "ldm"),
     gateway: text(fields, "gateway"),
     gatewayUrls: entries(fields, "gateway_urls") ?? [],
-    regionServers: regionServers(entries(fields, "isthmus_regions")),
+    regionServers: entries(fields, "isthmus_regions"),
   };
 }
 
@@ -115,17 +115,6 @@ export function listedRoutes(payload: Uint8Array, field: "remote_id" | "account"
   if (!Array.isArray(routes)) return null;
   const values = routes.map((route) => membersOf(route)?.get(field));
   return values.filter((value): value is string => typeof value === "string" && value !== "");
-}
-
-/** Each entry is a server id, a space and a cluster name. */
-function regionServers(entries: readonly string[] | null): ReadonlyMap<string, string> | null {
-  if (entries === null) return null;
-  return new Map(
-    entries.map((entry) => {
-      const end = entry.indexOf(" ");
-      return [entry.slice(0, end), entry.slice(end + 1)];
-    }),
-  );
 }
 
 function originSupport(fields: Fields): OriginSupport {

@@ -104,13 +104,9 @@ function slotFields(slot: PoolSlot): object {
   return typeof slot === "string" ? { route_account: slot } : { route_pool_idx: slot || undefined };
 }
 
-/** Returns the INFO that tells another Isthmus server which servers of regions are connected to this one,
- *  with the names of their clusters. */
-export function routeRegionsLine(serverId: string, servers: ReadonlyMap<string, string>): string {
-  return line("INFO", {
-    server_id: serverId,
-    isthmus_regions: [...servers].map(([id, cluster]) => `${id} ${cluster}`),
-  });
+/** Returns the INFO that tells another Isthmus server which gateways are connected to this one. */
+export function routeRegionsLine(serverId: string, gateways: readonly string[]): string {
+  return line("INFO", { server_id: serverId, isthmus_regions: gateways });
 }
 
 /** Solicitor only. Returns the CONNECT, which precedes the INFO. */

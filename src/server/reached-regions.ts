@@ -41,14 +41,14 @@ export class ReachedRegions {
    *  direction. */
   reaches(cluster: string, account: number): boolean {
     const rules = rulesOf(this.gateways.options, cluster, this.core.accounts);
-    const isDialed = this.#dialed.some(([, name]) => name === cluster);
+    const isDialed = this.#dialed.includes(cluster);
     if (isDialed && !rules.out(account).isClosed) return true;
     return !rules.in(account).isClosed && this.connectsHere(cluster);
   }
 
   /** Whether a server of this region has a connection to one of ours. */
   connectsHere(cluster: string): boolean {
-    return this.#accepted.some(([, name]) => name === cluster);
+    return this.#accepted.includes(cluster);
   }
 
   /** For marks: our region, and those that may exchange messages of the account with it, configured or
@@ -56,7 +56,7 @@ export class ReachedRegions {
   hashesOf(account: number): readonly string[] {
     const { options } = this.gateways;
     const own = options.identity.gateway;
-    const connected = [...this.#dialed, ...this.#accepted].map(([, name]) => name);
+    const connected = [...this.#dialed, ...this.#accepted];
     const open = [...new Set([...options.remotes.map(({ name }) => name), ...connected])].filter((name) => {
       const rules = rulesOf(options, name, this.core.accounts);
       return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
@@ -128,20 +128,18 @@ export class ReachedRegions {
   }
 
   /** Each server of this cluster dials every region. */
-  get #dialed(): (readonly [serverId: string, cluster: string])[] {
-    return this.gateways.outbounds.map(({ serverId, gateway }) => [serverId, gateway]);
+  get #dialed(): string[] {
+    return this.gateways.outbounds.map(({ gateway }) => gateway);
   }
 
-  get #accepted(): (readonly [serverId: string, cluster: string])[] {
-    return [
-      ...this.#acceptedHere,
-      ...this.core.routes.servers.flatMap(({ regionServers }) => [...regionServers]),
-    ];
+  get #accepted(): string[] {
+    return [...this.#acceptedHere, ...this.core.routes.servers.flatMap(({ regionServers }) => regionServers)];
   }
 
-  get #acceptedHere(): ReadonlyMap<string, string> {
+  /** By name, which belongs to the login. A server id could be that of another region's server. */
+  get #acceptedHere(): string[] {
     const ready = [...this.gateways.inbounds].filter((session) => session.ready);
-    return new Map(ready.map(({ serverId, gateway }) => [serverId, gateway]));
+    return [...new Set(ready.map(({ gateway }) => gateway))];
   }
 
   /** A server of a region connected here, or disconnected. */
@@ -151,7 +149,7 @@ export class ReachedRegions {
     for (const route of this.core.routes.servers) this.tell(route);
   }
 
-  /** Tells another server of this cluster which servers of regions are connected here. */
+  /** Tells another server of this cluster which gateways are connected here. */
   tell(route: RouteSession): void {
     route.tellRegionServers(this.#acceptedHere);
   }

@@ -24,7 +24,7 @@ export function regionStates(core: Core): Map<string, RegionState> {
   const accepted = liveNames([...core.inbounds].filter(({ ready }) => ready));
   // A region connects to any one server of our cluster, and nats-servers do not report its connections.
   for (const { isIsthmus, regionServers } of routes.bridge === null ? routes.servers : [])
-    for (const name of isIsthmus ? regionServers.values() : dialed) accepted.add(name);
+    for (const name of isIsthmus ? regionServers : dialed) accepted.add(name);
   const names = [...new Set([...remotes.all.keys(), ...accepted])].filter((name) => !isOwnRegion(own, name));
   const states = new Map<string, RegionState>();
   for (const [region, gateways] of Map.groupBy(names.sort(), regionOf)) {

@@ -62,7 +62,7 @@ export class RouteSession extends CompressibleSession {
   /** Where the other server's clients, leaf nodes and gateways connect. */
   addresses: ServerAddresses = NO_ADDRESSES;
   /** The servers of regions that are connected to the other server, with the names of their clusters. */
-  regionServers: ReadonlyMap<string, string> = new Map();
+  regionServers: readonly string[] = [];
   /** Names the other server in routed replies. */
   hash: Uint8Array = NOTHING;
   origins = NO_ORIGINS;
@@ -179,8 +179,8 @@ export class RouteSession extends CompressibleSession {
   }
 
   /** A nats-server would take the line for new permissions. */
-  tellRegionServers(servers: ReadonlyMap<string, string>): void {
-    if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, servers));
+  tellRegionServers(gateways: readonly string[]): void {
+    if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
   }
 
   /** The account is new on this server: sends its interest. */
