@@ -57,8 +57,24 @@ export const NO_INTEREST_BYTES_MAX = 512;
 /** Maximum number of interest entries from one remote cluster. Beyond it the connection is closed. */
 export const REMOTE_INTEREST_MAX = 16_000_000;
 
-/** Maximum number of gateways learned by gossip, not counting configured ones. */
-export const IMPLICIT_REMOTE_MAX = 1_000;
+/** The same for all servers of one region together. In a switchover, two of them send its whole interest. */
+export const REGION_INTEREST_MAX = 2 * REMOTE_INTEREST_MAX;
+
+/** Maximum number of gateway names of one listed region, such as `west/1`. Each gets its own copy of a
+ *  message. A pair needs two, and more while its servers are replaced under new names. */
+export const REGION_NAMES_MAX = 8;
+
+/** Maximum length in characters of a gateway name that is not in the configuration. */
+export const GATEWAY_NAME_LENGTH_MAX = 256;
+
+/** Maximum number of inbound connections of one listed region. Each server of a cluster opens one, and after
+ *  a restart its old one may look open for 45 s. Further ones are refused. */
+export const REGION_CONNECTIONS_MAX = 200;
+
+/** Maximum number of names, inbound connections and URLs of all regions that are not listed, together. */
+export const IMPLICIT_REMOTE_MAX = 100;
+export const IMPLICIT_CONNECTIONS_MAX = 1_000;
+export const IMPLICIT_URL_MAX = 2_000;
 
 /** Maximum number of servers of this cluster learned from other servers, not counting configured ones.
  *  All of them may be dialed at the same time, which takes as many file descriptors. */
@@ -70,7 +86,11 @@ export const ROUTE_WAITING_BYTES_MAX = 64 * MIB;
 /** Maximum interval in milliseconds between PINGs on a route. Source: route.md §7. */
 export const ROUTE_PING_MILLIS_MAX = 30_000;
 
-/** Maximum number of URLs stored for one remote cluster. */
+/** Maximum number of announced URLs that are stored for one region: 50 servers with five addresses each. All
+ *  may be dialed once a second. Further ones are ignored. */
+export const REGION_URL_MAX = 250;
+
+/** Maximum number of URLs stored for one hub. */
 export const REMOTE_URL_MAX = 1_000;
 
 /** Time in milliseconds for which a subscription counts as recent. Replies that match a recent subscription

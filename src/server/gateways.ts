@@ -2,7 +2,7 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import { dateOf, type Millis } from "../lib/clock.ts";
-import { isOwnRegion } from "../lib/region-name.ts";
+import { isOwnRegion, regionOf } from "../lib/region-name.ts";
 import type { GatewayInfo } from "../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine } from "../protocol/gateway-writer.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -12,11 +12,13 @@ import type { GatewayHost, OwnInfo } from "../sessions/gateway/host.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { type GatewayOptions, offersStreams, optionsOf, urlKey } from "../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
+import { RegionLimits } from "../sessions/gateway/region-limits.ts";
+import type { RegionQuota } from "../sessions/gateway/remote-rows.ts";
 import { type DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
+import { mayGossip } from "../sessions/gateway/trust.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { BRIDGE_WAITS } from "./bridge.ts";
 import type { Core, OpenSocket } from "./core.ts";
-import type { Waiter } from "./password-checks.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { RegionStateLog } from "./region-states.ts";
 import { closeOlderInbounds } from "./returning-peers.ts";
@@ -29,6 +31,12 @@ const UNREACHABLE_DISTANCE: Millis = 1e9;
 /** More than the time from a leaf node's connection to its interest. */
 const LEAF_HANDSHAKE_MILLIS: Millis = 10_000;
 
+const OVER_LIMIT: GatewayRefusal = {
+  reason: "Maximum Connections Exceeded",
+  answer: "maximum connections exceeded, or gateway name refused; see the log of the dialed server",
+  why: "",
+};
+
 export class Gateways implements GatewayHost {
   readonly remotes: GatewayRemotes;
   readonly inbounds = new Set<GatewayInbound>();
@@ -36,6 +44,7 @@ export class Gateways implements GatewayHost {
   readonly outbounds: GatewayOutbound[] = [];
   readonly regions: ReachedRegions;
   readonly #stateLog: RegionStateLog;
+  readonly #limits: RegionLimits;
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   /** Up to date after `countUsage`. */
@@ -50,7 +59,9 @@ export class Gateways implements GatewayHost {
     this.startWriter = new CommandWriter(options.identity.gateway, 2);
     this.completeWriter = new CommandWriter(options.identity.gateway, 3);
     this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
-    this.remotes = new GatewayRemotes(core.world, options, (name) => this.regions.connectsHere(name));
+    this.#limits = new RegionLimits(this, core.world.log);
+    const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
+    this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
     this.regions = new ReachedRegions(core, this);
     this.#stateLog = new RegionStateLog(core);
   }
@@ -70,7 +81,7 @@ export class Gateways implements GatewayHost {
     const connection = core.connection(socket, options.pendingMax, optionsOf(options.links, name), true);
     const session = new GatewayOutbound(connection, name, url, options, core, this);
     const known = remotes.all.get(name);
-    if (known?.state === "dialing" && known.next === null) remotes.opened(known, session);
+    if (known?.state === "dialing" && known.next === null && known.uses(url)) remotes.opened(known, session);
     else session.close("Duplicate Remote Gateway");
     // The bridge began to wait during the dial.
     if (core.routes.bridge?.isActive === false) session.close("Bridge Waits");
@@ -121,7 +132,7 @@ export class Gateways implements GatewayHost {
 
   /** Tells another server of this cluster all known regions. Source: route.md §5. */
   routeJoined(session: RouteSession): void {
-    for (const { serverId, name, urls } of this.gossip("")) this.#tellRoute(session, serverId, name, urls);
+    for (const { serverId, name, urls } of this.gossip(null)) this.#tellRoute(session, serverId, name, urls);
     this.regions.tell(session);
   }
 
@@ -130,9 +141,10 @@ export class Gateways implements GatewayHost {
     egress.text(gossipLine(`GW${serverId}`, name, urls));
   }
 
-  /** Another server of this cluster announced a region. */
-  toldByRoute(name: string, urls: readonly string[], now: Millis): void {
-    this.remotes.learn(name, urls, now);
+  /** Another server of this cluster announced a region. A nats-server passes on what any region has said. */
+  toldByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
+    if (isIsthmus) this.remotes.learn(name, urls, now);
+    else this.remotes.learnFromRegion(name, urls, now);
     this.remotes.tick(now);
   }
 
@@ -178,9 +190,13 @@ export class Gateways implements GatewayHost {
     return this.core.region?.mayBeReplaced ?? false;
   }
 
-  refusalOf(login: GatewayLogin, from: Waiter): GatewayRefusal | "waits" | null {
+  refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
     const refusal = refusalOf(this.options, login, this.core.passwords.checkFor(from));
-    return refusal ?? (this.core.routes.bridge?.isActive === false ? BRIDGE_WAITS : null);
+    if (refusal !== null) return refusal;
+    if (this.core.routes.bridge?.isActive === false) return BRIDGE_WAITS;
+    const isAdmitted =
+      from.login !== null || this.#limits.admitsConnection(login.asked.gateway, this.core.now());
+    return isAdmitted ? null : OVER_LIMIT;
   }
 
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
@@ -196,14 +212,21 @@ export class Gateways implements GatewayHost {
     this.remotes.prompted(gateway, now);
   }
 
-  gossip(except: string): { serverId: string; name: string; urls: readonly string[] }[] {
+  /** `to` is null for another server of this cluster. */
+  gossip(to: string | null): { serverId: string; name: string; urls: readonly string[] }[] {
     const out: { serverId: string; name: string; urls: readonly string[] }[] = [];
     for (const remote of this.remotes.all.values()) {
+      if (to !== null && (remote.name === to || !mayGossip(this.options, to, remote.name))) continue;
       const urls = remote.urls.all.map(urlKey);
-      if (remote.name === except || urls.length === 0 || this.remotes.isUnnamed(remote)) continue;
+      if (urls.length === 0 || this.remotes.isUnnamed(remote)) continue;
       out.push({ serverId: this.options.identity.serverId, name: remote.name, urls });
     }
     return out;
+  }
+
+  quotaOf(gateway: string): RegionQuota | undefined {
+    const dialed = [...this.remotes.all.values()].flatMap(({ session }) => session ?? []);
+    return [...this.outbounds, ...dialed].find((one) => regionOf(one.gateway) === regionOf(gateway))?.quota;
   }
 
   outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean {
@@ -211,7 +234,7 @@ export class Gateways implements GatewayHost {
     if (remote === undefined || remote.session !== session) return false;
     this.outbounds.unshift(session); // Nearest until it is measured (gateway.md §5.6).
     this.core.generations.moved();
-    remote.urls.replace(info.urls, session.url);
+    this.remotes.announced(session, info.urls);
     this.core.leafs?.gatewayJoined(session.gateway);
     const urls = remote.urls.all.map(urlKey);
     const { serverId } = this.options.identity;
@@ -232,8 +255,8 @@ export class Gateways implements GatewayHost {
   }
 
   urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void {
-    if (gateway === session.gateway) this.remotes.all.get(gateway)?.urls.replace(urls, session.url);
-    else this.remotes.learn(gateway, urls, now);
+    if (gateway === session.gateway) this.remotes.announced(session, urls);
+    else this.remotes.learnFromRegion(gateway, urls, now);
     this.remotes.tick(now);
   }
 
@@ -293,7 +316,11 @@ export class Gateways implements GatewayHost {
     const { gateway, name } = session;
     const peer = gateway === "" ? (session.fields.peer ?? "") : gateway;
     const fields = { ...session.fields, peer, reason };
-    this.core.world.log.info(`${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`, fields);
+    const level = reason === OVER_LIMIT.reason ? "debug" : "info";
+    this.core.world.log[level](
+      `${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`,
+      fields,
+    );
     this.core.region?.unlinked(session);
     this.usage.count(session);
     this.core.ended("gateways", session, reason, now);

@@ -11,6 +11,7 @@ import { type GatewayOptions, isRemoved, optionsOf, urlKey } from "../sessions/g
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemote, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import { rulesFor } from "../sessions/gateway/rules.ts";
+import { withLogin } from "../sessions/gateway/trust.ts";
 import type { Core } from "./core.ts";
 
 interface OptionsChange {
@@ -33,7 +34,8 @@ export function reviewGateways(
     else if (!(session instanceof GatewayOutbound)) continue;
     session.setLimits(after.pendingMax, after.pingMillis, after.pingMax, now);
     session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
-    if (isRemoved(before, after, session.gateway) || reconnects(session, change))
+    const isForgotten = session instanceof GatewayOutbound && remotes.remoteOf(session) === undefined;
+    if (isForgotten || isRemoved(before, after, session.gateway) || reconnects(session, change))
       session.close("Configuration Changed");
   }
   // Without a new login, the region would close the stream as soon as it drops our old password.
@@ -72,8 +74,8 @@ export function reconnects(
 }
 
 /** Only a stream can log in again without losing messages. */
-function hasNewLogin({ session, urls }: GatewayRemote, { before, after }: OptionsChange): boolean {
+function hasNewLogin({ name, session, urls }: GatewayRemote, { before, after }: OptionsChange): boolean {
   if (session === null || session.stream === null || session.closing !== null) return false;
   const url = urls.all.find((each) => urlKey(each) === urlKey(session.url)) ?? session.url;
-  return !isDeepStrictEqual(loginFor(session.url, before), loginFor(url, after));
+  return !isDeepStrictEqual(loginFor(session.url, before), loginFor(withLogin(after, name, url), after));
 }

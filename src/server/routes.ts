@@ -214,7 +214,8 @@ export class Routes implements RouteHost, RouteTable {
 
   infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void {
     if (info.moveId !== "") this.#accountMoves(session, info);
-    else if (info.gateway !== "") this.core.gateways?.toldByRoute(info.gateway, info.gatewayUrls, now);
+    else if (info.gateway !== "")
+      this.core.gateways?.toldByRoute(session, info.gateway, info.gatewayUrls, now);
     else if (info.serverId !== session.serverId) this.gossip.learn(info, now);
     else if (info.regionServers !== null) session.regionServers = info.regionServers;
     else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);

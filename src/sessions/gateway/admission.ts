@@ -14,10 +14,14 @@ export interface GatewayLogin {
 }
 
 export interface GatewayRefusal {
-  readonly reason: "Authentication Failure" | "Wrong Gateway" | "Bridge Waits";
+  readonly reason:
+    | "Authentication Failure"
+    | "Wrong Gateway"
+    | "Bridge Waits"
+    | "Maximum Connections Exceeded";
   /** For the peer. */
   readonly answer: string;
-  /** For our log. */
+  /** For our log; "" if it is there already. */
   readonly why: string;
 }
 

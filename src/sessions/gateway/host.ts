@@ -8,6 +8,7 @@ import type { StreamOptions } from "../common/stream.ts";
 import type { GatewayLogin, GatewayRefusal } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOutbound } from "./outbound.ts";
+import type { RegionQuota } from "./remote-rows.ts";
 import type { GatewayRemotes } from "./remotes.ts";
 
 /** This server's INFO lines. They name the gateway listeners of all servers of this cluster. */
@@ -40,8 +41,8 @@ export interface GatewayHost {
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
   /** Its stream goes on over a new connection. */
   inboundResumed(session: GatewayInbound, now: Millis): void;
-  /** Other gateways and their URLs, for gossip. */
-  gossip(except: string): { serverId: string; name: string; urls: readonly string[] }[];
+  /** Other gateways and their URLs, for gossip to this gateway. */
+  gossip(to: string): { serverId: string; name: string; urls: readonly string[] }[];
   /** Answers a PING of the remote, now or soon. */
   inboundPinged(session: GatewayInbound, now: Millis): void;
   inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void;
@@ -54,6 +55,8 @@ export interface GatewayHost {
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
   outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
   readonly remotes: GatewayRemotes;
+  /** Returns what the connections to this gateway's region share; undefined if there is none yet. */
+  quotaOf(gateway: string): RegionQuota | undefined;
   /** The session's stream lost its connection, or an attempt to continue it failed. */
   outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
   /** Its stream continues on a new connection. */

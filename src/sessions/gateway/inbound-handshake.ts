@@ -11,11 +11,13 @@ import type { StreamOptions } from "../common/stream.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { offersStreams } from "./options.ts";
+import { limitsKeyOf } from "./region-limits.ts";
 import { rulesOf } from "./rules.ts";
 
 type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
 
-/** A later CONNECT must be a valid login too. Later INFOs carry nothing new but beats (gateway.md §1.1). */
+/** A later CONNECT must be a valid login too, but the first one stays that of the connection. Later INFOs
+ *  carry nothing new but beats (gateway.md §1.1). */
 const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
   AwaitsConnect: { ...STRANGER, CONNECT: ["AwaitsConnect", "checkLogin"], Admitted: ["AwaitsInfo", "admit"] },
   AwaitsInfo: {
@@ -48,8 +50,9 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const login = { asked, certificate: session.transport.certificate };
     const refusal = session.host.refusalOf(login, session);
     if (refusal === "waits") return session.postpone((later) => this.#authorize(asked, later));
+    if (refusal?.why === "") return session.close(refusal.reason, refusal.answer);
     if (refusal !== null) return session.refuse(refusal.reason, refusal.why, refusal.answer);
-    session.login = login;
+    session.login ??= login;
     session.isVerbose = asked.verbose;
     this.on("Admitted", now);
   }
@@ -63,7 +66,8 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     session.startPings(now);
     if (version === 0 || !offersStreams(session.options.streams)) return;
     const options = (): StreamOptions => session.host.streamOptions(gateway);
-    session.requestStream({ side: "acceptor", version, owner: ownerOf(login), options });
+    const entry = `gateway ${limitsKeyOf(session.options, gateway)}`;
+    session.requestStream({ side: "acceptor", version, owner: ownerOf(login), login: entry, options });
   }
 
   readBeat(now: Millis): void {

@@ -47,7 +47,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     if (session.isPartner && fields.has(BEAT_FIELD))
       return session.host.beatReceived(session, fields.get(BEAT_FIELD), now);
     const info = gatewayInfo(fields);
-    if (info.command === 1) return session.host.urlsReceived(session, info.gateway, info.urls, now);
+    if (info.command === 1)
+      return session.ready ? session.host.urlsReceived(session, info.gateway, info.urls, now) : undefined;
     const { gateway: self, serverId, serverName } = session.options.identity;
     if (this.#info === null && info.command === 0) session.host.remotes.answered(session, info, now);
     if (session.closing !== null) return;

@@ -2,7 +2,7 @@
 // gateway.md §3.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
+import { REGION_INTEREST_MAX, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
@@ -21,7 +21,7 @@ import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundAccounts } from "./outbound-accounts.ts";
 import { OutboundHandshake } from "./outbound-handshake.ts";
 import { RemoteInterest } from "./remote-interest.ts";
-import { RemoteRows } from "./remote-rows.ts";
+import { type RegionQuota, RemoteRows } from "./remote-rows.ts";
 import { rulesOf } from "./rules.ts";
 
 export class GatewayOutbound extends ProtocolSession {
@@ -48,6 +48,7 @@ export class GatewayOutbound extends ProtocolSession {
   readonly isPartner: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;
+  readonly quota: RegionQuota;
   readonly #interest: RemoteInterest;
   /** Kinds of names that exceeded a limit and are already in the log. */
   readonly #warned = new Set<string>();
@@ -67,7 +68,8 @@ export class GatewayOutbound extends ProtocolSession {
     this.useServerLimits();
     this.isPartner = isOwnRegion(options.identity.gateway, gateway);
     const rules = rulesOf(options, gateway, core.accounts);
-    this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id));
+    this.quota = host.quotaOf(gateway) ?? { id: this.id, rows: 0 };
+    this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.quota));
   }
 
   /** The interest received for each account. */
@@ -203,9 +205,8 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   closeForInterest(): void {
-    this.log.error(
-      `${this.name} - Gateway "${this.gateway}" subscribed to more than ${REMOTE_INTEREST_MAX} subjects`,
-    );
+    const limits = `${REMOTE_INTEREST_MAX} subjects, or its region to more than ${REGION_INTEREST_MAX}`;
+    this.log.error(`${this.name} - Gateway "${this.gateway}" subscribed to more than ${limits}`);
     this.close("Protocol Violation", "maximum subscriptions exceeded");
   }
 
@@ -220,7 +221,7 @@ export class GatewayOutbound extends ProtocolSession {
     const { frame, accounts } = this.core;
     const command = info.command === 2 ? 2 : 3;
     this.#interest.shapes.learn(frame.buf, frame.lineFrom, frame.lineTo, command, info.commandPayload);
-    this.#interest.command(accounts.internBytes(name, 0, name.length, this.id), command, now);
+    this.#interest.command(accounts.internBytes(name, 0, name.length, this.quota.id), command, now);
   }
 
   #refusedByPeer(): void {
@@ -275,6 +276,7 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
+    this.quota.rows -= this.interestCount;
     this.host.outboundEnded(this, reason, now);
   }
 }

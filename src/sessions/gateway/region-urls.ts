@@ -3,11 +3,10 @@
 // Regions pass on to each other all URLs that they know. A URL from a third party must therefore expire, or
 // it would outlive the configuration that listed it.
 
-import { REMOTE_URL_MAX } from "../../lib/limits.ts";
 import { isAddress } from "../common/tls-name.ts";
 import { type GatewayUrl, parseGatewayUrl, urlKey } from "./options.ts";
 
-/** region: one of the region's own servers. gossip: any other server. */
+/** region: one of the region's own servers. gossip: any other server; never for a listed region. */
 export type UrlSource = "region" | "gossip";
 
 export class RegionUrls {
@@ -22,23 +21,36 @@ export class RegionUrls {
     return distinct([...this.configured, ...this.#learned.region, ...this.#learned.gossip]);
   }
 
-  /** Adds URLs as a peer sent them, up to REMOTE_URL_MAX from each source. Ignores unreadable ones. */
-  add(source: UrlSource, texts: readonly string[]): void {
-    const before = this.#learned[source];
-    const known = new Set(before.map(urlKey));
-    const fresh = texts.slice(0, REMOTE_URL_MAX).filter((text) => !known.has(text));
+  get learnedCount(): number {
+    return this.#learned.region.length + this.#learned.gossip.length;
+  }
+
+  /** Adds URLs as a peer sent them, up to `max` learned ones. Ignores unreadable ones. Gossip makes room for
+   *  the region's own word. */
+  add(source: UrlSource, texts: readonly string[], max: number): void {
+    const learned = this.#learned;
+    const known = new Set(learned[source].map(urlKey));
+    const fresh = texts.slice(0, max).filter((text) => !known.has(text));
     if (fresh.length === 0) return;
     const parsed = fresh.map(parseGatewayUrl).filter((url) => url !== null);
-    this.#learned[source] = distinct([...before, ...parsed]).slice(0, REMOTE_URL_MAX);
+    learned[source] = distinct([...learned[source], ...parsed]).slice(0, max);
+    learned.gossip = learned.gossip.slice(0, Math.max(0, max - learned.region.length));
   }
 
   /** The server at `dialed` sent the region's whole list, which replaces all learned URLs. `dialed` stays,
    *  because a region may not know its public address. */
-  replace(texts: readonly string[], dialed: GatewayUrl): void {
+  replace(texts: readonly string[], dialed: GatewayUrl, max: number): void {
     if (texts.length === 0) return;
     this.#learned.region = [];
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) === urlKey(dialed));
-    this.add("region", texts);
+    this.add("region", texts, max);
+  }
+
+  /** Forgets all but the configured URLs. */
+  forgetLearned(): void {
+    this.#learned.region = [];
+    this.#learned.gossip = [];
+    this.#hostName = null;
   }
 
   /** Forgets the URL if only gossip has named it. The last URL stays as long as the region is known. */

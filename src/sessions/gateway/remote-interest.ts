@@ -65,7 +65,7 @@ export class RemoteInterest {
         const command = batchReader.command();
         if (command === 0) break;
         if (batchReader.account === 0)
-          batchReader.account = batchReader.internedBy(this.core.accounts, this.session.id);
+          batchReader.account = batchReader.internedBy(this.core.accounts, this.session.quota.id);
         const { account } = batchReader;
         if (command === 1) state = this.#select(account);
         else state = command === 2 ? this.#begin(account, now) : this.command(account, command, now);
@@ -118,7 +118,7 @@ export class RemoteInterest {
       recent !== null && recent.account === account
         ? recent
         : this.#select(
-            account || accounts.internBytes(buf, frame.accountFrom, frame.accountTo, this.session.id),
+            account || accounts.internBytes(buf, frame.accountFrom, frame.accountTo, this.session.quota.id),
           );
     if (state === null) return;
     if (frame.queuesTo > frame.queuesFrom) return this.#queueLine(added, state);
@@ -163,7 +163,7 @@ export class RemoteInterest {
   /** Each account of this server has its own quota of queue group names in this region. The region's other
    *  accounts share one quota, because the region chooses their names. */
   #quotaOf(account: number): number {
-    return this.session.id * (ACCOUNT_MAX + 1) + (this.core.hasAccount(account) ? account : 0);
+    return this.session.quota.id * (ACCOUNT_MAX + 1) + (this.core.hasAccount(account) ? account : 0);
   }
 
   #add(state: OutboundAccount, queue: number): void {
@@ -174,7 +174,7 @@ export class RemoteInterest {
   /** Handles a line that names an account. */
   accountLine(what: "A+" | "A-", now: Millis): void {
     const { frame, accounts, generations } = this.core;
-    const account = accounts.internBytes(frame.buf, frame.lineFrom, frame.lineTo, this.session.id);
+    const account = accounts.internBytes(frame.buf, frame.lineFrom, frame.lineTo, this.session.quota.id);
     const state = this.#select(account);
     if (state === null) return;
     // If there are queue rows, A- only clears the no-interest subjects, and A+ changes nothing (gateway.md

@@ -2,7 +2,7 @@
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
-import { REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
+import { REGION_INTEREST_MAX, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
 import type { Interest, SessionCore } from "../common/core.ts";
 import { InterestKind } from "../common/kind.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
@@ -10,6 +10,13 @@ import type { OutboundAccount } from "./outbound-account.ts";
 /** Up to this many no-interest subjects are invalidated one by one after each batch of a list. */
 const NO_INTEREST_FEW = 32;
 const NOTHING = new Uint8Array(0);
+
+/** Shared by the connections to all servers of a region, so that more names do not get more memory. */
+export interface RegionQuota {
+  /** The owner of the account and queue group names that the region adds. */
+  readonly id: number;
+  rows: number;
+}
 
 export class RemoteRows {
   /** Number of rows in all accounts. */
@@ -21,9 +28,14 @@ export class RemoteRows {
   constructor(
     private readonly core: SessionCore,
     private readonly owner: number,
+    private readonly quota: RegionQuota,
   ) {
     const holder = InterestKind.Gateway;
     this.#interest = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder, owner, tag: 0, weight: 1 };
+  }
+
+  get #rowsLeft(): number {
+    return Math.min(REMOTE_INTEREST_MAX - this.count, REGION_INTEREST_MAX - this.quota.rows);
   }
 
   /** Reports whether the account may have another row. */
@@ -39,7 +51,7 @@ export class RemoteRows {
       state.deniedInterest++;
       return true;
     }
-    if (this.count >= REMOTE_INTEREST_MAX) return false;
+    if (this.#rowsLeft <= 0) return false;
     const row = this.core.interest.addOnce(this.#interestOf(state, queue));
     if (row !== 0) this.#counted(state, queue, 1);
     return true;
@@ -103,7 +115,7 @@ export class RemoteRows {
     if (account !== store.batchReader.account && !store.batchReader.isOf(account, accounts.bytes(account)))
       return;
     const before = store.rows();
-    const read = interest.receiveInterest(this.owner, REMOTE_INTEREST_MAX - this.count);
+    const read = interest.receiveInterest(this.owner, this.#rowsLeft);
     this.#counted(state, 0, store.rows() - before);
     if (read > 0) this.#invalidate(state);
   }
@@ -112,9 +124,10 @@ export class RemoteRows {
   readNewAccount(): number {
     const { store, interest } = this.core;
     const before = store.rows();
-    interest.receiveInterest(this.owner, REMOTE_INTEREST_MAX - this.count);
+    interest.receiveInterest(this.owner, this.#rowsLeft);
     const rows = store.rows() - before;
     this.count += rows;
+    this.quota.rows += rows;
     return rows;
   }
 
@@ -132,6 +145,7 @@ export class RemoteRows {
 
   #counted(state: OutboundAccount, queue: number, change: number): void {
     this.count += change;
+    this.quota.rows += change;
     if (queue === 0) state.plainRows += change;
     else state.queueRows += change;
   }

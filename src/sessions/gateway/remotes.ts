@@ -5,7 +5,7 @@
 // `west/1`, and `west` goes on with the other URLs until it has none left.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { IMPLICIT_REMOTE_MAX, REDIAL_MILLIS } from "../../lib/limits.ts";
+import { REDIAL_MILLIS } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
@@ -20,7 +20,9 @@ import {
 } from "../common/stream-remotes.ts";
 import { entryOf, type GatewayOptions, type GatewayUrl, isRemoved, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
+import type { RegionLimits } from "./region-limits.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";
+import { believesLogin, distinguishesRegions, withLogin } from "./trust.ts";
 import { UrlOwners } from "./url-owners.ts";
 
 /** A connection to open. */
@@ -70,16 +72,35 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
     private options: GatewayOptions,
     /** Whether the region has a connection to this cluster. */
     private readonly hasInbound: (name: string) => boolean,
+    private readonly limits: RegionLimits,
   ) {
     super(world);
     this.reconfigure(options);
   }
 
-  /** Applies new options, and forgets the remotes whose entry was removed. */
+  /** Applies new options, and forgets the remotes that they no longer allow. */
   reconfigure(options: GatewayOptions): void {
-    for (const name of this.all.keys()) if (isRemoved(this.options, options, name)) this.all.delete(name);
+    const before = this.options;
     this.options = options;
+    for (const [name, remote] of this.all) {
+      const isDiscovered = entryOf(before, name) === undefined;
+      if (isDiscovered ? !this.#keeps(remote) : isRemoved(before, options, name)) this.all.delete(name);
+      else if (isDiscovered && entryOf(options, name) !== undefined) {
+        remote.urls.forgetLearned();
+        remote.round = remote.round.slice(-1);
+      }
+    }
     this.#assignUrls();
+  }
+
+  /** Whether a discovered region stays after a reload. Anybody may have named its address, which must not get
+   *  the rights of a new entry, or stay outside new rules. */
+  #keeps({ name, session, state }: GatewayRemote): boolean {
+    const entry = entryOf(this.options, name);
+    const isHarmless = !distinguishesRegions(this.options);
+    if (entry === undefined) return !this.options.rejectUnknown && (isHarmless || this.hasInbound(name));
+    if (session === null || state !== "connected") return false;
+    return isHarmless || entry.urls.some((url) => urlKey(url) === urlKey(session.url));
   }
 
   /** Gives each remote its configured URLs. A remote that has none left is forgotten, or counts as
@@ -112,6 +133,8 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
     if (entryOf(this.options, from.name)?.name !== regionOf(gateway)) return;
     if (!from.urls.configured.some((each) => urlKey(each) === urlKey(url))) return;
     if ((gateway === identity.gateway) !== (serverId === identity.serverId)) return;
+    const leaving = from.urls.configured.length === 1 ? from.name : "";
+    if (!this.limits.admitsName(gateway, now, leaving)) return;
     if (from.next === session) from.next = null;
     else from.session = null;
     from.enter("waiting", now);
@@ -130,38 +153,57 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
     this.tick(now);
   }
 
-  /** Adds URLs of a gateway; the next tick dials a new one. Ignores gossip about a connected gateway, which
-   *  announces its URLs itself. Servers of our own region are dialed at configured URLs only. */
+  /** Adds URLs of a gateway; the next tick dials a new one. Ignores gossip about a listed or connected
+   *  gateway, which announces its URLs itself. Our own region is dialed at configured URLs only. */
   learn(name: string, texts: readonly string[], now: Millis, source: UrlSource = "gossip"): void {
     const { identity, rejectUnknown } = this.options;
     if (name === "" || name === identity.gateway || isOwnRegion(identity.gateway, name)) return;
+    const isListed = entryOf(this.options, name) !== undefined;
+    if (isListed ? source === "gossip" : rejectUnknown) return;
     const known = this.all.get(name);
-    const entry = entryOf(this.options, name);
-    if (known !== undefined) {
-      const isConnected = known.session?.ready === true && known.session.awaySince === NEVER;
-      if (source === "region" || !(isConnected || this.isUnnamed(known))) known.urls.add(source, texts);
-    } else if (entry === undefined) {
-      if (!rejectUnknown) this.#discover(name, texts, now, source);
-    } else if (source === "region") this.#learnServer(name, texts, now);
+    if (known === undefined && isListed && this.#claimsUrl(name, texts)) return;
+    if (!believesLogin(this.options, name)) {
+      const why = "it has no login of its own; list its URL in gateway.gateways, or give that entry a login";
+      if (known === undefined && !this.all.has(regionOf(name))) this.limits.refuse("login", name, why, now);
+    } else if (known === undefined) this.#discover(name, texts, now, source);
+    else if (source === "region" || known.session?.ready !== true || known.session.awaySince !== NEVER)
+      known.urls.add(source, texts, this.limits.urlsMaxOf(name));
   }
 
-  /** A new server of a listed region has logged in. Gossip is not enough: a third region could invent a
-   *  server, and get what the rules allow for the listed one. */
-  #learnServer(name: string, texts: readonly string[], now: Millis): void {
+  /** The same for gossip that may come from another region. That one could invent a region, to get around its
+   *  own rules or to get the login of others. */
+  learnFromRegion(name: string, texts: readonly string[], now: Millis): void {
+    const { options } = this;
+    if (!distinguishesRegions(options)) return this.learn(name, texts, now);
+    const isOwn = regionOf(name) === regionOf(options.identity.gateway);
+    if (isOwn || options.rejectUnknown || this.all.has(name) || entryOf(options, name) !== undefined) return;
+    const why =
+      "only gossip names it, and regions have rules or logins of their own; list it in gateway.gateways";
+    this.limits.refuse("gossip", name, why, now);
+  }
+
+  /** The server of an outbound connection has sent all URLs of its gateway. */
+  announced({ gateway, url }: GatewayOutbound, texts: readonly string[]): void {
+    this.all.get(gateway)?.urls.replace(texts, url, this.limits.urlsMaxOf(gateway));
+  }
+
+  /** A new server of a listed region has logged in. Returns true if it names a configured URL, which then
+   *  moves to it. */
+  #claimsUrl(name: string, texts: readonly string[]): boolean {
     const region = this.all.get(regionOf(name));
     const url = region?.urls.configured.find((each) => texts.includes(urlKey(each)));
-    if (region === undefined || url === undefined) return this.#discover(name, texts, now, "region");
-    if (region.uses(url)) return;
+    if (region === undefined || url === undefined) return false;
+    if (region.uses(url)) return true;
     region.round = region.round.filter((each) => urlKey(each) !== urlKey(url));
     this.#owners.set(url, name);
     this.#assignUrls();
+    return true;
   }
 
   #discover(name: string, texts: readonly string[], now: Millis, source: UrlSource): void {
-    const discovered = [...this.all.values()].filter(({ explicit }) => !explicit);
-    if (discovered.length >= IMPLICIT_REMOTE_MAX) return;
+    if (!this.limits.admitsName(name, now)) return;
     const remote = new GatewayRemote(name);
-    remote.urls.add(source, texts);
+    remote.urls.add(source, texts, this.limits.urlsMaxOf(name));
     if (remote.urls.all.length === 0) return;
     remote.nextAt = now;
     this.all.set(name, remote);
@@ -195,7 +237,8 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
   protected dial({ name, round, urls, outage }: GatewayRemote): void {
     const url = round.at(-1)!;
     const listed = entryOf(this.options, name)?.urls ?? [];
-    this.world.dial({ remote: name, outage, url, tlsName: urls.tlsNameOf(url, listed) });
+    const tlsName = urls.tlsNameOf(url, listed);
+    this.world.dial({ remote: name, outage, url: withLogin(this.options, name, url), tlsName });
   }
 
   protected tryNext(remote: GatewayRemote, now: Millis): void {

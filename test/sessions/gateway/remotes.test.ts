@@ -366,9 +366,9 @@ describe("URLs", () => {
     const server = new TestServer();
     const urls = Array.from({ length: 3_000 }, (_, at) => `h${at}:1`);
     server.core.remotes!.learn("B", urls, server.now);
-    expect(remoteB(server)!.urls.all).toHaveLength(1_000);
+    expect(remoteB(server)!.urls.all).toHaveLength(250);
     for (let i = 0; i < 2_000; i++) server.core.remotes!.learn(`C${i}`, ["c:1"], server.now);
-    expect(server.core.remotes!.all.size).toBe(1_000);
+    expect(server.core.remotes!.all.size).toBe(100);
   });
 
   test("gateway URLs are parsed with and without scheme, port and brackets", () => {
@@ -395,7 +395,7 @@ describe("a URL that only a third cluster has named", () => {
   const GOSSIP = 'INFO {"gateway":"B","gateway_cmd":1,"gateway_urls":["old:7222"]}';
 
   test("is forgotten when its cluster announces other URLs, and is not learned or passed on again", () => {
-    const server = explicit(["b"]);
+    const server = implicit(["b"]);
     const third = server.outbound("C");
     third.send(GOSSIP);
     expect(hosts(server)).toEqual(["b", "old"]);
@@ -406,7 +406,8 @@ describe("a URL that only a third cluster has named", () => {
   });
 
   test("is dialed once and then forgotten while its cluster is down", () => {
-    const server = explicit(["b"]);
+    const server = implicit(["b"]);
+    server.inbound("B");
     server.outbound("C").send(GOSSIP);
     const tried: string[] = [];
     for (let i = 0; i < 10; i++) {
@@ -427,7 +428,7 @@ describe("a URL that only a third cluster has named", () => {
 describe("the host name that a certificate is checked against", () => {
   const tlsNames = (hosts: string[], learned: string[] = []): string[] => {
     const server = explicit(hosts);
-    server.core.remotes!.learn("B", learned, server.now);
+    server.core.remotes!.learn("B", learned, server.now, "region");
     const names: string[] = [];
     for (let i = 0; i < 30; i++) {
       if (server.dials.length === 0) server.wait(1_101);
@@ -448,14 +449,16 @@ describe("the host name that a certificate is checked against", () => {
 
   test("stays when the URL with that name is forgotten", () => {
     const server = explicit(["10.0.0.1"]);
-    server.core.remotes!.learn("B", ["late.example:1"], server.now);
+    server.inbound("B", { gateway_urls: ["late.example:1"] });
     refuseFor(server, 5_000);
+    server.wait(1_101);
+    server.outbound("B", { gateway_urls: ["10.0.0.1:7222"] }).disconnect();
     server.wait(1_101);
     expect(remoteB(server)!.urls.all.map(urlKey)).toEqual(["10.0.0.1:7222"]);
     expect(server.dials[0]!.tlsName).toBe("late.example");
   });
 
-  test("may come from gossip, and is the IP address if no host name is known", () => {
+  test("may come from the cluster itself, and is the IP address if no host name is known", () => {
     expect(tlsNames(["10.0.0.1"], ["late.example:1"])).toContain("10.0.0.1=late.example");
     expect(tlsNames(["10.0.0.1"])).toEqual(["10.0.0.1=10.0.0.1"]);
   });
