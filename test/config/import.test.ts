@@ -267,6 +267,16 @@ describe("settings that cannot be imported", () => {
     expect(isUsable).toBe(false);
   });
 
+  test.each([
+    ["account_token_position", 'accounts { A { exports [ {service: "a.*", account_token_position: 2} ] } }'],
+    ["only_for", 'accounts { A { exports [ {service: "a.*", only_for: B} ] } }'],
+    ["ocsp", "ocsp: true"],
+  ])("include %s, without which more would be allowed", (key, text) => {
+    const { yaml, isUsable } = imported(`host: h\n${text}`);
+    expect(bareYaml(yaml).join("\n")).toContain(`${key}: `);
+    expect(isUsable).toBe(false);
+  });
+
   test("include unknown keys in blocks that restrict access", () => {
     const text = 'host: h\naccounts { A { users: [ {user: a, password: p, permissions: {pubish: "x"}} ] } }';
     const { notes, isUsable, yaml } = imported(text);
@@ -293,6 +303,16 @@ describe("settings that cannot be imported", () => {
 });
 
 describe("findings about the resulting YAML", () => {
+  test.each(["deny_exports", "deny_imports"])(
+    "refuse a function in %s, where it would deny nothing",
+    (key) => {
+      const remote = `{url: "nats://h:7422", ${key}: ["a.{{account-hash()}}.>"]}`;
+      const { findings, isUsable } = imported(`host: h\nleafnodes { remotes [ ${remote} ] }`);
+      expect(findings.join()).toContain("not supported yet: the functions account-hash");
+      expect(isUsable).toBe(false);
+    },
+  );
+
   test("have the position in the original, also in included files", () => {
     const files = {
       "users.conf":

@@ -15,11 +15,14 @@ const GUARDS: ReadonlySet<string> = new Set([
   ],
   ...["min_version", "cipher_suites", "curve_preferences", "ocsp_peer", "pinned_certs"],
   ...["verify_and_map", "verify_cert_and_check_known_urls"],
+  // With ocsp, a nats-server also refuses routes and gateways whose certificate is revoked.
+  ...["account_token_position", "ocsp"],
 ]);
 
 /** Blocks that restrict access, so that any of their keys may do so. */
 const GUARDED: ReadonlySet<string | number> = new Set([
   ...["authorization", "users", "permissions", "default_permissions", "publish", "subscribe", "tls"],
+  "exports",
 ]);
 
 /**

@@ -131,6 +131,7 @@ function wildcardCaution(value: unknown): string | null {
 export function subject() {
   const note = { wants: "a subject", example: '"orders.>"', caution: wildcardCaution };
   return scalar(["string"], note, (value): Parsed<string> => {
+    if (ACCOUNT_HASH.test(value)) return { problem: HASH_PROBLEM };
     if (isSubject(value)) return { value };
     const words = wordsOf(value);
     return { problem: words.length === 2 && words.every(isSubject) ? GROUP_PROBLEM : SUBJECT_PROBLEM };
@@ -142,6 +143,7 @@ export function subjectOrGroup() {
   const example = '"orders.> workers"';
   const note = { wants: "a subject, with a queue group or without", example, caution: wildcardCaution };
   return scalar(["string"], note, (value): Parsed<string> => {
+    if (ACCOUNT_HASH.test(value)) return { problem: HASH_PROBLEM };
     const words = wordsOf(value);
     if (words.length <= 2 && words.every(isSubject)) return { value: words.join(" ") };
     return { problem: SUBJECT_PROBLEM };
@@ -149,6 +151,12 @@ export function subjectOrGroup() {
 }
 
 const SUBJECT_PROBLEM = 'not a subject: tokens are separated by dots and have no spaces; write "orders.>"';
+
+/** nats-server 2.15.4 replaces these functions. As plain text, they would deny nothing. */
+const ACCOUNT_HASH = /\{\{\s*account-hash/i;
+
+const HASH_PROBLEM =
+  "not supported yet: the functions account-hash; write the hash itself, or * in its place";
 
 const GROUP_PROBLEM = "only subscriptions have queue groups; write the subject alone";
 
