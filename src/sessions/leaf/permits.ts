@@ -2,15 +2,10 @@
 // §8.
 
 import { textOf } from "../../lib/bytes.ts";
-import {
-  behindPrefixes,
-  isJetStreamAck,
-  isJetStreamOwn,
-  isServiceReply,
-} from "../../protocol/subject/reserved.ts";
+import { behindPrefixes, isJetStreamOwn, isServiceReply } from "../../protocol/subject/reserved.ts";
 import type { LeafSession } from "./session.ts";
 
-/** @hot `_R_.` and `$JS.ACK.` pass unchecked, as in nats-server (leafnode.md §8). A routed reply is checked
+/** @hot `_R_.` passes unchecked, as in nats-server 2.15.4 (leafnode.md §8). A routed reply is checked
  *  by the subject behind its prefixes. A hub that we connected to forwards what was allowed at its origin, so
  *  only our own deny_imports applies to its routed replies. A peer that connected to us and claims to be a
  *  hub has the permissions of its login. */
@@ -19,7 +14,7 @@ export function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to
   if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;
   if (link.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
   // Allocates only with allow_responses.
-  return isJetStreamAck(buf, from, to) || (link.answers?.use(textOf(buf, start, to)) ?? false);
+  return link.answers?.use(textOf(buf, start, to)) ?? false;
 }
 
 /** Whether a message with this literal subject may be sent to the peer. The peer may close the connection for

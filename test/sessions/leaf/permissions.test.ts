@@ -69,17 +69,16 @@ describe("a spoke", () => {
     const client = server.client();
     client.send("SUB > 1");
     const leaf = server.spoke("one", LOGIN);
-    leaf.send("LMSG up.a 1\r\nx", "LMSG both 1\r\ny", "LMSG _R_.abc 1\r\nz", "LMSG $JS.ACK.a 1\r\na");
+    leaf.send("LMSG up.a 1\r\nx", "LMSG both 1\r\ny", "LMSG _R_.abc 1\r\nz");
     expect(client.received().filter((line) => line.startsWith("MSG"))).toEqual([
       "MSG up.a 1 1",
       "MSG both 1 1",
       "MSG _R_.abc 1 1",
-      "MSG $JS.ACK.a 1 1",
     ]);
     expect([leaf.ended, leaf.session.counters[Count.Refused]]).toEqual([null, 0]);
   });
 
-  test.each(["down.a", "up.no.x", "up", "_INBOX.1", "$JS.ACKS.x"])(
+  test.each(["down.a", "up.no.x", "up", "_INBOX.1", "$JS.ACK.a"])(
     "is disconnected for a message to %s, which its user may not publish",
     (subject) => {
       const server = restricted(publish, subscribe);
@@ -220,9 +219,8 @@ describe("a hub", () => {
     expect(client.received().filter((line) => line.startsWith("MSG"))).toEqual([
       "MSG down.a 1 1",
       "MSG _R_.a 1 1",
-      "MSG $JS.ACK.x 1 1",
     ]);
-    expect([hub.received(), hub.ended, hub.session.counters[Count.Refused]]).toEqual([[], null, 2]);
+    expect([hub.received(), hub.ended, hub.session.counters[Count.Refused]]).toEqual([[], null, 3]);
     expect(server.logged("Violation")).toEqual([]);
   });
 
