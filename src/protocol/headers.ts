@@ -1,8 +1,19 @@
 // Functions that read and change the header block of a message. Only CRLF ends a line here, but other parsers
-// also accept a CR or an LF alone. Changed headers must mean the same to those parsers.
+// also accept a CR or an LF alone. Changed headers must mean the same to those parsers. A peer chooses the
+// number of lines, so only headerLines() makes an object for each.
+
+import { CR, LF, SP } from "../lib/ascii.ts";
+import { bytesOf, copyBytes } from "../lib/bytes.ts";
+
+const VERSION_LINE = bytesOf("NATS/1.0\r\n");
+const COLON = 0x3a;
+const NO_BREAK_SPACE = 0xa0;
+const UPPER_A = 0x41;
+const UPPER_Z = 0x5a;
+const CASE_BIT = 0x20;
 
 /** Returns the lines of buf[from, to), beginning with the version, without the blank line at the end. Each
- *  character is one byte. */
+ *  character is one byte. The caller bounds the size. */
 export function headerLines(buf: Uint8Array, from: number, to: number): string[] {
   const text = Buffer.from(buf.buffer, buf.byteOffset + from, to - from).toString("latin1");
   return text.split("\r\n").filter((line) => line !== "");
@@ -12,8 +23,28 @@ export function headerLines(buf: Uint8Array, from: number, to: number): string[]
  * Returns the value of the first header with this name as UTF-8, or undefined. The name is case-sensitive.
  */
 export function headerValue(headers: Uint8Array, name: string): string | undefined {
-  const line = headerLines(headers, 0, headers.length).find((each) => each.startsWith(`${name}:`));
-  return line && Buffer.from(line.slice(name.length + 1).trim(), "latin1").toString("utf8");
+  const block = Buffer.from(headers.buffer, headers.byteOffset, headers.length);
+  const lead = `\r\n${name}:`;
+  const at = block.indexOf(lead);
+  if (at < 0) return undefined;
+  const from = at + lead.length;
+  return block.toString("utf8", from, headerLineEnd(block, from, block.length)).trim();
+}
+
+/** @hot Returns the position of the first CRLF in buf[from, to); `to` if there is none. */
+export function headerLineEnd(buf: Uint8Array, from: number, to: number): number {
+  for (let at = from; at + 1 < to; at++) if (buf[at] === CR && buf[at + 1] === LF) return at;
+  return to;
+}
+
+/** @hot Reports whether buf[from, to) begins with the lower-case `name`, in any case. */
+export function beginsWithName(buf: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
+  if (to - from < name.length) return false;
+  for (let i = 0; i < name.length; i++) {
+    const byte = buf[from + i]!;
+    if ((byte >= UPPER_A && byte <= UPPER_Z ? byte | CASE_BIT : byte) !== name[i]) return false;
+  }
+  return true;
 }
 
 /** Returns the header block buf[from, to) with the header `name` set to `value`. Drops every line in which
@@ -25,11 +56,38 @@ export function withHeader(
   name: string,
   value: string,
 ): Uint8Array {
-  const wanted = name.toLowerCase();
-  const isOther = (line: string): boolean =>
-    line.split(/[\r\n]/).every((part) => part.split(":", 1)[0]!.trim().toLowerCase() !== wanted);
-  const [version = "NATS/1.0", ...lines] = headerLines(buf, from, to);
-  // A version line with a stray CR or LF may also contain the name.
-  const kept = [isOther(version) ? version : "NATS/1.0", ...lines.filter(isOther), ""].join("\r\n");
-  return Buffer.concat([Buffer.from(kept, "latin1"), Buffer.from(`${name}: ${value}\r\n\r\n`)]);
+  const wanted = bytesOf(name.toLowerCase());
+  const last = bytesOf(`${name}: ${value}\r\n\r\n`);
+  const block = new Uint8Array(VERSION_LINE.length + to - from + 2 + last.length);
+  let at = 0;
+  for (let line = from, end = from; line < to; line = end + 2) {
+    end = headerLineEnd(buf, line, to);
+    if (end === line) continue;
+    if (!hasName(buf, line, end, wanted)) {
+      at = copyBytes(buf, line, end, block, at);
+      block[at++] = CR;
+      block[at++] = LF;
+      // A version line with a stray CR or LF may also contain the name.
+    } else if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);
+  }
+  if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);
+  return block.subarray(0, copyBytes(last, 0, last.length, block, at));
+}
+
+/** Reports whether the line has the name at its start, or behind a CR or LF, with any blanks around it. */
+function hasName(buf: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
+  for (let at = from; at < to; at++) {
+    while (at < to && isBlank(buf[at]!)) at++;
+    if (beginsWithName(buf, at, to, name)) {
+      at += name.length;
+      while (at < to && isBlank(buf[at]!)) at++;
+      if (at === to || buf[at] === COLON || buf[at] === CR || buf[at] === LF) return true;
+    }
+    while (at < to && buf[at] !== CR && buf[at] !== LF) at++;
+  }
+  return false;
+}
+
+function isBlank(byte: number): boolean {
+  return byte <= SP ? byte !== CR && byte !== LF : byte === NO_BREAK_SPACE;
 }
