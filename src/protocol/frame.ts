@@ -2,6 +2,7 @@
 // frame, because a frame is only used between two calls of next().
 
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
+import { SubjectHeaders } from "./subject-headers.ts";
 
 const EMPTY = new Uint8Array(0);
 
@@ -48,8 +49,20 @@ export class Frame {
   canonical = false;
   /** [sizesFrom, end) can be copied as it is. This is also possible with headers or queue groups. */
   tailCanonical = false;
+  readonly #subjectHeaders = new SubjectHeaders();
 
   /** `tokens`: offsets of the arguments, start at 2i and end at 2i + 1. They take 256 KiB, which a frame that
    *  no reader fills does not need. */
   constructor(readonly tokens = new Int32Array(SERVER_LINE_BYTES + 16)) {}
+
+  /** @hot Sets `headerBytes` for another message. */
+  setHeaderBytes(bytes: number): void {
+    this.headerBytes = bytes;
+    this.#subjectHeaders.isRead = false;
+  }
+
+  /** @hot Returns the headers that name a subject. */
+  subjectHeaders(): SubjectHeaders {
+    return this.#subjectHeaders.read(this.buf, this.payloadFrom, this.payloadFrom + this.headerBytes);
+  }
 }

@@ -133,7 +133,7 @@ export class LineReader extends Scanner {
     if (header > size) return this.broken("header-size-wrong", sizesFrom);
     frame.sizesFrom = sizesFrom;
     frame.size = size;
-    frame.headerBytes = sizes === 2 ? header : -1;
+    frame.setHeaderBytes(sizes === 2 ? header : -1);
     this.#setNames(verb);
     frame.hash = hashBytes(this.#accountHash, buf, frame.subjectFrom, frame.subjectTo);
     frame.tailCanonical = this.isPlain && (sizes === 1 || header > 0);

@@ -1,6 +1,7 @@
 // Delivers a message to a set of receivers: skips its origin, chooses the members of queue groups, and
 // remembers the way back of a request. The fast path does the same in src/routing/fast-path/deliver.as.
 
+import { allowsNamedSubjects } from "../accounts/named-subjects.ts";
 import { SP } from "../lib/ascii.ts";
 import { copyBytes, rangeEquals } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -8,6 +9,7 @@ import { grown } from "../lib/grown.ts";
 import { below, type Random } from "../lib/random.ts";
 import type { Frame } from "../protocol/frame.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
+import { Count } from "../sessions/common/counters.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
@@ -116,9 +118,11 @@ export class Delivery {
     sum: number,
     from: Origin | null,
   ): boolean {
-    let left = members.length === 1 ? 0 : below(this.random, sum);
+    let left = -1;
     for (const member of members) {
       if (!takes(member, from)) continue;
+      // Like the fast path, it draws no number if only one member can take the message.
+      if (left < 0) left = member.weight === sum ? 0 : below(this.random, sum);
       left -= member.weight;
       if (left >= 0) continue;
       mark(member.target, name);
@@ -143,7 +147,7 @@ export class Delivery {
     for (let i = 0; i < routes.length; i++) {
       const target = routes[i]!;
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
-      if (isChosen && !isDelivered && target.session !== from) {
+      if (isChosen && !isDelivered && target.session !== from && !isRefused(target.session, frame)) {
         const isUnprefixed = wayBack !== null && (target.session.isBridge || wayBack.leaf !== 0);
         if (isUnprefixed) this.#withoutPrefix(frame, view, target, origin, wayBack);
         else this.writer.toRoute(frame, view, target, origin);
@@ -188,7 +192,7 @@ export class Delivery {
       const target = leafs[i]!;
       if (!target.plain && target.chosenBytes === 0) continue;
       const isOmitted = isSkipped(target, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
-      if (!isOmitted) {
+      if (!isOmitted && !isRefused(target.session, frame)) {
         const isPeerHub = !target.session.isHub;
         if (wayBack !== null && isPeerHub) this.#toHub(frame, view, target, wayBack);
         else this.writer.toLeaf(frame, view, target);
@@ -223,8 +227,11 @@ export class Delivery {
     prefixes: ReplyPrefixes | null,
     listed: boolean,
   ): number {
+    let count = 0;
     for (let i = 0; i < gateways.length; i++) {
       const target = gateways[i]!;
+      if (isDenied(target, frame)) continue;
+      count++;
       const prefix =
         prefixes === null ? NOTHING : target.session.newReplyPrefix ? prefixes.current : prefixes.old;
       const queues = target.queues ?? NOTHING;
@@ -236,7 +243,7 @@ export class Delivery {
       if (listedBytes > 0 || target.plain)
         this.writer.toGateway(frame, forServers, target, prefix, this.#listed, listedBytes);
     }
-    return gateways.length;
+    return count;
   }
 
   /** @hot Copies those of the space-separated names that are in the frame's list too. Returns their length in
@@ -258,6 +265,21 @@ export class Delivery {
     }
     return to;
   }
+}
+
+/** @hot Returns true, and counts the message, if the peer may not get a subject that it names besides its
+ *  own. */
+function isRefused({ out, counters }: LeafSession | RouteSession, frame: Frame): boolean {
+  if (allowsNamedSubjects(out, frame)) return false;
+  counters[Count.Refused]!++;
+  return true;
+}
+
+/** @hot The same for the rules of a region. */
+function isDenied({ state }: GatewayTarget, frame: Frame): boolean {
+  const rule = state.out.ruleAgainstNamed(frame);
+  if (rule >= 0) state.ruleHits = state.ruleHits.with(rule, 1);
+  return rule >= 0;
 }
 
 /** Remembers the reply as the client sees it: without routing prefix and without the subject that JetStream

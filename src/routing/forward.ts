@@ -98,6 +98,7 @@ export class Forwarder {
       // Allocates only for an unknown account.
       return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
     }
+    if (from.refusesNamed(account)) return;
     const prefixBytes = routingPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
     const subjectFrom = frame.subjectFrom + prefixBytes;
     if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {

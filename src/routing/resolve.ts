@@ -224,7 +224,7 @@ export class Resolver {
     const { session, origin } = source;
     if (!session.out.isOpen) {
       this.#dependsOnSubject = true;
-      if (!session.out.allows(work.buf, work.from, work.to)) return;
+      if (!session.out.allows(work.buf, behindPrefixes(work.buf, work.from, work.to), work.to)) return;
     }
     const target = upsert(work.routes, session, () => {
       const account = session.share.fieldOf(work.account);

@@ -52,7 +52,7 @@ export function rewrite(
     buf[at++] = SP;
   }
   frame.sizesFrom = at;
-  frame.headerBytes = newHeader > 0 ? newHeader : -1;
+  frame.setHeaderBytes(newHeader > 0 ? newHeader : -1);
   if (newHeader > 0) {
     at = writeDecimal(newHeader, buf, at);
     buf[at++] = SP;

@@ -21,9 +21,27 @@ const SUBJECTS = [
 const PARENTS = ["foo", "orders.eu", "_INBOX.x", "$SYS.y", "_R_", "foo.", "other"];
 const PATTERNS = [...SUBJECTS, "foo.*", "foo.>", "orders.>", "*", ">", "orders.*.1", "foo.7", "_INBOX.x.*"];
 
+const REPLIES = [
+  ...["_INBOX.x.1", "answers.here", "7", "_R_.a.b", "$JS.ACK.x", "_x", "$JS.d.API.x"],
+  ...["$JS.ACK.s.c.1.1.1.1.1@secret", "_GR_.aaaaaa.bbbbbb.$JS.ACK.s.c.1.1.1.1.1@secret"],
+];
+/** Headers that name a subject, and what may precede them. */
+const NAMING = ["Nats-Trace-Dest", "nats-trace-DEST", "Nats-Schedule-Target", "Nats-Scheduler"];
+const BEFORE = ["NATS/1.0\r\nA: b\r\n", "NATS/1.0\r\nA: b\n", "\n", `NATS/1.0\r\nA: ${"b".repeat(17)}\r\n`];
+const LISTED = { allow: ["a", "foo", "foo.>", "orders.>", "traces.>"], deny: [] };
+const RULES = [{ name: "rule", permission: LISTED }];
+/** The same server with lists for its regions, its routes and its hub. */
+const RESTRICTED: TestServerOptions = {
+  gateway: {
+    rules: { others: { in: RULES, out: RULES, accounts: null, accountsName: "" }, remotes: new Map() },
+  },
+  leaf: { remotes: [{ denyImports: ["secret"], denyExports: ["secret"] }] },
+  route: { export: LISTED },
+};
+
 /** A server and its peers. */
 function worldOf(express: boolean, options: TestServerOptions = {}) {
-  const server = new TestServer({ ...options, fastPath: express, leaf: { remotes: [{}] }, route: {} });
+  const server = new TestServer({ leaf: { remotes: [{}] }, route: {}, ...options, fastPath: express });
   const clients = [
     server.client(),
     server.client({ headers: false, no_responders: false }),
@@ -109,12 +127,9 @@ function batch(dice: Dice, kind: "client" | "gateway" | "leaf" | "route"): strin
     const subject = isNew ? `${dice.of(PARENTS)}.${dice.below(500)}` : dice.of(subjects);
     const payload = "p".repeat(Math.max(0, size - dice.below(3)));
     const roll = dice.below(16);
-    const reply =
-      roll === 0 || roll > 13
-        ? dice.of(["_INBOX.x.1 ", "answers.here ", "7 ", "_R_.a.b ", "$JS.ACK.x ", "_x "])
-        : "";
-    const traced = dice.below(2) === 0 ? "Nats-Trace-Dest: traces.here\r\n" : "";
-    const header = roll === 1 ? `NATS/1.0\r\nA: b\r\n${traced}\r\n` : "";
+    const reply = roll === 0 || roll > 13 ? `${dice.of(REPLIES)} ` : "";
+    const traced = dice.below(2) === 0 ? `${dice.of(NAMING)}: ${dice.of(["traces.here", "secret"])}\r\n` : "";
+    const header = roll === 1 || roll === 4 ? `${dice.of(BEFORE)}${traced}\r\n` : "";
     const all = `${header.length} ${header.length + payload.length}`;
     const sizes = header === "" && !(kind === "route" && origin !== "") ? `${payload.length}` : all;
     const isOfLeaf = kind === "route" && origin !== "";
@@ -185,7 +200,7 @@ function counts({ server, peers, outbounds, inbounds, clients }: World) {
     [...session.accounts].map(([account, state]) => {
       const { messages, bytes, wireBytes } = state;
       const { suppressed = 0, unwanted = 0 } = state as { suppressed?: number; unwanted?: number };
-      return { account, messages, bytes, wireBytes, suppressed, unwanted };
+      return { account, messages, bytes, wireBytes, suppressed, unwanted, denied: state.ruleHits.total };
     }),
   );
   return {
@@ -201,7 +216,8 @@ function counts({ server, peers, outbounds, inbounds, clients }: World) {
 describe("each peer receives the same bytes with and without the fast path", () => {
   for (let seed = 1; seed <= 40; seed++) {
     test(`with seed ${seed}`, () => {
-      const [fast, slow] = [worldOf(true, ACCOUNTS), worldOf(false, ACCOUNTS)];
+      const options = seed % 2 === 0 ? { ...ACCOUNTS, ...RESTRICTED } : ACCOUNTS;
+      const [fast, slow] = [worldOf(true, options), worldOf(false, options)];
       const dice = new Dice(seed);
       for (let i = 0; i < 120; i++) {
         const act = step(dice);

@@ -198,13 +198,15 @@ test("the headers of a traced message are searched once, not for each server", (
   const leafs = Array.from({ length: 40 }, (_, i) => isthmus.spoke(`s${i}`));
   for (const leaf of leafs) leaf.send("LS+ foo");
   const client = isthmus.client();
-  // Each search for the end of a line is one call.
-  const indexOf = spyOn(Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array, "indexOf");
+  // Each search begins with a copy of the first line.
+  const slice = spyOn(Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array, "slice");
   client.send(`HPUB foo ${block.length} ${block.length}\r\n${block}`);
-  const searches = indexOf.mock.calls.length;
-  indexOf.mockRestore();
+  const searches = slice.mock.calls.filter(
+    ([from = 0, to = 0]) => to - from === "NATS/1.0\r\n".length,
+  ).length;
+  slice.mockRestore();
   expect(leafs.every((leaf) => leaf.receivedRaw().includes("\r\nNats-Trace-Hop: "))).toBe(true);
-  expect(Math.round(searches / lineCount)).toBe(1);
+  expect(searches).toBe(1);
 });
 
 /** The least processor time that a client's 300 lines took, in microseconds. */
@@ -225,6 +227,52 @@ function costOf(line: (i: number) => string): number {
 test("a traced message takes no more CPU time than a few subscriptions", () => {
   const traced = message("HPUB foo", { "Nats-Trace-Dest": "told" });
   expect(costOf(() => traced)).toBeLessThan(15 * costOf((i) => `SUB foo.${i}.* ${i}`));
+});
+
+test.each([
+  ["a trace", "foo", "Nats-Trace-Dest: told"],
+  ["a request to another account", "$SYS.REQ.USER.INFO _INBOX.1", "Nats-Request-Info: x"],
+])("the time for %s does not depend on the number of header lines", (_, subject, first) => {
+  const isthmus = new TestServer();
+  speaking(isthmus);
+  const client = isthmus.client(A);
+  const cost = (rest: string): number => {
+    const block = `NATS/1.0\r\n${first}\r\n${rest}\r\n`;
+    const bytes = Buffer.from(`HPUB ${subject} ${block.length} ${block.length}\r\n${block}\r\n`);
+    const costs = Array.from({ length: 8 }, () => {
+      const before = process.cpuUsage();
+      client.sendRaw(bytes);
+      const { user, system } = process.cpuUsage(before);
+      return user + system;
+    });
+    return Math.min(...costs);
+  };
+  const lines = Array.from({ length: 50_000 }, (_, i) => `${i}:b\r\n`).join("");
+  expect(cost(lines)).toBeLessThan(5 * cost(`a:${"b".repeat(lines.length)}\r\n`));
+  expect(client.ended).toBe(null);
+});
+
+test("a traced message at the limit of a hub is delivered without a hop number", () => {
+  const isthmus = new TestServer({ leaf: { remotes: [{}] } });
+  const hub = isthmus.hub("H", { max_payload: 100 });
+  hub.send("LS+ foo");
+  const block = "NATS/1.0\r\nNats-Trace-Dest: told\r\n\r\n";
+  const rest = `foo ${block.length} 100\r\n${block.padEnd(100, "x")}`;
+  const client = isthmus.client();
+  hub.received();
+  client.send(`HPUB ${rest}`);
+  expect(hub.receivedRaw()).toBe(`HMSG ${rest}\r\n`);
+});
+
+test("a large traced message does not grow on its way to a region", () => {
+  const isthmus = new TestServer();
+  const region = isthmus.outbound("B");
+  region.send(start("B", "ACC"), "RS+ ACC foo", complete("B", "ACC"));
+  const block = "NATS/1.0\r\nNats-Trace-Dest: told\r\n\r\n";
+  const rest = `foo ${block.length} 65536\r\n${block.padEnd(65_536, "x")}`;
+  region.received();
+  isthmus.client(A).send(`HPUB ${rest}`);
+  expect(region.receivedRaw() === `HMSG ACC ${rest}\r\n`).toBe(true);
 });
 
 test("a region's rules also apply to the destination of a trace", () => {

@@ -7,7 +7,10 @@ import { isLiteral } from "./subject.ts";
 const ROUTING_PREFIX = bytesOf("_GR_.");
 const OLD_ROUTING_PREFIX = bytesOf("$GR.");
 const SERVICE_REPLY = bytesOf("_R_.");
+const JETSTREAM = bytesOf("$JS.");
+const API = bytesOf("API.");
 const JETSTREAM_ACK = bytesOf("$JS.ACK.");
+const FLOW_CONTROL = bytesOf("$JS.FC.");
 const UNDERSCORE = 0x5f;
 const DOLLAR = 0x24;
 const LETTER_I = 0x49;
@@ -59,14 +62,15 @@ export function forbiddenSubject(buf: Uint8Array, from: number, to: number): boo
   return startsWith(buf, from, to, ROUTING_PREFIX) || startsWith(buf, from, to, OLD_ROUTING_PREFIX);
 }
 
-/** Reports whether clients must not use the subject as a reply. */
+/** Reports whether clients must not use the subject as a reply: the responder would publish to it with its
+ *  own permissions. Source: isReservedReply of nats-server 2.15.4. */
 export function forbiddenReply(buf: Uint8Array, from: number, to: number): boolean {
   const first = buf[from];
   if (first !== UNDERSCORE && first !== DOLLAR) return false;
   return (
     forbiddenSubject(buf, from, to) ||
     startsWith(buf, from, to, SERVICE_REPLY) ||
-    startsWith(buf, from, to, JETSTREAM_ACK)
+    (to - from > JETSTREAM.length && startsWith(buf, from, to, JETSTREAM))
   );
 }
 
@@ -89,6 +93,17 @@ export function ackSubjectAt(buf: Uint8Array, from: number, to: number): number 
     else if (buf[i] === AT && dots >= ACK_DOTS) return i + 1 < to ? i : -1;
   }
   return -1;
+}
+
+/** @hot Reports whether the subject begins with `$JS.API.` or `$JS.<domain>.API.`. An acknowledgement for a
+ *  stream with the name API does not count, nor does its flow control. */
+export function isJetStreamApi(buf: Uint8Array, from: number, to: number): boolean {
+  if (buf[from] !== DOLLAR || !startsWith(buf, from, to, JETSTREAM)) return false;
+  if (startsWith(buf, from, to, JETSTREAM_ACK) || startsWith(buf, from, to, FLOW_CONTROL)) return false;
+  let at = from + JETSTREAM.length;
+  if (startsWith(buf, at, to, API)) return true;
+  while (at < to && buf[at] !== DOT) at++;
+  return startsWith(buf, at + 1, to, API);
 }
 
 const LOOP = bytesOf("$LDS.");

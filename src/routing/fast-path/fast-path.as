@@ -44,10 +44,10 @@ export { readLines, readNames, writeKey } from "./lines";
 export { lookAhead } from "./look-ahead";
 
 const LF: u32 = 0x0a;
-/** Length of `NATS/1.0` with its line end, and `Nats-Trace-Dest:` as two words. */
-const FIRST_LINE_BYTES: u32 = 10;
-const NATS_TRA: u64 = 0x6172542d7374614e;
-const CE_DEST: u64 = 0x3a747365442d6563;
+/** `nats-tra` and `nats-sch` as words, and the bits that make their letters lower case. */
+const NATS_TRA: u64 = 0x6172742d7374616e;
+const NATS_SCH: u64 = 0x6863732d7374616e;
+const CASE_BITS: u64 = 0x2020202020202020;
 /** Each batch has this many times the lines of the one before. Many runs end at their first lines, and the
  *  rest of that batch was read in vain. */
 const GROWTH: u32 = 4;
@@ -63,17 +63,21 @@ const SEND_BYTES: u32 = 1 << 14;
 let copied: u32 = 0;
 let payloadBytes: u32 = 0;
 
-/** Reports whether a header requests a trace. Traced messages take the slow path. */
+/** Reports whether a header may name a subject, for a trace or a schedule. Such messages take the slow path.
+ *  It must find every line that src/protocol/subject-headers.ts finds. */
 // @ts-ignore: decorator
 @inline
-function isTraced(line: u32): bool {
+function mayNameSubject(line: u32): bool {
   const from = load<u32>(line, LINE_END) - 2 - load<u32>(line, LINE_SIZE);
   const end = from + load<u32>(line, LINE_HEADER_BYTES);
-  let at = from + FIRST_LINE_BYTES;
-  while (at + 16 <= end) {
-    if (load<u64>(at) == NATS_TRA && load<u64>(at + 8) == CE_DEST) return true;
-    while (at < end && load<u8>(at) != LF) at++;
-    at++;
+  for (let at = from; at + 8 < end; at += 16) {
+    let ends = <u32>i8x16.bitmask(i8x16.eq(v128.load(at), i8x16.splat(<i8>LF)));
+    for (; ends != 0; ends &= ends - 1) {
+      const name = at + ctz(ends) + 1;
+      if (name + 8 > end) return false;
+      const word = load<u64>(name) | CASE_BITS;
+      if (word == NATS_TRA || word == NATS_SCH) return true;
+    }
   }
   return false;
 }
@@ -128,7 +132,7 @@ export function deliverLines(last: u32, scope: u32, except: u32, refusals: u32, 
     const length = load<u32>(line, LINE_SUBJECT_BYTES);
     const namesBytes = load<u32>(line, LINE_NAMES_BYTES);
     const hasHeader = <u32>((load<u32>(line, LINE_FLAGS) & REFUSES_HEADERS) != 0);
-    if (hasHeader && isTraced(line)) break;
+    if (hasHeader && mayNameSubject(line)) break;
     const sum = load<u64>(line, LINE_HASH);
     let plan = find(sum, scope, namesBytes == 0 ? subject : KEY, namesBytes == 0 ? length : writeKey(line));
     if (plan == 0) {

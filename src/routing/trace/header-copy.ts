@@ -41,7 +41,7 @@ export class HeaderCopy {
     const copy = this.#copy;
     const from = this.#restFrom - length - this.#first.length;
     copy.payloadFrom = from;
-    copy.headerBytes = this.#bodyFrom - from;
+    copy.setHeaderBytes(this.#bodyFrom - from);
     copy.size = copy.end - CRLF_BYTES - from;
     copy.buf.set(this.#first, from);
     copy.buf.set(this.#namePrefix, this.#restFrom - length);
@@ -89,12 +89,13 @@ export class HeaderCopy {
 }
 
 function lineEnd(buf: Uint8Array, from: number, to: number): number {
-  const at = buf.indexOf(LF, from);
-  return at < 0 || at >= to ? to : at + 1;
+  for (let at = from; at < to; at++) if (buf[at] === LF) return at + 1;
+  return to;
 }
 
 /** Converts subject and reply offsets of a frame to those of its copy, which begins with the subject. */
 export function moved(seen: MessageView, from: Frame, to: Frame): MessageView {
+  if (to === from) return seen;
   const by = from.subjectFrom;
   const [replyFrom, replyTo] = [seen.replyFrom - by, seen.replyTo - by];
   if (seen.subjectBuf !== from.buf) return { ...seen, replyFrom, replyTo };

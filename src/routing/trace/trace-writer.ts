@@ -2,22 +2,18 @@
 // message, clients get nothing.
 
 import type { Frame } from "../../protocol/frame.ts";
+import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { MessageView } from "../message-view.ts";
 import { MessageWriter } from "../message-writer.ts";
 import type { GatewayTarget, LeafTarget, RouteTarget } from "../targets.ts";
 import { HeaderCopy, moved } from "./header-copy.ts";
-import {
-  DESTINATION,
-  DISABLED,
-  HOP,
-  NOT_SENT,
-  NOT_TRACED_THERE,
-  nameOf,
-  TRACE_PROTO,
-  type Trace,
-} from "./trace.ts";
+import { DESTINATION, HOP, NOT_SENT, NOT_TRACED_THERE, nameOf, TRACE_PROTO, type Trace } from "./trace.ts";
+
+/** Larger messages get no hop number, in bytes. They may be close to a limit further on, which is unknown
+ *  here. */
+const NUMBERED_BYTES_MAX = 16_384;
 
 export interface TraceNames {
   accountName(account: number): string;
@@ -47,7 +43,7 @@ export class TraceWriter extends MessageWriter {
 
   override toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
     const { session } = target;
-    const traced = this.#toServer(frame, session, session.account);
+    const traced = this.#toServer(frame, session, session.account, session.payload.max);
     if (traced !== null) super.toLeaf(traced, moved(view, frame, traced), target);
   }
 
@@ -69,11 +65,19 @@ export class TraceWriter extends MessageWriter {
     super.toGateway(traced, moved(view, frame, traced), target, prefix, queues, queuesBytes);
   }
 
-  /** Returns the message for a server; null if it gets none. */
-  #toServer(frame: Frame, session: Session, account: number): Frame | null {
+  /** Returns the message for a server; null if it gets none. It does not grow above `sizeMax` bytes. */
+  #toServer(
+    frame: Frame,
+    session: Session,
+    account: number,
+    sizeMax = Number.POSITIVE_INFINITY,
+  ): Frame | null {
     const { trace } = this;
     // A trace must not be visible from another account.
-    if (frame.account !== trace.account) return this.#untraced.with(frame, DISABLED);
+    if (frame.account !== trace.account) {
+      const disabled = this.#untraced.with(frame, TRACE_DISABLED);
+      return disabled.size <= sizeMax ? disabled : this.#untraced.with(frame, "");
+    }
     const tracesToo = session.proto >= TRACE_PROTO;
     if (trace.only && !tracesToo) {
       this.#note(session, account, "", NOT_SENT);
@@ -81,7 +85,8 @@ export class TraceWriter extends MessageWriter {
     }
     const hop = trace.nextHop();
     this.#note(session, account, hop, tracesToo ? "" : NOT_TRACED_THERE);
-    return this.#hops.with(frame, hop);
+    const numbered = frame.size > NUMBERED_BYTES_MAX ? frame : this.#hops.with(frame, hop);
+    return numbered.size <= sizeMax ? numbered : frame;
   }
 
   #note(session: Session, account: number, hop: string, error: string, subject = "", queue = 0): void {

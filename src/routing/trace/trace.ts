@@ -1,24 +1,24 @@
 // The trace of one message: its sender, targets and errors. It is published to the subject in
 // `Nats-Trace-Dest`. Source: ADR-41; nats-server 2.15, msgtrace.go.
 
-import { LF } from "../../lib/ascii.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { headerLines } from "../../protocol/headers.ts";
+import { headerLines, headerValue } from "../../protocol/headers.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
+import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../protocol/subject-headers.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 
 export const DESTINATION = "Nats-Trace-Dest";
-const DESTINATION_BYTES = bytesOf(`${DESTINATION}:`);
 const ONLY = "Nats-Trace-Only";
 /** The hop number under which the next server reports its part of a trace. */
 export const HOP = "Nats-Trace-Hop";
-/** Not a valid subject, so other servers do not trace the message. */
-export const DISABLED = "trace disabled";
-const FIRST_LINE = "NATS/1.0\r\n";
+/** A trace reports the lines in this many bytes of the header. Parsing costs far more than sending. */
+const REPORTED_HEADER_BYTES_MAX = 4_096;
+/** Maximum length of a hop number that is taken from a peer, in characters. Each event repeats it. */
+const HOP_LENGTH_MAX = 128;
 
 /** Connection kinds as nats-server numbers them. */
 const KINDS = {
@@ -36,20 +36,9 @@ export const NOT_SENT = "Not delivered because remote does not support message t
 export const NOT_TRACED_THERE =
   "Message delivered but remote does not support message tracing so no trace event generated from there";
 
-/** @hot Reports whether the frame's header has a trace destination. Few messages have headers, and most
- *  headers are short. */
-export function isTraced({ buf, payloadFrom, headerBytes }: Frame): boolean {
-  const end = payloadFrom + headerBytes - DESTINATION_BYTES.length;
-  let at = payloadFrom + FIRST_LINE.length;
-  while (at < end) {
-    let i = 0;
-    while (i < DESTINATION_BYTES.length && buf[at + i] === DESTINATION_BYTES[i]) i++;
-    if (i === DESTINATION_BYTES.length) return true;
-    const next = buf.indexOf(LF, at);
-    if (next < 0) return false;
-    at = next + 1;
-  }
-  return false;
+/** @hot Reports whether the frame's header has a trace destination. */
+export function isTraced(frame: Frame): boolean {
+  return frame.subjectHeaders().isTraced;
 }
 
 /** A target of the message, with the error if it was not delivered. */
@@ -85,12 +74,15 @@ export class Trace {
     account: string,
     private readonly now: Millis,
   ) {
-    this.#headers = headersOf(frame);
+    const block = frame.buf.subarray(frame.payloadFrom, frame.payloadFrom + frame.headerBytes);
+    this.#headers = headersOf(block);
+    const isWhole = block.length <= REPORTED_HEADER_BYTES_MAX;
+    const first = (name: string) => (isWhole ? this.#headers[name]?.[0] : headerValue(block, name)) ?? "";
     this.#bytes = frame.size;
     this.account = frame.account;
-    this.destination = this.#first(DESTINATION);
-    this.only = ["1", "true", "on"].includes(this.#first(ONLY).toLowerCase());
-    this.#hop = from.kind === Kind.Client ? "" : this.#first(HOP);
+    this.destination = first(DESTINATION);
+    this.only = this.destination !== "" && ["1", "true", "on"].includes(first(ONLY).toLowerCase());
+    this.#hop = from.kind === Kind.Client ? "" : first(HOP).slice(0, HOP_LENGTH_MAX);
     const name = nameOf(from);
     this.#events.push({
       type: "in",
@@ -104,6 +96,7 @@ export class Trace {
 
   /** Reports whether the trace can be published to its destination. */
   get isValid(): boolean {
+    if (this.destination.length > HEADER_SUBJECT_BYTES_MAX) return false;
     const bytes = bytesOf(this.destination);
     const { length } = bytes;
     const hasPrefix = routingPrefixBytes(bytes, 0, length) > 0;
@@ -112,7 +105,7 @@ export class Trace {
 
   /** Another server disabled the trace. */
   get isOff(): boolean {
-    return this.destination === DISABLED;
+    return this.destination === TRACE_DISABLED;
   }
 
   /** Returns the hop number for the next server, which reports under it. */
@@ -150,15 +143,12 @@ export class Trace {
       events: this.#events.map((event) => ({ ...event, ts })),
     };
   }
-
-  #first(name: string): string {
-    return this.#headers[name]?.[0] ?? "";
-  }
 }
 
-function headersOf({ buf, payloadFrom, headerBytes }: Frame): Record<string, string[]> {
+function headersOf(block: Uint8Array): Record<string, string[]> {
   const headers: Record<string, string[]> = Object.create(null);
-  for (const line of headerLines(buf, payloadFrom, payloadFrom + headerBytes).slice(1)) {
+  const lines = headerLines(block, 0, Math.min(block.length, REPORTED_HEADER_BYTES_MAX));
+  for (const line of lines.slice(1, block.length > REPORTED_HEADER_BYTES_MAX ? -1 : undefined)) {
     const at = line.indexOf(":");
     const value = line.slice(at + 1).trim();
     if (at <= 0 || value === "") continue;

@@ -1,5 +1,6 @@
 // Checks whether a client may publish a message: permissions and subjects reserved for servers.
 
+import { allowsDestination } from "../../accounts/named-subjects.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { forbiddenReply, forbiddenSubject, isRaftSubject } from "../../protocol/subject/reserved.ts";
@@ -20,9 +21,28 @@ export function violationOf(
     // Allocates only for a refusal.
     return ["Publish to", textOf(buf, subjectFrom, subjectTo)];
   }
-  if (replyTo === replyFrom || !forbiddenReply(buf, replyFrom, replyTo)) return null;
-  // Allocates only for a refusal.
-  return ["Publish with Reply of", textOf(buf, replyFrom, replyTo)];
+  if (replyTo > replyFrom && forbiddenReply(buf, replyFrom, replyTo)) {
+    // Allocates only for a refusal.
+    return ["Publish with Reply of", textOf(buf, replyFrom, replyTo)];
+  }
+  return from.in.isOpen || frame.headerBytes <= 0 ? null : traceViolationOf(from, frame);
+}
+
+/** A client needs permission for each destination of a trace. As in nats-server, it needs none for the
+ *  subjects of a schedule. */
+function traceViolationOf(from: ClientSession, frame: Frame): readonly [string, string] | null {
+  const { count, bounds, traceBits, isTraced, isOverLimit } = frame.subjectHeaders();
+  for (let i = 0; i < count; i++) {
+    const [start, end] = [bounds[2 * i]!, bounds[2 * i + 1]!];
+    // An invalid value may contain a line end, which must not get into the -ERR.
+    if (traceBits & (1 << i) && !allowsDestination(from.in, frame.buf, start, end))
+      return ["Publish to", textOf(frame.buf, start, end).replaceAll(/\p{Cc}/gu, " ")];
+  }
+  if (!isTraced || !isOverLimit) return null;
+  return [
+    "Publish with too many or too long trace headers to",
+    textOf(frame.buf, frame.subjectFrom, frame.subjectTo),
+  ];
 }
 
 /** Acknowledgements need permission like all messages: nats-server makes no exception for `$JS.ACK.`. */

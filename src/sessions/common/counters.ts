@@ -10,7 +10,7 @@ export const Count = {
   Dropped: 4,
   /** Those of them that were too large. */
   TooLarge: 5,
-  /** Messages that the sender was not allowed to publish. */
+  /** Messages that the peer was not allowed to publish, or that name a subject that it may not get. */
   Refused: 6,
 } as const;
 

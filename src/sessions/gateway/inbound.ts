@@ -226,6 +226,15 @@ export class GatewayInbound extends ProtocolSession {
     if (addNoInterest(state, name)) this.#interestSender.write(false, account, buf, from, to, 0);
   }
 
+  /** @hot Returns true, and counts the message, if a rule denies a subject that it names besides its own.
+   *  The remote gets no RS- for that, which would stop other messages on the subject. */
+  refusesNamed(account: number): boolean {
+    const state = this.accounts.state(account);
+    const rule = state.in.ruleAgainstNamed(this.core.frame);
+    if (rule >= 0) state.ruleHits = state.ruleHits.with(rule, 1);
+    return rule >= 0;
+  }
+
   /** @hot Counts a message of an account. Returns false if a rule denies it. */
   accepts(account: number, buf: Uint8Array, from: number, to: number, size: number): boolean {
     const state = this.accounts.state(account);

@@ -1,10 +1,12 @@
 // Rules for which subjects may cross to and from a remote cluster, for each account. nats-server has no such
 // rules. Denied messages are counted under the rule's name; denied interest is never sent.
 
+import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import {
   behindPrefixes,
   isLoopSubject,
@@ -124,6 +126,14 @@ export class SubjectRules {
     if (this.closed !== null) return false;
     if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return true;
     return this.rules.every(({ filter }) => isAnswer(buf, from, to) || filter.allowsInterest(buf, from, to));
+  }
+
+  /** @hot Returns the index of the rule that denies another subject in the message; -1 if none does. */
+  ruleAgainstNamed(frame: Frame): number {
+    if (this.isOpen || this.closed !== null) return -1;
+    for (let i = 0; i < this.rules.length; i++)
+      if (!allowsNamedSubjects(this.rules[i]!.filter, frame)) return i;
+    return -1;
   }
 
   /** Returns the index of the rule that denies the subject; -1 if none does. */

@@ -1,6 +1,7 @@
 // A leaf node connection, the part that both ends share: interest and messages of one account. Source:
 // leafnode.md §3–§8.
 
+import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
 import { SubjectFilter } from "../../accounts/permission.ts";
 import type { ResponsePermissions } from "../../accounts/response-permissions.ts";
 import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
@@ -116,7 +117,9 @@ export abstract class LeafSession extends CompressibleSession {
     // A standby has asked for no messages.
     if (!this.ready) return;
     if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
-    if (isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo)) {
+    // A nats-server does not check the other subjects before it sends, so the connection stays open.
+    const isOwn = isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo);
+    if (isOwn || !allowsNamedSubjects(this.in, this.core.frame)) {
       this.counters[Count.Refused]!++;
       return;
     }

@@ -1,6 +1,7 @@
 // A route: the connection to another server of this cluster, opened by either end. It carries interest and
 // messages of all accounts in both directions. Source: route.md.
 
+import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
 import { SubjectFilter } from "../../accounts/permission.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -127,10 +128,15 @@ export class RouteSession extends CompressibleSession {
   /** @hot */
   protected onMessage(now: Millis): void {
     const { counters } = this;
-    const { buf, originFrom, originTo, subjectFrom, subjectTo, size } = this.core.frame;
+    const { frame } = this.core;
+    const { buf, originFrom, originTo, subjectFrom, subjectTo, size } = frame;
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += size;
-    if (!this.in.isOpen && !this.in.allows(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo)) {
+    const isAllowed =
+      this.in.isOpen ||
+      (this.in.allows(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo) &&
+        allowsNamedSubjects(this.in, frame));
+    if (!isAllowed) {
       counters[Count.Refused]!++;
       return;
     }

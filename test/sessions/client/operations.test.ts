@@ -152,6 +152,7 @@ describe("PUB and HPUB", () => {
     ["PUB $GR.559a.foo 0\r\n", 'Publish to "$GR.559a.foo"'],
     ["PUB foo _GR_.NUmM6c.aaaaaa.re 0\r\n", 'Publish with Reply of "_GR_.NUmM6c.aaaaaa.re"'],
     ["PUB foo _R_.abc.def 0\r\n", 'Publish with Reply of "_R_.abc.def"'],
+    ["PUB foo $JS.west.API.STREAM.DELETE.X 0\r\n", 'Publish with Reply of "$JS.west.API.STREAM.DELETE.X"'],
     ["PUB foo $JS.ACK.a.b 0\r\n", 'Publish with Reply of "$JS.ACK.a.b"'],
     ["HPUB _GR_.x 12 12\r\nNATS/1.0\r\n\r\n", 'Publish to "_GR_.x"'],
     ["PUB $NRG.a 0\r\n", 'Publish to "$NRG.a"'],
