@@ -99,21 +99,22 @@ gateway:
         #price_per_gb: 0.02
     # Rules limit what crosses to and from a remote cluster. The name "*" applies to all clusters without
     # rules of their own, including those learned by gossip. Interest that a rule denies is not reported;
-    # messages that a rule denies are counted in /gatewayz with the name of the rule. Replies to requests
-    # are always allowed: inboxes (_INBOX.>) need no entry in allow, but deny applies to them.
+    # messages that a rule denies are counted in /gatewayz with the name of the rule. allow is a boundary:
+    # an inbox crosses only as the response to a request, and needs no entry. deny is only a filter.
     #- name: "*"
       # Accounts that may cross, each with its own rules (default: all accounts). Here only orders.> of
       # account EU is sent to other clusters:
       #accounts: {EU: {export: {allow: ["orders.>"]}}}
     #- name: region-d
       #url: nats://gw.region-d.example.org:7222
-      # Subjects that may cross in both directions (default: all).
+      # A boundary: only these subjects cross, in both directions, and the responses to requests that
+      # crossed (default: all).
       #allow: ["orders.>", "prices.>"]
-      # Subjects that may not cross in either direction. deny wins over allow.
+      # A filter: these subjects cross in neither direction. deny wins over allow.
       #deny: ["orders.internal.>"]
       # Rules for messages sent to the remote cluster.
       #export:
-        # Subjects that may cross (default: all).
+        # Subjects that may cross, besides responses (default: all).
         #allow: ["orders.>"]
         # Subjects that may not cross. deny wins over allow.
         #deny: ["orders.draft.>"]

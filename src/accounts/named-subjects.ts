@@ -10,14 +10,21 @@ import {
   isPrefixedSpace,
 } from "../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../protocol/subject/subject.ts";
-import type { SubjectFilter } from "./permission.ts";
+import { SubjectFilter } from "./permission.ts";
+
+type SubjectTest = (buf: Uint8Array, from: number, to: number) => boolean;
 
 /**
  * @hot Reports whether the filter allows each subject that a receiver could read in the message. What a
  * consumer delivers is a copy of a stored message. Its stored subjects must be in the allow list, but the
  * deny list does not apply to them: that is how a subject stays at home while its stream is mirrored.
+ * `isTraceReply` tells the destinations of traces that need no entry in the allow list.
  */
-export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame): boolean {
+export function allowsNamedSubjects(
+  filter: SubjectFilter,
+  frame: Frame,
+  isTraceReply: SubjectTest | null = null,
+): boolean {
   if (filter.isOpen) return true;
   const { buf, replyTo } = frame;
   let isStored = false;
@@ -33,7 +40,15 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame): boolea
   for (let i = 0; i < count; i++) {
     const from = bounds[2 * i]!;
     const to = bounds[2 * i + 1]!;
-    const isCopy = isStored && (traceBits & (1 << i)) === 0;
+    const isTrace = (traceBits & (1 << i)) !== 0;
+    if (
+      isTrace &&
+      isTraceReply?.(buf, from, to) &&
+      allowsDestination(SubjectFilter.ALL, buf, from, to) &&
+      !filter.denies(buf, from, to)
+    )
+      continue;
+    const isCopy = isStored && !isTrace;
     if (!(isCopy ? filter.allowsAll(buf, from, to) : allowsDestination(filter, buf, from, to))) return false;
   }
   return !isOverLimit;

@@ -30,6 +30,11 @@ export class SubjectFilter {
     this.isOpen = this.#allow === null && this.#deny === null;
   }
 
+  /** Only listed subjects are allowed. */
+  get hasAllowList(): boolean {
+    return this.#allow !== null;
+  }
+
   /** @hot Reports whether a message with this literal subject is allowed. */
   allows(buf: Uint8Array, from: number, to: number): boolean {
     if (this.#allow !== null && !this.#allow.has(buf, from, to)) return false;

@@ -28,6 +28,7 @@ export type Danger =
   | "anybody"
   | "clear-text"
   | "imports-unread"
+  | "inboxes-allowed"
   | "large-payload"
   | "oneself"
   | "own-cluster-unlisted"

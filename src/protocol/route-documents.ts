@@ -72,6 +72,8 @@ export interface RouteInfo {
   /** Only from Isthmus: the names of the gateways that are connected to the sender; null if the INFO is about
    *  something else. */
   readonly regionServers: readonly string[] | null;
+  /** Only from Isthmus: the key of the sender's reply tags; "" if the INFO is about something else. */
+  readonly replyKey: string;
 }
 
 export function routeInfo(fields: Fields): RouteInfo {
@@ -105,6 +107,7 @@ export function routeInfo(fields: Fields): RouteInfo {
     gateway: text(fields, "gateway"),
     gatewayUrls: entries(fields, "gateway_urls") ?? [],
     regionServers: entries(fields, "isthmus_regions"),
+    replyKey: text(fields, "isthmus_reply_key"),
   };
 }
 

@@ -109,6 +109,11 @@ export function routeRegionsLine(serverId: string, gateways: readonly string[]):
   return line("INFO", { server_id: serverId, isthmus_regions: gateways });
 }
 
+/** Returns the INFO that tells another Isthmus server the key of our reply tags. Only after its login. */
+export function routeReplyKeyLine(serverId: string, key: string): string {
+  return line("INFO", { server_id: serverId, isthmus_reply_key: key });
+}
+
 /** Solicitor only. Returns the CONNECT, which precedes the INFO. */
 export function routeConnectLine(self: RouteIdentity, user: string | null, password: string | null): string {
   return line("CONNECT", {

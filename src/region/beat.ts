@@ -32,7 +32,7 @@ export interface Standing extends Reach, HubLogin {
   readonly group: string;
   /** Its step in the last hand-over, see src/server/hand-over.ts; "" before the first one. */
   readonly step: string;
-  /** Proves its marks. Random, and new with each start. */
+  /** Proves its marks and its reply tags. Random, and new with each start. */
   readonly key: string;
   /** Active: a part of its list. */
   readonly clashes?: readonly ReportedClash[];

@@ -306,7 +306,7 @@ function remember(
 function isEcho(frame: Frame, view: MessageView, session: LeafSession | RouteSession, now: Millis): boolean {
   const { prefixed } = session;
   if (prefixed.count === 0 || (session.kind === Kind.Leaf && session.isHub)) return false;
-  return prefixed.isEcho(frame.hash, view.subjectBuf, view.subjectFrom, view.subjectTo, now);
+  return prefixed.isEcho(frame.hash, view.subjectBuf, view.subjectFrom, view.subjectTo, now, view.gateway);
 }
 
 /** The sum of the weights of the members that can take the message. */

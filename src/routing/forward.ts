@@ -7,12 +7,13 @@ import type { Millis } from "../lib/clock.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import { SeededRandom } from "../lib/random.ts";
 import type { Frame } from "../protocol/frame.ts";
-import { isServiceReply, routingPrefixBytes } from "../protocol/subject/reserved.ts";
+import { inboxPrefixBytes, isServiceReply, routingPrefixBytes } from "../protocol/subject/reserved.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import { Kind, Source } from "../sessions/common/kind.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
+import { Border } from "./border.ts";
 import { Delivery, type LocalSender } from "./delivery.ts";
 import { FastPath } from "./fast-path/fast-path.ts";
 import type { RoutingHost } from "./host.ts";
@@ -23,7 +24,12 @@ import { MessageWriter } from "./message-writer.ts";
 import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
 import { isForAny, isNamed } from "./queue-list.ts";
 import { Resolver } from "./resolve.ts";
-import { plainTarget, type ReplyDestination, ReplyRouter } from "./routed-replies/reply-router.ts";
+import {
+  othersWant,
+  plainTarget,
+  type ReplyDestination,
+  ReplyRouter,
+} from "./routed-replies/reply-router.ts";
 import { countOmitted, isUnreachable, type Sender, TargetSet } from "./targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { Tracer } from "./trace/tracer.ts";
@@ -37,6 +43,7 @@ export class Forwarder {
   readonly cache: InterestCache<TargetSet>;
   readonly #resolver: Resolver;
   readonly #tracer: Tracer;
+  readonly #border: Border;
   readonly #mapper: SubjectMapper;
   readonly #noReceivers = new TargetSet();
   /** Delivers the current message. A traced message has another one, which also records each target. */
@@ -68,6 +75,7 @@ export class Forwarder {
       fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
     this.importRouter = new ImportRouter(host, this, this.#resolver, host.interest);
     this.replyRouter = new ReplyRouter(host, cluster, serverId);
+    this.#border = new Border(this.replyRouter, host.seed);
   }
 
   /** Adds the counts of the fast path. Call it before counters are read. */
@@ -98,16 +106,18 @@ export class Forwarder {
       // Allocates only for an unknown account.
       return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
     }
-    if (from.refusesNamed(account)) return;
     const prefixBytes = routingPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
     const subjectFrom = frame.subjectFrom + prefixBytes;
     if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
-    if (this.host.clashes.stopsReply(frame, now)) return;
-    if (prefixBytes > 0) return this.routeByPrefix(frame, Source.Gateway, null, now);
-    if (this.#isForPartner(frame)) this.#deliverRest(from, Source.Gateway, frame, now);
-    else this.#forward(from, Source.Gateway, frame, true, now);
+    const entered = this.#border.enter(frame, from);
+    if (entered === null || from.refusesNamed(entered) || this.host.clashes.stopsReply(entered, now)) return;
+    if (prefixBytes > 0) return this.routeByPrefix(entered, Source.Gateway, null, now);
+    // A response that has lost its tag names no queue groups: the region does not know those of inboxes.
+    const listed = entered.subjectTo - entered.subjectFrom === frame.subjectTo - frame.subjectFrom;
+    if (this.#isForPartner(entered)) this.#deliverRest(from, Source.Gateway, entered, now);
+    else this.#forward(from, Source.Gateway, entered, listed, now);
   }
 
   /** @hot Source: leafnode.md §18. */
@@ -167,6 +177,7 @@ export class Forwarder {
     const isLeaf = kind === Kind.Leaf;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host.seed, now);
+    if (kind === Kind.GatewayInbound) views.forServers.gateway = from.gateway;
     const set = this.#targets(from, source, frame);
     countOmitted(set, 1);
     const gateways =
@@ -185,7 +196,7 @@ export class Forwarder {
   /** Delivers the message and records each target in its trace. */
   #deliverTraced(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     const usual = this.delivery;
-    this.#tracer.run(this.host.frame, frame, from, now, (by) => {
+    this.#tracer.run(source === Source.Gateway ? frame : this.host.frame, frame, from, now, (by) => {
       this.delivery = by ?? usual;
       try {
         if (from.kind === Kind.Client) this.#publish(from, frame, now);
@@ -226,23 +237,33 @@ export class Forwarder {
 
   // ---- responses that follow a routing prefix ----
 
-  /** If the message answers a request that the sender got without its prefix, sends it back with the prefix,
-   *  and nowhere else. Returns false if it does not, or if a rule forbids that: then it follows interest. */
+  /** If the message answers a request that the sender got without its prefix, sends it back with the prefix.
+   *  Returns false if it must follow interest, instead or as well.
+   *
+   *  A response normally goes nowhere else, because the requester's cluster passes it on. But a peer may name
+   *  any subject as its reply, so it takes only an inbox away from other receivers. */
   #restorePrefixAndSend(from: LocalSender, frame: Frame, now: Millis): boolean {
-    const reply = from.prefixed.find(frame.hash, frame.buf, frame.subjectFrom, frame.subjectTo, now);
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    const reply = from.prefixed.find(hash, buf, subjectFrom, subjectTo, now);
     if (reply === null) return false;
-    const destination = this.replyRouter.toRequester(frame.account, reply);
+    const destination = this.replyRouter.toRequester(account, reply);
     if (destination.to === "denied") return false;
+    const isExclusive = destination.to !== "lost" && inboxPrefixBytes(buf, subjectFrom, subjectTo) > 0;
+    const wanted = isExclusive
+      ? "none"
+      : othersWant(this.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo), from, destination);
+    if (wanted === "with requester" || (wanted === "others" && destination.to === "lost")) return false;
     const view = viewOf(this.#responseView, frame, 0);
     view.subjectBuf = reply.prefixed;
     view.subjectTo = reply.prefixed.length;
     this.#sendTo(frame, view, destination, null, now);
     // A hub or route has delivered it in its own cluster already, and the region may send it back here.
-    if (from.kind !== Kind.Client && reply.leaf === 0) {
+    if (from.kind !== Kind.Client && destination.to === "region") {
       reply.echoesDue++;
+      reply.echoesFrom = isExclusive ? null : destination.target.session.gateway;
       this.fastPath?.expectEcho(reply.until);
     }
-    return true;
+    return wanted === "none";
   }
 
   /** Forwards a response whose subject has a routing prefix. `from`: the leaf node that sent it, if any. */

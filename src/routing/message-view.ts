@@ -13,6 +13,8 @@ export interface MessageView {
   subjectTo: number;
   replyFrom: number;
   replyTo: number;
+  /** The gateway from which the message came; "" if it came from none. */
+  gateway: string;
 }
 
 /** What the receiver of a request must remember of its prefixed reply: the length of the prefix, the hash of
@@ -45,6 +47,7 @@ export const newView = (): MessageView => ({
   subjectTo: 0,
   replyFrom: 0,
   replyTo: 0,
+  gateway: "",
 });
 
 /** @hot Sets the frame's own reply and its subject from `subjectFrom` on. */
@@ -54,6 +57,7 @@ export function viewOf(view: MessageView, frame: Frame, subjectFrom: number): Me
   view.subjectTo = frame.subjectTo;
   view.replyFrom = frame.replyFrom;
   view.replyTo = frame.replyTo;
+  view.gateway = "";
   return view;
 }
 
@@ -85,6 +89,6 @@ export function stripReply(views: MessageViews, frame: Frame, leaf: number, seed
 }
 
 /** The same message under another subject. */
-export function viewAs({ replyFrom, replyTo }: MessageView, subject: Uint8Array): MessageView {
-  return { subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length, replyFrom, replyTo };
+export function viewAs(view: MessageView, subject: Uint8Array): MessageView {
+  return { ...view, subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length };
 }

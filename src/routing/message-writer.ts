@@ -9,6 +9,7 @@ import type { Frame } from "../protocol/frame.ts";
 import type { Subscription } from "../sessions/client/subscriptions.ts";
 import { Count } from "../sessions/common/counters.ts";
 import type { Session } from "../sessions/common/session.ts";
+import { leaving } from "./border.ts";
 import { LINE_BYTES, writeClient, writeLeaf, writeOrigin, writeRemote } from "./encode.ts";
 import type { MessageView } from "./message-view.ts";
 import { isWanted } from "./origin.ts";
@@ -79,6 +80,8 @@ export class MessageWriter {
     queuesBytes: number,
   ): void {
     const { session, state, account, plain } = target;
+    // Allocates only under an allow list.
+    if (state.out.tag !== null) [view, prefix] = leaving(frame, view, prefix, state.out);
     const { counters } = session;
     const room = roomForNames(view, account.length + prefix.length);
     const named = namedBytes(session, queues, queuesBytes, room, plain);

@@ -42,6 +42,7 @@ export function addRegions(host: RoutingHost, set: TargetSet, match: SubjectMatc
       suppressed.push(state);
       continue;
     }
+    set.isTagged ||= Boolean(state.out.tag?.remove(buf, from, to));
     for (const queue of own) served.add(queue);
     const queues = own.length === 0 ? null : bytesOf(own.map((queue) => host.queues.text(queue)).join(" "));
     gateways.push({ session, state, account: bytesOf(`${host.accounts.text(account)} `), plain, queues });

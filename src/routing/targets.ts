@@ -180,6 +180,8 @@ export class TargetSet {
   /** Regions have received plain interest that matches, so they must not get "no interest" for the subject.
    *  Also true if the subscriber may not get this message. */
   isAnnounced = false;
+  /** The subject loses its tag on the way to a region; see border.ts. */
+  isTagged = false;
   /** Other subjects may have the same set; see shared-sets.ts. */
   isShared = false;
 }

@@ -28,6 +28,7 @@ import { DirtyList, Egress } from "../sessions/common/egress.ts";
 import type { HandOverGroup } from "../sessions/common/hand-over-group.ts";
 import { LaneQueue } from "../sessions/common/lanes/lane-queue.ts";
 import type { LinkOptions } from "../sessions/common/lanes/options.ts";
+import { ReplyKeys } from "../sessions/common/reply-keys.ts";
 import type { Address, Connection, Session } from "../sessions/common/session.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -72,6 +73,7 @@ export class Core implements SessionCore, RoutingHost {
   readonly subscriptions: SubscriptionTable;
   readonly handOverGroups = new Map<number, HandOverGroup>();
   readonly random: Random;
+  readonly replyKeys = new ReplyKeys(() => this.sidecar.key);
   readonly s2 = new S2Shared();
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */

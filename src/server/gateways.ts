@@ -5,6 +5,7 @@ import { dateOf, type Millis } from "../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../lib/region-name.ts";
 import type { GatewayInfo } from "../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine } from "../protocol/gateway-writer.ts";
+import { carries } from "../region/roles.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { NO_STREAM, type StreamOptions } from "../sessions/common/stream.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../sessions/gateway/admission.ts";
@@ -184,6 +185,11 @@ export class Gateways implements GatewayHost {
 
   get systemAccount(): string {
     return this.core.options.accounts.systemAccount;
+  }
+
+  takesResponses(account: number): boolean {
+    const { region } = this.core;
+    return region === null || carries(region.election.role) || this.core.isSystem(account);
   }
 
   get mayBeReplaced(): boolean {

@@ -40,7 +40,7 @@ export class ReachedRegions {
   /** Whether any message of the account can cross between this cluster and the other one, in either
    *  direction. */
   reaches(cluster: string, account: number): boolean {
-    const rules = rulesOf(this.gateways.options, cluster, this.core.accounts);
+    const rules = rulesOf(this.gateways.options, cluster, this.core);
     const isDialed = this.#dialed.includes(cluster);
     if (isDialed && !rules.out(account).isClosed) return true;
     return !rules.in(account).isClosed && this.connectsHere(cluster);
@@ -58,7 +58,7 @@ export class ReachedRegions {
     const own = options.identity.gateway;
     const connected = [...this.#dialed, ...this.#accepted];
     const open = [...new Set([...options.remotes.map(({ name }) => name), ...connected])].filter((name) => {
-      const rules = rulesOf(options, name, this.core.accounts);
+      const rules = rulesOf(options, name, this.core);
       return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
     });
     if (open.length === 0 && !namesServer(own)) return [];

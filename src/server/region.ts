@@ -12,6 +12,7 @@ import { carries, type RegionEvent } from "../region/roles.ts";
 import type { PlannedCause, RegionRole, RegionStatus } from "../region/status.ts";
 import { DOUBT_MILLIS } from "../region/times.ts";
 import { HAND_OVER_PREFIX } from "../sessions/common/hand-over-group.ts";
+import { replyKeyOf } from "../sessions/common/reply-keys.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
@@ -142,7 +143,10 @@ export class Region {
     if (role === "active") this.#handOver?.carryAlone(now);
     if (carries(before) && !carries(role)) this.#standDown(event === "left");
     if (role === "standby" || role === "leaving") this.#closeOwnPeers();
-    if (carries(before) !== carries(role)) this.#dropStaleInbounds(before, now);
+    if (carries(before) !== carries(role)) {
+      this.#dropStaleInbounds(before, now);
+      for (const session of this.core.inbounds) session.roleChanged();
+    }
     this.stepSoon();
   }
 
@@ -269,6 +273,7 @@ export class Region {
     }
     if (!this.#links.received(session, beat)) return;
     const before = this.election.partners.get(gateway)?.beat;
+    if (before?.key !== beat.key) this.core.replyKeys.learn(replyKeyOf(beat.key));
     this.election.onBeat(gateway, beat, now);
     if (this.election.role !== "active") this.core.clashWatch.heard(beat.clashes ?? [], now);
     if (before?.key !== sidecar.keyOf(gateway)) for (const { marks } of sidecar.sessions) marks?.proveAgain();

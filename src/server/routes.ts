@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { LineReader } from "../protocol/line-reader.ts";
 import type { RouteInfo } from "../protocol/route-documents.ts";
-import { routeMovedLine } from "../protocol/route-writer.ts";
+import { routeMovedLine, routeReplyKeyLine } from "../protocol/route-writer.ts";
 import { addVolume, type RouteTable, type Volumes } from "../routing/targets.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { Count } from "../sessions/common/counters.ts";
@@ -187,6 +187,8 @@ export class Routes implements RouteHost, RouteTable {
     this.core.world.log.info(line, { ...fields, peer: serverName });
     if (!isFirst) return "ready";
     this.gossip.introduce(session, info);
+    if (session.isIsthmus && this.core.hasGateways)
+      session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
     if (this.bridge === null) this.core.gateways?.routeJoined(session);
     this.gossip.addressesChanged(session.addresses, now);
     return "ready";
@@ -218,6 +220,7 @@ export class Routes implements RouteHost, RouteTable {
       this.core.gateways?.toldByRoute(session, info.gateway, info.gatewayUrls, now);
     else if (info.serverId !== session.serverId) this.gossip.learn(info, now);
     else if (info.regionServers !== null) session.regionServers = info.regionServers;
+    else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);
     else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);
   }
 

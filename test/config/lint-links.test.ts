@@ -151,6 +151,22 @@ table("single-url", [
   ],
 ]);
 
+const ruled = (rules: string): string => `gateway: {name: a, gateways: [{name: "*", ${rules}}]}`;
+
+table("inboxes-allowed", [
+  [
+    ruled('allow: [a, "_INBOX.>"]'),
+    "1:50 gateway.gateways[0].allow: warning: _INBOX.> lets the region read the responses",
+    ruled("allow: [a]"),
+  ],
+  [
+    ruled('accounts: {$G: {import: {allow: ["_R_.>"]}}}'),
+    "1:75 gateway.gateways[0].accounts.$G.import.allow: warning: _R_.> lets the region send forged",
+    ruled('deny: ["_R_.>"]'),
+  ],
+  [ruled('export: {allow: ["*.>"]}'), "1:59", ruled('export: {allow: [">"]}')],
+]);
+
 const sidecar = (...remotes: string[]): string =>
   `leafnodes: {remotes: [${remotes.map((each) => `{${LEAF_URLS}, ${each}}`).join(", ")}]}\n` +
   "accounts: [A, B]\ngateway: {name: a}";

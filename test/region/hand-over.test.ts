@@ -1,6 +1,7 @@
 // The two sides of an orderly hand-over, line by line. Tests with nats-servers show that it loses nothing.
 
 import { expect, test } from "bun:test";
+import { hash6 } from "../../src/lib/digest.ts";
 import { handOverGroupName } from "../../src/sessions/common/hand-over-group.ts";
 import { interestIn, markOf, Scene } from "./scene.ts";
 
@@ -130,7 +131,10 @@ test("an heir whose partner fails before the regions were offered tells them all
 test("the leaving server wants the replies of the regions' requests until it has carried the last one", () => {
   const { scene, group } = leaving();
   scene.says = { role: "joining", term: 1, step: "waits" };
-  scene.pass(600).forget().fromRegion.send(`RMSG $G here + _GR_.abcdef.abcdef.reply ${group} 1`, "?");
+  scene
+    .pass(600)
+    .forget()
+    .fromRegion.send(`RMSG $G here + _GR_.${hash6("B")}.abcdef.reply ${group} 1`, "?");
   expect(interestIn(scene.hub.received())).toEqual([`LS+ reply ${group} 1`]);
   expect(interestIn(takeOver(scene).hub.received())).toEqual([`LS- reply ${group}`]);
 });

@@ -8,7 +8,7 @@ import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer, type TestServerOptions } from "../support/test-server.ts";
 
 const OPEN: Permission = { allow: null, deny: [] };
-const ALLOW: Permission = { allow: ["public.>"], deny: [] };
+const ALLOW: Permission = { allow: ["public.>", "$JS.ACK.>"], deny: [] };
 const DENY: Permission = { allow: null, deny: ["secret.>"] };
 const ACK = "$JS.ACK.s.c.1.1.1.1.1";
 const PREFIX = "_GR_.aaaaaa.bbbbbb.";

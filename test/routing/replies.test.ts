@@ -158,8 +158,8 @@ describe("an incoming request", () => {
   });
 
   test("whose cluster is not connected cannot be answered, and the response is counted as lost", () => {
-    const { server, toB, toC, fromB, service } = serving();
-    fromB.send(`RMSG $G svc _GR_.${hash6("D")}.tmG6pR._INBOX.1 3\r\nreq`);
+    const { server, toB, toC, service } = serving();
+    server.inbound("D").send(`RMSG $G svc _GR_.${hash6("D")}.tmG6pR._INBOX.1 3\r\nreq`);
     service.send("PUB _INBOX.1 4\r\nresp");
     expect([toB.received(), toC.received()]).toEqual([[], []]);
     expect(server.core.forwarder.lostResponses).toBe(1);
@@ -174,8 +174,9 @@ describe("an incoming request", () => {
   });
 
   test("replaces an earlier one with the same inbox from another cluster", () => {
-    const { toB, toC, fromB, service } = serving();
-    fromB.send(`RMSG $G svc ${OF_B}_INBOX.1 1\r\nb`, `RMSG $G svc ${OF_C}_INBOX.1 1\r\nc`);
+    const { server, toB, toC, fromB, service } = serving();
+    fromB.send(`RMSG $G svc ${OF_B}_INBOX.1 1\r\nb`);
+    server.inbound("C").send(`RMSG $G svc ${OF_C}_INBOX.1 1\r\nc`);
     service.send("PUB _INBOX.1 4\r\nresp");
     expect([toB.received(), toC.received()[0]]).toEqual([[], `RMSG $G ${OF_C}_INBOX.1 4`]);
   });

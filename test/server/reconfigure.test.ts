@@ -64,12 +64,12 @@ test("a discovered gateway becomes an explicit one when it is configured", () =>
   expect([b.ended, server.core.remotes!.all.get("B")!.explicit]).toEqual([null, true]);
 });
 
-test("changed rules reconnect their remote immediately, in their own direction only", () => {
+test("changed deny lists reconnect their remote immediately, in their own direction only", () => {
   const server = new TestServer({ gateway: { remotes: [remote("B"), remote("C")] } });
   const b = server.outbound("B");
   const c = server.outbound("C");
   const fromB = server.inbound("B");
-  const permission = { allow: ["open"], deny: [] };
+  const permission = { allow: null, deny: ["closed"] };
   const rules = { out: [{ name: "r", permission }], in: [], accounts: null, accountsName: "" };
   reconfigure(server, ({ gateway }) => ({
     gateway: { ...gateway!, rules: { others: null, remotes: new Map([["B", rules]]) } },

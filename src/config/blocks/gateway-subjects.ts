@@ -7,7 +7,7 @@ import { block, key, table, type ValueOf } from "../schema/schema.ts";
 import { listOf } from "./permissions.ts";
 
 const LISTS = {
-  allow: key(subjects(), "Subjects that may cross (default: all)."),
+  allow: key(subjects(), "Subjects that may cross, besides responses (default: all)."),
   deny: key(subjects(), "Subjects that may not cross. deny wins over allow."),
 };
 
@@ -17,8 +17,17 @@ const DIRECTION = block(LISTS);
 const RECONNECTS = { touches: "reconnects the regions with this rule" };
 
 const DIRECTIONS = {
-  allow: key(subjects(), "Subjects that may cross in both directions (default: all).", RECONNECTS),
-  deny: key(subjects(), "Subjects that may not cross in either direction. deny wins over allow.", RECONNECTS),
+  allow: key(
+    subjects(),
+    "A boundary: only these subjects cross, in both directions, and the responses to requests that crossed " +
+      "(default: all).",
+    RECONNECTS,
+  ),
+  deny: key(
+    subjects(),
+    "A filter: these subjects cross in neither direction. deny wins over allow.",
+    RECONNECTS,
+  ),
   export: key(DIRECTION, "Rules for messages sent to the remote cluster.", RECONNECTS),
   import: key(DIRECTION, "Rules for messages received from the remote cluster.", RECONNECTS),
 };

@@ -5,6 +5,7 @@ import type { GatewaySettings } from "../blocks/gateway.ts";
 import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
 import { rulesOf } from "../blocks/gateway-subjects.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
+import { listOf } from "../blocks/permissions.ts";
 import { isCredentialsFolder } from "../blocks/users.ts";
 import type { Path, Places } from "../finding.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../listeners.ts";
@@ -80,6 +81,33 @@ function lintUnprovenRegion(gateway: GatewaySettings, places: Places): void {
     `other regions can log in as a server of ${regionOf(own)}; write authorization: {user: NAME, ` +
     "password: ...} here and the same login in its URLs, or tls.verify_cert_and_check_known_urls: true";
   places.danger("unproven-name", ["gateway", "gateways", at], message);
+}
+
+/** `_INBOX` or `_R_` as the first word, or wildcards alone. `>` says that there is no boundary. */
+const INBOXES = /^(_INBOX\.|_R_\.|(\*\.)+[*>]$)/;
+
+const OPENED = {
+  export: "read the responses and fetched messages of clients here that use these inboxes",
+  import: "send forged responses to clients here that use these inboxes",
+};
+
+/** Responses pass an allow list by their tag, so an entry for inboxes only opens those of other requests. */
+export function lintAllowedInboxes({ settings: { gateway }, places }: Linted): void {
+  const check = (allow: Parameters<typeof listOf>[0], path: Path, opened: string): void => {
+    const entries = listOf(allow);
+    const entry = entries.find((each) => INBOXES.test(each));
+    if (entry === undefined || entries.includes(">")) return;
+    const message = `${entry} lets the region ${opened}; remove it, because responses need no entry`;
+    places.danger("inboxes-allowed", [...path, "allow"], message);
+  };
+  for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
+    const accounts = Object.entries(remote.accounts ?? {});
+    for (const [name, rules] of [[null, remote] as const, ...accounts]) {
+      const path = ["gateway", "gateways", at, ...(name === null ? [] : ["accounts", name])];
+      check(rules.allow, path, `${OPENED.export}, and forge them`);
+      for (const way of ["export", "import"] as const) check(rules[way]?.allow, [...path, way], OPENED[way]);
+    }
+  }
 }
 
 /** Returns the named entries for other clusters. */

@@ -12,6 +12,7 @@ import {
   lintUnverified,
 } from "./access.ts";
 import {
+  lintAllowedInboxes,
   lintSelfConnections,
   lintSingleUrls,
   lintUnknownGateways,
@@ -35,6 +36,7 @@ const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
   unverified: lintUnverified,
   "unknown-gateways": lintUnknownGateways,
   "unproven-name": lintUnprovenNames,
+  "inboxes-allowed": lintAllowedInboxes,
   "own-cluster-unlisted": lintUnlistedSelf,
   oneself: lintSelfConnections,
   unreachable: lintUnreachable,

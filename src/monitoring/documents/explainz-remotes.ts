@@ -79,10 +79,10 @@ export function explainGateways(
 
 /** The regions from which our rules accept no message with this subject, and the rule of each. */
 export function deniedRegions(core: Core, account: number, subject: Uint8Array): DeniedRegion[] {
-  const { gateways, accounts } = core;
+  const { gateways } = core;
   if (gateways === null) return [];
   return otherRemotes(core).flatMap(({ name }) => {
-    const rules = rulesOf(gateways.options, name, accounts).in(account);
+    const rules = rulesOf(gateways.options, name, core).in(account);
     const rule = rules.names[rules.denyingRule(subject, 0, subject.length)];
     return rule === undefined ? [] : [{ name, rule }];
   });

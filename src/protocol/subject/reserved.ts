@@ -79,6 +79,16 @@ export function isServiceReply(buf: Uint8Array, from: number, to: number): boole
   return startsWith(buf, from, to, SERVICE_REPLY);
 }
 
+/** What the replies begin with that client libraries and service imports make for their requests. */
+export const INBOX_PREFIXES = ["_INBOX.", "_R_."];
+const INBOX = bytesOf("_INBOX.");
+
+/** @hot Returns the length of the one of INBOX_PREFIXES with which the subject begins; 0: it is no inbox. */
+export function inboxPrefixBytes(buf: Uint8Array, from: number, to: number): number {
+  if (startsWith(buf, from, to - 1, INBOX)) return INBOX.length;
+  return startsWith(buf, from, to - 1, SERVICE_REPLY) ? SERVICE_REPLY.length : 0;
+}
+
 const ACK_DOTS = 8;
 const DOT = 0x2e;
 const AT = 0x40;

@@ -139,7 +139,7 @@ export class CacheTable {
     const ofSet = set.isShared ? this.#shared.get(set) : undefined;
     const known = ofSet?.get(key);
     if (known !== undefined) return known;
-    const plan = fastPathPlan(set, source, list, from);
+    const plan = fastPathPlan(set, source, list, from, account);
     const address = plan === null ? 0 : this.#store(plan, account, queuesTo > queuesFrom);
     if (address !== 0 && set.isShared) this.#shared.set(set, (ofSet ?? new Map()).set(key, address));
     return address;

@@ -71,8 +71,8 @@ export function writePlan(
 /** Most flags say which messages take the slow path although a plan exists. */
 function flagsOf(layout: Layout, plan: FastPathPlan): number {
   const all = allTargets(plan);
-  // The sender of a request gets a no-responders status.
-  let flags = all.length === 0 ? layout.REFUSES_REPLY : 0;
+  // The sender of a request gets a no-responders status, or its reply a tag.
+  let flags = all.length === 0 || plan.tagsReplies ? layout.REFUSES_REPLY : 0;
   if (plan.mayEcho) flags |= layout.REFUSES_ECHO;
   if (plan.groups.length > 0) flags |= layout.HAS_GROUPS;
   for (const { session, state, names, sizesHeaders } of all) {

@@ -8,6 +8,7 @@ import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
@@ -54,6 +55,8 @@ export interface FastPathPlan {
   readonly groups: readonly (readonly FastPathTarget[])[];
   /** A receiver may have the message already, if it is a response that comes back. */
   readonly mayEcho: boolean;
+  /** The sender or a receiver is a region with an allow list, so replies may need a tag. */
+  readonly tagsReplies: boolean;
   /** null if no region counts the messages as not sent. */
   readonly omitted: Omitted | null;
 }
@@ -87,10 +90,11 @@ export function fastPathPlan(
   source: Source,
   frame: QueueList,
   from: Session,
+  account: number,
 ): FastPathPlan | null {
   const { plain, queues, leafs, routes, gateways, imports, suppressed, refused } = set;
   // Before any target is built: each message to a set without a plan comes here again.
-  if (imports !== null || plain.length > TARGETS_MAX) return null;
+  if (imports !== null || set.isTagged || plain.length > TARGETS_MAX) return null;
   // Most subjects with a plan of their own have only plain subscriptions of clients.
   const hasOthers = queues.length + leafs.length + routes.length + gateways.length > 0;
   const others = hasOthers ? serversAndGroups(set, frame, from) : NO_OTHERS;
@@ -99,7 +103,10 @@ export function fastPathPlan(
   const targets = hasOthers ? plain.map(toClient).concat(others.targets) : plain.map(toClient);
   const mayEcho = hasOthers && source !== Source.Local && hasOwnResponses(set);
   const omitted = suppressed.length + refused.length === 0 ? null : { suppressed, refused };
-  return usable({ targets, groups: others.groups, mayEcho, omitted }, source);
+  const tagsReplies =
+    gateways.some(({ state }) => state.out.opposite.hasAllowList) ||
+    (source === Source.Gateway && (from as GatewayInbound).accounts.state(account).in.tag !== null);
+  return usable({ targets, groups: others.groups, mayEcho, tagsReplies, omitted }, source);
 }
 
 /** Returns the receivers besides plain subscriptions of clients; null if they need the slow path. */

@@ -6,14 +6,17 @@ import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash4, hash6 } from "../../lib/digest.ts";
 import { REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
+import { regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { behindPrefixes, ROUTING_PREFIX_BYTES, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
-import { Source } from "../../sessions/common/kind.ts";
+import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { RoutedReply } from "../../sessions/common/routed-replies.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { countDenied } from "../../sessions/gateway/outbound-account.ts";
 import type { RoutingHost } from "../host.ts";
-import type { GatewayTarget, LeafTarget, RouteTarget } from "../targets.ts";
+import type { GatewayTarget, LeafTarget, RouteTarget, TargetSet } from "../targets.ts";
 
 /** The prefixes that name one cluster. */
 export interface ReplyPrefixes {
@@ -53,7 +56,7 @@ export class ReplyRouter {
   /** Until then, responses may come that only this server can deliver. */
   responsesDueUntil: Millis = 0;
   /** Those of regions, kept because they take SHA-256. */
-  readonly #regionPrefixes = new WeakMap<GatewayOutbound, ReplyPrefixes>();
+  readonly #regionPrefixes = new WeakMap<GatewayInbound | GatewayOutbound, ReplyPrefixes>();
 
   constructor(
     private readonly host: RoutingHost,
@@ -74,6 +77,13 @@ export class ReplyRouter {
   usePrefixes(now: Millis): ReplyPrefixes {
     this.responsesDueUntil = now + REPLY_MAPPING_MILLIS;
     return this.prefixes;
+  }
+
+  /** @hot Reports whether the reply of a region's message has one prefix, which names that region. */
+  isWayBack({ buf, replyFrom, replyTo }: Frame, from: GatewayInbound): boolean {
+    const start = replyFrom + routingPrefixBytes(buf, replyFrom, replyTo);
+    if (start === replyFrom || routingPrefixBytes(buf, start, replyTo) > 0) return false;
+    return namesCluster(this.#prefixesOf(from), buf, replyFrom, replyTo);
   }
 
   /** Returns where the response to a remembered request goes: to the region that the prefix names, or to the
@@ -124,17 +134,45 @@ export class ReplyRouter {
   /** Returns the region that the prefix of buf[from, to) names; undefined if it is not connected. */
   #regionOf(account: number, buf: Uint8Array, from: number, to: number): GatewayTarget | undefined {
     for (const session of this.host.outbounds) {
-      let prefixes = this.#regionPrefixes.get(session);
-      if (prefixes === undefined) {
-        prefixes = prefixesOf(session.gateway, session.serverId);
-        this.#regionPrefixes.set(session, prefixes);
-      }
-      if (!namesCluster(prefixes, buf, from, to)) continue;
+      if (!namesCluster(this.#prefixesOf(session), buf, from, to)) continue;
       const name = bytesOf(`${this.host.accounts.text(account)} `);
       return { session, state: session.state(account), account: name, plain: true, queues: null };
     }
     return undefined;
   }
+
+  #prefixesOf(session: GatewayInbound | GatewayOutbound): ReplyPrefixes {
+    let prefixes = this.#regionPrefixes.get(session);
+    if (prefixes === undefined) {
+      prefixes = prefixesOf(session.gateway, session.serverId);
+      this.#regionPrefixes.set(session, prefixes);
+    }
+    return prefixes;
+  }
+}
+
+/** Returns whether the set has receivers besides the sender and the requester's side, and if so, whether its
+ *  interest leads to the requester too. */
+export function othersWant(
+  { plain, queues, leafs, routes, gateways, imports }: TargetSet,
+  from: Session,
+  destination: ReplyDestination,
+): "none" | "others" | "with requester" {
+  const requester = "target" in destination ? destination.target.session : null;
+  const region = destination.to === "region" ? regionOf(destination.target.session.gateway) : null;
+  const far = gateways.filter(({ session }) => regionOf(session.gateway) !== region);
+  const near = [...plain, ...leafs, ...(from.kind === Kind.Route ? [] : routes)].map(
+    ({ session }) => session,
+  );
+  const hasOthers =
+    far.length > 0 ||
+    imports !== null ||
+    queues.some(({ members }) => members.length > 0) ||
+    near.some((session) => session !== from && session !== requester);
+  if (!hasOthers) return "none";
+  return far.length < gateways.length || near.some((each) => each === requester)
+    ? "with requester"
+    : "others";
 }
 
 /** A leaf node that gets a response, whatever its interest. */

@@ -100,5 +100,5 @@ export function moved(seen: MessageView, from: Frame, to: Frame): MessageView {
   const [replyFrom, replyTo] = [seen.replyFrom - by, seen.replyTo - by];
   if (seen.subjectBuf !== from.buf) return { ...seen, replyFrom, replyTo };
   const [subjectFrom, subjectTo] = [seen.subjectFrom - by, seen.subjectTo - by];
-  return { subjectBuf: to.buf, subjectFrom, subjectTo, replyFrom, replyTo };
+  return { ...seen, subjectBuf: to.buf, subjectFrom, subjectTo, replyFrom, replyTo };
 }

@@ -1,6 +1,7 @@
 // Writes a traced message: records each target, and gives each server its hop number. With a trace-only
 // message, clients get nothing.
 
+import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
@@ -62,7 +63,20 @@ export class TraceWriter extends MessageWriter {
   ): void {
     const traced = this.#toServer(frame, target.session, frame.account);
     if (traced === null) return;
-    super.toGateway(traced, moved(view, frame, traced), target, prefix, queues, queuesBytes);
+    const seen = moved(view, frame, traced);
+    // The destination is a reply too.
+    const destination = bytesOf(this.trace.destination);
+    const isTraced = frame.account === this.trace.account;
+    const tagged = isTraced ? target.state.out.tagLeaving(destination, 0, destination.length) : null;
+    const sent = tagged === null ? traced : new HeaderCopy(DESTINATION).with(traced, textOf(tagged));
+    super.toGateway(
+      sent,
+      sent === traced ? seen : moved(seen, traced, sent),
+      target,
+      prefix,
+      queues,
+      queuesBytes,
+    );
   }
 
   /** Returns the message for a server; null if it gets none. It does not grow above `sizeMax` bytes. */

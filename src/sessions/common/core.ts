@@ -13,6 +13,7 @@ import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Shared } from "../../protocol/s2/s2-shared.ts";
 import type { HandOverGroup } from "./hand-over-group.ts";
 import type { InterestKind } from "./kind.ts";
+import type { ReplyKeys } from "./reply-keys.ts";
 import type { Session } from "./session.ts";
 
 export interface SessionCore {
@@ -20,6 +21,7 @@ export interface SessionCore {
   /** The message or line that was read last, of all connections. */
   readonly frame: Frame;
   readonly random: Random;
+  readonly replyKeys: ReplyKeys;
   readonly s2: S2Shared;
   /** Seed of the subject hashes. */
   readonly seed: number;

@@ -5,6 +5,7 @@ import { AgedMap } from "../../lib/aged-map.ts";
 import { rangeEquals } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
+import { regionOf } from "../../lib/region-name.ts";
 
 export interface RoutedReply {
   /** The prefix and the original reply. */
@@ -17,6 +18,8 @@ export interface RoutedReply {
   /** Number of responses sent to the requester's cluster that may come back, because that cluster forwards
    *  them to other subscribers. */
   echoesDue: number;
+  /** Only messages from this gateway's region are such responses; null: any, because it is an inbox. */
+  echoesFrom: string | null;
 }
 
 /** Expiry times are rounded up to whole seconds, so that many sessions expire together. */
@@ -45,7 +48,7 @@ export class RoutedReplies {
     leaf: number,
     now: Millis,
   ): void {
-    const echoesDue = this.#mappings.get(hash)?.echoesDue ?? 0;
+    const { echoesDue = 0, echoesFrom = null } = this.#mappings.get(hash) ?? {};
     this.#mappings.delete(hash);
     this.#sweep(now, to - from);
     this.#mappings.set(hash, {
@@ -54,6 +57,7 @@ export class RoutedReplies {
       leaf,
       until: now + REPLY_MAPPING_MILLIS,
       echoesDue,
+      echoesFrom,
     });
     if (this.deadline === NEVER) this.#setDeadline(now + REPLY_MAPPING_MILLIS);
   }
@@ -81,10 +85,11 @@ export class RoutedReplies {
   }
 
   /** Reports whether this is a response that was sent from here and comes back. Subscribers here already have
-   *  it. */
-  isEcho(hash: number, buf: Uint8Array, from: number, to: number, now: Millis): boolean {
+   *  it. `gateway` has sent it. */
+  isEcho(hash: number, buf: Uint8Array, from: number, to: number, now: Millis, gateway: string): boolean {
     const mapping = this.find(hash, buf, from, to, now);
     if (mapping === null || mapping.echoesDue === 0) return false;
+    if (mapping.echoesFrom !== null && regionOf(mapping.echoesFrom) !== regionOf(gateway)) return false;
     mapping.echoesDue--;
     return true;
   }

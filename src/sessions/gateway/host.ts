@@ -41,6 +41,8 @@ export interface GatewayHost {
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
   /** Its stream goes on over a new connection. */
   inboundResumed(session: GatewayInbound, now: Millis): void;
+  /** Whether responses from regions are for this server: not on a standby, except in the system account. */
+  takesResponses(account: number): boolean;
   /** Other gateways and their URLs, for gossip to this gateway. */
   gossip(to: string): { serverId: string; name: string; urls: readonly string[] }[];
   /** Answers a PING of the remote, now or soon. */

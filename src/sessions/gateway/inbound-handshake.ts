@@ -62,7 +62,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const login = session.login!;
     const { gateway, streamVersion: version } = login.asked;
     session.gateway = gateway;
-    session.rules = rulesOf(session.options, gateway, session.core.accounts);
+    session.rules = rulesOf(session.options, gateway, session.core);
     session.startPings(now);
     if (version === 0 || !offersStreams(session.options.streams)) return;
     const options = (): StreamOptions => session.host.streamOptions(gateway);

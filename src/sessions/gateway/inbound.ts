@@ -4,6 +4,7 @@
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import { accountRemoveLine, gossipLine } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
@@ -69,7 +70,7 @@ export class GatewayInbound extends ProtocolSession {
     const { egress } = connection;
     this.#now = connection.now;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
-    this.rules = rulesOf(options, "", core.accounts);
+    this.rules = rulesOf(options, "", core);
     this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.rules.in(account)));
     const listed = (account: number, what: ListContent) => this.#listSent(account, what);
     this.#interestSender = new GatewayInterestSender(core, egress, listed);
@@ -137,10 +138,24 @@ export class GatewayInbound extends ProtocolSession {
     queue: number,
   ): void {
     if (!this.ready || this.closing !== null) return;
+    const rules = this.accounts.state(account).in;
+    if (rules.isOpen || rules.allowsInterest(subject, from, to))
+      this.#sendChange(added, account, subject, from, to, queue);
+  }
+
+  /** This server has become the active one of its region, or a standby, which must draw no responses. */
+  roleChanged(): void {
+    if (!this.ready || this.closing !== null) return;
+    for (const account of this.core.ownAccounts) {
+      for (const pattern of this.accounts.state(account).in.responsePatterns)
+        this.#sendChange(this.host.takesResponses(account), account, pattern, 0, pattern.length, 0);
+    }
+  }
+
+  #sendChange(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number) {
     const { handOverGroups } = this.core;
     if (added && handOverGroups.size > 0 && handOverGroups.get(account)?.phase.isSilent === true) return;
     const state = this.accounts.state(account);
-    if (!state.in.isOpen && !state.in.allowsInterest(subject, from, to)) return;
     // An interest-only account receives every change.
     if (queue !== 0 || state.mode === "InterestOnly")
       this.#interestSender.write(added, account, subject, from, to, queue);
@@ -186,6 +201,8 @@ export class GatewayInbound extends ProtocolSession {
     if (state.in.isClosed || (!isAdded && (state.group === 0 || state.leavesGroup))) return;
     state.group = group;
     state.leavesGroup = !isAdded;
+    if (what === "announce") this.#sendResponsePatterns(true, account, 0);
+    this.#sendResponsePatterns(isAdded, account, group);
     this.#interestSender.add(account, what, state.in, group);
     this.#interestSender.pump();
   }
@@ -228,9 +245,9 @@ export class GatewayInbound extends ProtocolSession {
 
   /** @hot Returns true, and counts the message, if a rule denies a subject that it names besides its own.
    *  The remote gets no RS- for that, which would stop other messages on the subject. */
-  refusesNamed(account: number): boolean {
-    const state = this.accounts.state(account);
-    const rule = state.in.ruleAgainstNamed(this.core.frame);
+  refusesNamed(frame: Frame): boolean {
+    const state = this.accounts.state(frame.account);
+    const rule = state.in.ruleAgainstNamed(frame);
     if (rule >= 0) state.ruleHits = state.ruleHits.with(rule, 1);
     return rule >= 0;
   }
@@ -239,7 +256,7 @@ export class GatewayInbound extends ProtocolSession {
   accepts(account: number, buf: Uint8Array, from: number, to: number, size: number): boolean {
     const state = this.accounts.state(account);
     if (!state.in.passes(buf, from, to)) {
-      state.ruleHits = state.ruleHits.with(state.in.denyingRule(buf, from, to), 1);
+      this.countDenied(account, buf, from, to);
       return false;
     }
     const { end, accountFrom } = this.core.frame;
@@ -247,6 +264,12 @@ export class GatewayInbound extends ProtocolSession {
     state.bytes += size;
     state.wireBytes += VERB_BYTES + end - accountFrom;
     return true;
+  }
+
+  /** Counts a message for the rule that denies this subject. */
+  countDenied(account: number, buf: Uint8Array, from: number, to: number): void {
+    const state = this.accounts.state(account);
+    state.ruleHits = state.ruleHits.with(state.in.denyingRule(buf, from, to), 1);
   }
 
   #transition(account: number, state: InboundAccount, what: InboundEvent): InboundAction {
@@ -260,8 +283,16 @@ export class GatewayInbound extends ProtocolSession {
     state.noInterest = NO_SUBJECTS;
     state.transitions.began(cause, this.#now);
     this.#interestSender.command(this.host.startWriter, account);
+    this.#sendResponsePatterns(true, account, 0);
     this.#interestSender.add(account, "plain", state.in);
     this.#interestSender.pump();
+  }
+
+  /** They are not in the store, so the lists lack them. */
+  #sendResponsePatterns(added: boolean, account: number, queue: number): void {
+    if (added && !this.host.takesResponses(account)) return;
+    for (const pattern of this.accounts.state(account).in.responsePatterns)
+      this.#interestSender.write(added, account, pattern, 0, pattern.length, queue);
   }
 
   #listSent(account: number, what: ListContent): void {

@@ -67,7 +67,7 @@ export class GatewayOutbound extends ProtocolSession {
     this.reader.messageFault = "message-from-acceptor";
     this.useServerLimits();
     this.isPartner = isOwnRegion(options.identity.gateway, gateway);
-    const rules = rulesOf(options, gateway, core.accounts);
+    const rules = rulesOf(options, gateway, core);
     this.quota = host.quotaOf(gateway) ?? { id: this.id, rows: 0 };
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.quota));
   }

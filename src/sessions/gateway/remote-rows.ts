@@ -47,23 +47,41 @@ export class RemoteRows {
    *  rows. */
   add(state: OutboundAccount, queue: number): boolean {
     const { buf, subjectFrom, subjectTo } = this.core.frame;
-    if (!state.out.isOpen && !state.out.allowsInterest(buf, subjectFrom, subjectTo)) {
-      state.deniedInterest++;
-      return true;
-    }
+    const isAllowed = state.out.isOpen || state.out.allowsInterest(buf, subjectFrom, subjectTo);
+    if (!isAllowed) state.deniedInterest++;
+    else if (!this.#add(state, this.#interestOf(state, queue))) return false;
+    const tagged = this.#taggedInterestOf(state, queue);
+    return tagged === null || this.#add(state, tagged);
+  }
+
+  #add(state: OutboundAccount, interest: Interest): boolean {
     if (this.#rowsLeft <= 0) return false;
-    const row = this.core.interest.addOnce(this.#interestOf(state, queue));
-    if (row !== 0) this.#counted(state, queue, 1);
+    const { queue } = interest;
+    if (this.core.interest.addOnce(interest) !== 0) this.#counted(state, queue, 1);
     return true;
   }
 
   /** Removes the interest of the line in the frame. */
   drop(state: OutboundAccount, queue: number): void {
-    const { store, interest } = this.core;
-    const row = store.find(this.#interestOf(state, queue));
+    this.#drop(state, this.#interestOf(state, queue));
+    const tagged = this.#taggedInterestOf(state, queue);
+    if (tagged !== null) this.#drop(state, tagged);
+  }
+
+  #drop(state: OutboundAccount, interest: Interest): void {
+    const { queue } = interest;
+    const row = this.core.store.find(interest);
     if (row === 0) return;
-    interest.remove(row);
+    this.core.interest.remove(row);
     this.#counted(state, queue, -1);
+  }
+
+  /** Under an allow list, interest in an inbox is stored behind the region's tag. There it matches only the
+   *  responses to the region's own requests. */
+  #taggedInterestOf(state: OutboundAccount, queue: number): Interest | null {
+    const { buf, subjectFrom, subjectTo } = this.core.frame;
+    const pattern = state.out.tag?.addToPattern(buf, subjectFrom, subjectTo) ?? null;
+    return pattern && { ...this.#interestOf(state, queue), buf: pattern, from: 0, to: pattern.length };
   }
 
   /** Returns the interest of the line in the frame. */

@@ -1,18 +1,21 @@
 // Rules for which subjects may cross to and from a remote cluster, for each account. nats-server has no such
 // rules. Denied messages are counted under the rule's name; denied interest is never sent.
+//
+// `allow` is a boundary: besides the listed subjects, only responses pass it, by their tag (reply-tag.ts).
+// `deny` is a filter of subjects.
 
 import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
-import { bytesOf } from "../../lib/bytes.ts";
-import type { NameTable } from "../../lib/intern.ts";
-import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
+import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import {
   behindPrefixes,
+  inboxPrefixBytes,
   isLoopSubject,
   isPrefixedSpace,
-  isServiceReply,
 } from "../../protocol/subject/reserved.ts";
+import type { SessionCore } from "../common/core.ts";
+import { ReplyTag } from "./reply-tag.ts";
 
 /** One rule of the configuration: lists of subjects, and where they are. */
 export interface RuleOptions {
@@ -48,8 +51,6 @@ interface Rule {
   readonly name: string;
   readonly filter: SubjectFilter;
 }
-
-const INBOXES = bytesOf("_INBOX.");
 
 export class RuleHits {
   /** Messages by the index of the rule; null if none was denied. */
@@ -87,8 +88,11 @@ export class RuleHits {
 
 /** The compiled rules for one account in one direction. */
 export class SubjectRules {
-  /** True if nothing is denied: callers can skip the check. */
+  /** True if nothing is denied or tagged: callers can skip the check. */
   readonly isOpen: boolean;
+  readonly hasAllowList: boolean;
+  /** The rules of the other direction. */
+  opposite: SubjectRules = this;
   /** Names of the rules, by index. */
   readonly names: readonly string[];
   /** Shared by accounts without denied messages. */
@@ -99,12 +103,15 @@ export class SubjectRules {
     return this.closed !== null;
   }
 
-  /** `closed` is the name of the rule that denies the whole account; null if there is none. */
+  /** `closed` is the name of the rule that denies the whole account; null if there is none. `tag` is that of
+   *  responses in this direction; null unless either direction has an allow list. */
   constructor(
     private readonly rules: readonly Rule[],
     private readonly closed: string | null,
+    readonly tag: ReplyTag | null = null,
   ) {
-    this.isOpen = closed === null && rules.every(({ filter }) => filter.isOpen);
+    this.hasAllowList = hasAllowList(rules);
+    this.isOpen = closed === null && tag === null && rules.every(({ filter }) => filter.isOpen);
     this.names = closed === null ? rules.map(({ name }) => name) : [closed];
   }
 
@@ -112,91 +119,124 @@ export class SubjectRules {
    *  before it is sent to a gateway or accepted from one. For a routed reply, the subject after the prefix
    *  counts, because any client can name a protected subject as its reply. */
   passes(buf: Uint8Array, from: number, to: number): boolean {
-    if (this.isOpen) return true;
-    if (this.closed !== null) return false;
-    const start = behindPrefixes(buf, from, to);
-    for (let i = 0; i < this.rules.length; i++)
-      if (!passes(this.rules[i]!.filter, buf, start, to)) return false;
-    return true;
+    return this.isOpen || this.denyingRule(buf, from, to) < 0;
   }
 
   /** Reports whether interest in this pattern may be sent: yes if any message that it matches might cross. */
   allowsInterest(buf: Uint8Array, from: number, to: number): boolean {
     if (this.isOpen) return true;
     if (this.closed !== null) return false;
-    if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return true;
-    return this.rules.every(({ filter }) => isAnswer(buf, from, to) || filter.allowsInterest(buf, from, to));
+    if (!this.hasAllowList && (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to))) return true;
+    return this.rules.every(({ filter }) => filter.allowsInterest(buf, from, to));
   }
 
   /** @hot Returns the index of the rule that denies another subject in the message; -1 if none does. */
   ruleAgainstNamed(frame: Frame): number {
     if (this.isOpen || this.closed !== null) return -1;
     for (let i = 0; i < this.rules.length; i++)
-      if (!allowsNamedSubjects(this.rules[i]!.filter, frame)) return i;
+      if (!allowsNamedSubjects(this.rules[i]!.filter, frame, this.#isTraceReply)) return i;
     return -1;
   }
 
-  /** Returns the index of the rule that denies the subject; -1 if none does. */
+  /** The destination of a trace needs no entry in allow if it is an inbox: one of ours on the way out, and
+   *  one that has got its tag on the way in. */
+  readonly #isTraceReply = (buf: Uint8Array, from: number, to: number): boolean =>
+    this.tag?.way === "out"
+      ? inboxPrefixBytes(buf, from, to) > 0
+      : Boolean(this.opposite.tag?.remove(buf, from, to));
+
+  /** @hot Returns the index of the rule that denies the subject; -1 if none does. A response with its tag
+   *  needs no entry in allow, but deny applies to it. */
   denyingRule(buf: Uint8Array, from: number, to: number): number {
     if (this.closed !== null) return 0;
     const start = behindPrefixes(buf, from, to);
-    return this.rules.findIndex(({ filter }) => !passes(filter, buf, start, to));
+    const inbox = this.tag === null ? null : this.tag.remove(buf, start, to);
+    for (let i = 0; i < this.rules.length; i++) {
+      const { filter } = this.rules[i]!;
+      if (inbox === null ? !filter.allows(buf, start, to) : filter.denies(inbox, 0, inbox.length)) return i;
+    }
+    return -1;
+  }
+
+  /** Of the rules for messages to the remote: returns a request's reply with the tag that its response needs;
+   *  null if it needs none, or is no inbox. */
+  tagLeaving(buf: Uint8Array, from: number, to: number): Uint8Array | null {
+    const back = this.opposite;
+    return !back.hasAllowList || back.passes(buf, from, to) ? null : (back.tag?.add(buf, from, to) ?? null);
+  }
+
+  /** The same for messages from the remote. Here the tag also keeps a response from the inboxes of our own
+   *  clients, to which the remote may not publish. */
+  tagEntering(buf: Uint8Array, from: number, to: number): Uint8Array | null {
+    const back = this.opposite;
+    if (back.tag === null || (this.passes(buf, from, to) && back.passes(buf, from, to))) return null;
+    return back.tag.add(buf, from, to);
+  }
+
+  /** Of the rules for messages from the remote: our interest in responses, in place of that in inboxes. */
+  get responsePatterns(): readonly Uint8Array[] {
+    return this.hasAllowList ? (this.tag?.patterns ?? []) : [];
   }
 }
 
-/** Responses may cross wherever their requests do: inboxes need no entry in allow, but deny applies to
- *  them. */
-function passes(filter: SubjectFilter, buf: Uint8Array, from: number, to: number): boolean {
-  if (filter.allows(buf, from, to)) return true;
-  return isAnswer(buf, from, to) && !filter.denies(buf, from, to);
-}
-
-function isAnswer(buf: Uint8Array, from: number, to: number): boolean {
-  if (isServiceReply(buf, from, to)) return true;
-  return to - from > INBOXES.length && INBOXES.every((byte, i) => buf[from + i] === byte);
+function hasAllowList(rules: readonly Rule[]): boolean {
+  return rules.some(({ filter }) => filter.hasAllowList);
 }
 
 const OPEN = new SubjectRules([], null);
 
 /** The rules of one remote, compiled for each account on first use. */
 export class RemoteRules {
-  readonly #out = new Map<number, SubjectRules>();
-  readonly #in = new Map<number, SubjectRules>();
+  /** Those for messages to the remote. */
+  readonly #known = new Map<number, SubjectRules>();
 
   constructor(
     private readonly options: RemoteRuleOptions | null,
-    private readonly accounts: NameTable,
+    private readonly core: RulesCore,
+    private readonly regions: { readonly ownRegion: string; readonly region: string },
   ) {}
 
   /** Returns the rules for messages to the remote. */
   out(account: number): SubjectRules {
-    return this.#compiled(this.#out, account, "out");
+    if (this.options === null) return OPEN;
+    let compiled = this.#known.get(account);
+    if (compiled === undefined) {
+      compiled = this.#compile(this.options, this.core.accounts.text(account));
+      this.#known.set(account, compiled);
+    }
+    return compiled;
   }
 
   /** Returns the rules for messages from the remote. */
   in(account: number): SubjectRules {
-    return this.#compiled(this.#in, account, "in");
+    return this.out(account).opposite;
   }
 
-  #compiled(known: Map<number, SubjectRules>, account: number, way: "in" | "out"): SubjectRules {
-    const { options } = this;
-    if (options === null) return OPEN;
-    let compiled = known.get(account);
-    if (compiled === undefined) {
-      const name = this.accounts.text(account);
-      const own = options.accounts === null ? { in: [], out: [] } : options.accounts.get(name);
-      const rules = [...options[way], ...(own?.[way] ?? [])].map(({ name, permission }) => ({
+  #compile(options: RemoteRuleOptions, account: string): SubjectRules {
+    const own = options.accounts === null ? { in: [], out: [] } : options.accounts.get(account);
+    if (own === undefined) return new SubjectRules([], options.accountsName);
+    const listOf = (way: "in" | "out"): Rule[] =>
+      [...options[way], ...own[way]].map(({ name, permission }) => ({
         name,
         filter: new SubjectFilter(permission),
       }));
-      compiled = new SubjectRules(rules, own === undefined ? options.accountsName : null);
-      known.set(account, compiled);
-    }
-    return compiled;
+    const lists = { in: listOf("in"), out: listOf("out") };
+    const hasTags = hasAllowList(lists.in) || hasAllowList(lists.out);
+    const compile = (way: "in" | "out"): SubjectRules => {
+      const tag = hasTags ? new ReplyTag(this.core.replyKeys, { account, ...this.regions, way }) : null;
+      return new SubjectRules(lists[way], null, tag);
+    };
+    const out = compile("out");
+    out.opposite = compile("in");
+    out.opposite.opposite = out;
+    return out;
   }
 }
 
-/** Returns the configured rules for one direction of a remote, for comparison. */
+type RulesCore = Pick<SessionCore, "accounts" | "replyKeys">;
+
+/** Returns the configured rules on which one direction of a remote depends, for comparison. With an allow
+ *  list, these are the rules of both directions. */
 export function rulesFor(
   { others, remotes }: GatewayRuleOptions,
   gateway: string,
@@ -204,10 +244,12 @@ export function rulesFor(
 ): object {
   const options = configuredFor(remotes, gateway) ?? others;
   const accounts = options?.accounts ?? null;
-  return {
-    all: options?.[way] ?? [],
-    accounts: accounts && new Map([...accounts].map(([name, own]) => [name, own[way]])),
-  };
+  const lists = [options, ...(accounts?.values() ?? [])].flatMap((of) => (of ? [...of.in, ...of.out] : []));
+  const ways = lists.some(({ permission }) => permission.allow !== null) ? (["in", "out"] as const) : [way];
+  return ways.map((each) => ({
+    all: options?.[each] ?? [],
+    accounts: accounts && new Map([...accounts].map(([name, own]) => [name, own[each]])),
+  }));
 }
 
 /** Rule 10: no account crosses between the servers of one region. Both are connected to the same cluster. */
@@ -220,8 +262,9 @@ export function rulesOf(
     identity,
   }: { readonly rules: GatewayRuleOptions; readonly identity: { readonly gateway: string } },
   gateway: string,
-  accounts: NameTable,
+  core: RulesCore,
 ): RemoteRules {
-  if (isOwnRegion(identity.gateway, gateway)) return new RemoteRules(OWN_REGION, accounts);
-  return new RemoteRules(configuredFor(rules.remotes, gateway) ?? rules.others, accounts);
+  const regions = { ownRegion: regionOf(identity.gateway), region: regionOf(gateway) };
+  if (isOwnRegion(identity.gateway, gateway)) return new RemoteRules(OWN_REGION, core, regions);
+  return new RemoteRules(configuredFor(rules.remotes, gateway) ?? rules.others, core, regions);
 }

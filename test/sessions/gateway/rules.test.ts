@@ -96,7 +96,7 @@ test("interest that a rule denies is not sent, neither in a list nor as a change
   const client = server.client();
   client.send("SUB a.1 1", "SUB c 2", "SUB a.secret 3", "SUB a.* q 4");
   const dialer = server.inbound("B");
-  const told = () => readable(dialer.received()).filter((line) => line.startsWith("RS"));
+  const told = () => readable(dialer.received()).filter((line) => /^RS. \S+ [^_]/.test(line));
   expect(told().sort()).toEqual(["RS+ $G a.* q 1", "RS+ $G a.1"]);
   client.send("SUB b 5", "SUB d 6", "UNSUB 2", "UNSUB 5");
   expect(told()).toEqual(["RS+ $G b", "RS- $G b"]);
@@ -197,11 +197,12 @@ describe("a routed reply cannot carry a denied subject to another region", () =>
   test.each(rules)("but real responses cross (%s)", (_, out) => {
     const server = serverOf(remote({ out: [out] }));
     const peer = wanting(server, "B", "$G", "x");
-    const service = server.client();
+    const [service, spoke, dialer] = [server.client(), server.spoke("edge"), server.inbound("B")];
     service.send("SUB orders.new 1");
-    server.inbound("B").send(`RMSG $G orders.new ${TO_B}_INBOX.a.b 1`, "?");
-    service.send("PUB _INBOX.a.b 1", "!");
-    server.spoke("edge").send(`LMSG ${TO_B}_INBOX.c 1`, "!");
+    spoke.send("LS+ orders.old");
+    dialer.send(`RMSG $G orders.new ${TO_B}_INBOX.a.b 1`, "?", `RMSG $G orders.old ${TO_B}_INBOX.c 1`, "?");
+    service.send(`PUB ${service.received()[0]!.split(" ")[3]} 1`, "!");
+    spoke.send(`LMSG ${spoke.received().at(-2)!.split(" ")[2]} 1`, "!");
     expect(peer.received()).toEqual([`RMSG $G ${TO_B}_INBOX.a.b 1`, "!", `RMSG $G ${TO_B}_INBOX.c 1`, "!"]);
   });
 

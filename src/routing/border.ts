@@ -1,0 +1,92 @@
+// What happens to the subject and the reply of a message at the border to a region: under an allow list,
+// replies get a tag and responses lose it (src/sessions/gateway/reply-tag.ts). And a region may use only its
+// own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
+
+import { bytesOf, textOf } from "../lib/bytes.ts";
+import { Frame } from "../protocol/frame.ts";
+import { headerValue } from "../protocol/headers.ts";
+import { behindPrefixes, isJetStreamAck } from "../protocol/subject/reserved.ts";
+import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
+import type { SubjectRules } from "../sessions/gateway/rules.ts";
+import type { MessageView } from "./message-view.ts";
+import { rewrite } from "./rewrite.ts";
+import type { ReplyRouter } from "./routed-replies/reply-router.ts";
+import { HeaderCopy } from "./trace/header-copy.ts";
+import { DESTINATION, isTraced } from "./trace/trace.ts";
+
+const NO_TOKENS = new Int32Array(0);
+
+export class Border {
+  readonly #frame = new Frame(NO_TOKENS);
+
+  constructor(
+    private readonly router: ReplyRouter,
+    private readonly seed: number,
+  ) {}
+
+  /** @hot Returns a region's message as this side gets it; null if its reply is denied, which is counted. Its
+   *  subject has passed the rules. The result is valid until the next call. */
+  enter(frame: Frame, from: GatewayInbound): Frame | null {
+    const { buf, account, replyFrom, replyTo } = frame;
+    const rules = from.accounts.state(account).in;
+    const start = this.router.isWayBack(frame, from) ? replyFrom : behindPrefixes(buf, replyFrom, replyTo);
+    return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start);
+  }
+
+  /** The reply begins at `replyFrom`. */
+  #change(frame: Frame, from: GatewayInbound, rules: SubjectRules, replyFrom: number): Frame | null {
+    const { buf, account, subjectFrom, subjectTo, replyTo } = frame;
+    const subject = rules.tag?.remove(buf, subjectFrom, subjectTo) ?? null;
+    const reply = rules.tagEntering(buf, replyFrom, replyTo);
+    if (reply === null && rules.tag !== null && !mayStay(frame, rules, subject !== null)) {
+      from.countDenied(account, buf, frame.replyFrom, replyTo);
+      return null;
+    }
+    const header = frame.headerBytes > 0 && isTraced(frame) ? withTaggedDestination(frame, rules) : null;
+    if (subject === null && reply === null && header === null && replyFrom === frame.replyFrom) return frame;
+    const changed = {
+      account,
+      subject: subject ?? buf.subarray(subjectFrom, subjectTo),
+      reply: reply ?? buf.subarray(replyFrom, replyTo),
+      header,
+    };
+    return rewrite(this.#frame, frame, changed, this.seed);
+  }
+}
+
+/** A responder publishes to the reply in our cluster, so the region must be allowed to do that itself. The
+ *  exception is a stored message that one of our clients has asked for: clients read its metadata there. */
+function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
+  if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
+  return isResponse && isJetStreamAck(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo);
+}
+
+/** The destination of a trace is a reply too. Returns the header block; null if it stays as it is. */
+function withTaggedDestination(frame: Frame, rules: SubjectRules): Uint8Array | null {
+  const destination = bytesOf(
+    headerValue(frame.buf.subarray(frame.payloadFrom, frame.payloadFrom + frame.headerBytes), DESTINATION) ??
+      "",
+  );
+  const tagged = rules.tagEntering(destination, 0, destination.length);
+  if (tagged === null) return null;
+  const { buf, payloadFrom, headerBytes } = new HeaderCopy(DESTINATION).with(frame, textOf(tagged));
+  return buf.subarray(payloadFrom, payloadFrom + headerBytes);
+}
+
+/** Returns the view of a message that leaves under an allow list, and what to write before its reply. */
+export function leaving(
+  { buf }: Frame,
+  view: MessageView,
+  prefix: Uint8Array,
+  rules: SubjectRules,
+): [view: MessageView, prefix: Uint8Array] {
+  const changed = { ...view };
+  const subject = rules.tag!.remove(view.subjectBuf, view.subjectFrom, view.subjectTo);
+  if (subject !== null)
+    Object.assign(changed, { subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length });
+  const reply = rules.tagLeaving(buf, view.replyFrom, view.replyTo);
+  if (reply === null) return [changed, prefix];
+  // A view has no other buffer for the reply, so all but its last byte goes into the prefix.
+  changed.replyFrom = view.replyTo - 1;
+  return [changed, Buffer.concat([prefix, reply.subarray(0, -1)])];
+}
