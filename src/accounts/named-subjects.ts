@@ -33,7 +33,7 @@ export function allowsNamedSubjects(
     if (isJetStreamApi(buf, replyFrom, replyTo)) return false;
     const at = ackSubjectAt(buf, replyFrom, replyTo);
     isStored = at >= 0;
-    if (isStored && !filter.allowsAll(buf, at + 1, replyTo)) return false;
+    if (isStored && !allowsStored(filter, buf, at + 1, replyTo)) return false;
   }
   if (frame.headerBytes <= 0) return true;
   const { count, bounds, traceBits, isOverLimit } = frame.subjectHeaders();
@@ -49,9 +49,15 @@ export function allowsNamedSubjects(
     )
       continue;
     const isCopy = isStored && !isTrace;
-    if (!(isCopy ? filter.allowsAll(buf, from, to) : allowsDestination(filter, buf, from, to))) return false;
+    if (!(isCopy ? allowsStored(filter, buf, from, to) : allowsDestination(filter, buf, from, to)))
+      return false;
   }
   return !isOverLimit;
+}
+
+/** @hot */
+function allowsStored(filter: SubjectFilter, buf: Uint8Array, from: number, to: number): boolean {
+  return !filter.hasAllowList || (isValidSubject(buf, from, to) && filter.allowsAll(buf, from, to));
 }
 
 /** @hot Reports whether a sender with this filter may ask a server to publish to buf[from, to). Servers

@@ -269,9 +269,10 @@ export class Delivery {
 
 /** @hot Returns true, and counts the message, if the peer may not get a subject that it names besides its
  *  own. */
-function isRefused({ out, counters }: LeafSession | RouteSession, frame: Frame): boolean {
+function isRefused(session: LeafSession | RouteSession, frame: Frame): boolean {
+  const { out } = session.kind === Kind.Leaf ? session.permitted : session;
   if (allowsNamedSubjects(out, frame)) return false;
-  counters[Count.Refused]!++;
+  session.counters[Count.Refused]!++;
   return true;
 }
 

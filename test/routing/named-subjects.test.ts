@@ -41,6 +41,7 @@ const FORBIDDEN: readonly Named[] = [
 const STORED: readonly Named[] = [
   [`${ACK}@secret.cmd`, ""],
   [`${ACK}@>`, ""],
+  [`${ACK}@public.`, ""],
   [`${PREFIX}${ACK}@secret.cmd`, ""],
   [`$GR.aaaa.${PREFIX}${ACK}@secret.cmd`, ""],
   [`${ACK}@public.y`, block("Nats-Scheduler: secret.cmd")],

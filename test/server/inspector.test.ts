@@ -93,6 +93,19 @@ test("interest is removed and restored once when imports come and go", () => {
   expect(changes()).toEqual(["LS+ ev.x", "RS+ $G svc.>"]);
 });
 
+test("a header may name a subject that is imported", () => {
+  const cluster = new Cluster();
+  cluster.respond(responseOf(SERVICE, STREAM));
+  const naming = (lead: string, target: string): string[] => {
+    const header = `NATS/1.0\r\nNats-Schedule-Target: ${target}\r\n\r\n`;
+    return [`${lead} own.x ${header.length} ${header.length}`, header];
+  };
+  cluster.fromRegion.send(...naming("HMSG $G", "svc.x"));
+  cluster.hub.send(...naming("HMSG", "ev.x"));
+  expect(cluster.hub.receivedRaw()).toContain("Target: svc.x");
+  expect(cluster.toRegion.receivedRaw()).toContain("Target: ev.x");
+});
+
 test("under an import of acknowledgements, only those for the account's own consumers enter", () => {
   const cluster = new Cluster();
   cluster.hub.send("LS+ $JS.ACK.>", "LS+ $JS.ACK.OWN.worker.*.*.*.*.*");

@@ -103,6 +103,11 @@ export abstract class LeafSession extends CompressibleSession {
   protected abstract get handshakeDeadline(): Millis;
   protected abstract onHandshakeDue(now: Millis): void;
 
+  /** `in` and `out` without the rule for imports, which only concerns the subject of a message itself. */
+  get permitted(): { readonly in: SubjectFilter; readonly out: SubjectFilter } {
+    return this;
+  }
+
   protected override fastPath(now: Millis): number {
     const { handOverGroups, fastPath } = this.core;
     return handOverGroups.size > 0 || !this.ready ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
@@ -119,7 +124,7 @@ export abstract class LeafSession extends CompressibleSession {
     if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
     // A nats-server does not check the other subjects before it sends, so the connection stays open.
     const isOwn = isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo);
-    if (isOwn || !allowsNamedSubjects(this.in, this.core.frame)) {
+    if (isOwn || !allowsNamedSubjects(this.permitted.in, this.core.frame)) {
       this.counters[Count.Refused]!++;
       return;
     }

@@ -36,7 +36,6 @@ export class LeafSolicited extends HubSession {
   readonly fence: Fence | null;
   override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
   protected readonly handshake: SolicitedHandshake;
-  /** `in` and `out` without the rule for imports. */
   #permitted = { in: SubjectFilter.ALL, out: SubjectFilter.ALL };
 
   constructor(
@@ -125,6 +124,10 @@ export class LeafSolicited extends HubSession {
     super.onClosing();
     this.refusedInterest.clear();
     this.fence?.attemptEnded(this.handshake.isDone);
+  }
+
+  override get permitted(): HubSession["permitted"] {
+    return this.#permitted;
   }
 
   override closeForLoop(): void {
