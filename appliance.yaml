@@ -107,8 +107,7 @@ gateway:
       #accounts: {EU: {export: {allow: ["orders.>"]}}}
     #- name: region-d
       #url: nats://gw.region-d.example.org:7222
-      # A boundary: only these subjects cross, in both directions, and the responses to requests that
-      # crossed (default: all).
+      # A boundary: only these subjects and their responses cross, in both directions (default: all).
       #allow: ["orders.>", "prices.>"]
       # A filter: these subjects cross in neither direction. deny wins over allow.
       #deny: ["orders.internal.>"]

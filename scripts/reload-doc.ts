@@ -82,9 +82,10 @@ reload applies all changes or none: if one changed key requires a restart, the r
 - **none**: the key has no effect on its own.
 
 Changed rules of a region (\`allow\`, \`deny\`, \`export\`, \`import\`, \`accounts\`) reconnect its link in
-the direction that they apply to, because gateways send all of their interest only when they connect. Messages
-in that direction are lost meanwhile: to the region for some milliseconds, from a nats-server for about a
-second. A changed entry of \`leafnodes.remotes\` reconnects to its hub.
+the direction that they apply to (with an \`allow\` list, in both), because gateways send all of their
+interest only when they connect. Messages in that direction are lost meanwhile: to the region for some
+milliseconds, from a nats-server for about a second.
+A changed entry of \`leafnodes.remotes\` reconnects to its hub.
 Changes of \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` of \`cluster\` reconnect
 all routes, which takes about a second too.
 

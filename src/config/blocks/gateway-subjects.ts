@@ -19,8 +19,7 @@ const RECONNECTS = { touches: "reconnects the regions with this rule" };
 const DIRECTIONS = {
   allow: key(
     subjects(),
-    "A boundary: only these subjects cross, in both directions, and the responses to requests that crossed " +
-      "(default: all).",
+    "A boundary: only these subjects and their responses cross, in both directions (default: all).",
     RECONNECTS,
   ),
   deny: key(

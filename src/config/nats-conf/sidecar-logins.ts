@@ -15,7 +15,7 @@ const INSPECT = { publish: "$SYS.REQ.SERVER.*.ACCOUNTZ", subscribe: "_ISTHMUS.>"
 /** Requests to an auth callout contain the passwords of clients. */
 const CALLOUT_SUBJECT = "$SYS.REQ.USER.AUTH";
 
-/** The responses list the sidecars' subscriptions, with which a client can stop the traffic of its account. */
+/** The responses list the sidecars' subscriptions, with which a client can disturb its account. */
 export const CONNECTION_LISTS = "$SYS.REQ.*.PING.CONNZ";
 
 /** A new password, and its bcrypt hash. */

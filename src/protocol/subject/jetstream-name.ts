@@ -1,6 +1,6 @@
-// Subjects that name a consumer or an object store, which two clusters may both have, and the patterns to which a
-// nats-server subscribes for them. Source: jsAckT and jsFlowControl in jetstream_api.go of nats-server; ADR
-// 20 of NATS for object stores.
+// Subjects that name a consumer or an object store, which two clusters may both have, and the patterns to
+// which a nats-server subscribes for them. Source: jsAckT and jsFlowControl in jetstream_api.go of
+// nats-server; ADR 20 of NATS for object stores.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 
