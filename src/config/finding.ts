@@ -28,7 +28,7 @@ export type Danger =
   | "anybody"
   | "clear-text"
   | "imports-unread"
-  | "inboxes-allowed"
+  | "wide-allow-list"
   | "large-payload"
   | "oneself"
   | "own-cluster-unlisted"

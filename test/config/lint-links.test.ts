@@ -37,7 +37,20 @@ table("unknown-gateways", [
   ],
 ]);
 
+const SHARED = "host: h, authorization: {user: all, password: all}";
+const OWN_LOGIN = "authorization: {user: b, password: b}";
+
 table("unproven-name", [
+  [
+    `gateway: {name: a/1, ${SHARED}, gateways: [{name: a, url: nats://a}, {name: b, url: nats://b, ${OWN_LOGIN}}]}${BESIDE}`,
+    "1:85 gateway.gateways[0]: warning: other regions can log in as a server of a",
+    `gateway: {name: a/1, ${SHARED}, gateways: [{name: a, url: nats://a}, {name: b, url: "nats://u:p@b", ${OWN_LOGIN}}]}${BESIDE}`,
+  ],
+  [
+    `gateway: {name: a, ${SHARED}, gateways: [{name: b, deny: x, url: nats://b, ${OWN_LOGIN}}, {name: c, url: nats://c}]}`,
+    "1:83 gateway.gateways[0]: warning: b can bypass its rules with the name of another cluster; write a login into each",
+    `gateway: {name: a, ${SHARED}, gateways: [{name: b, deny: x, url: "nats://u:p@b", ${OWN_LOGIN}}, {name: c, url: nats://c}]}`,
+  ],
   [
     `gateway: {name: a/1, host: h, gateways: [{name: a, url: nats://a}, {name: c, url: nats://c}]}${BESIDE}`,
     "1:42 gateway.gateways[0]: warning: other regions can log in as a server of a; write authorization:",
@@ -46,7 +59,7 @@ table("unproven-name", [
   [
     `gateway: {name: a, host: h, gateways: [{name: b, deny: x, url: nats://b}, {name: c, url: nats://c}]}`,
     "1:40 gateway.gateways[0]: warning: b can bypass its rules with the name of another cluster; write authorization: {user:",
-    `gateway: {name: a, host: h, gateways: [{name: b, deny: x, url: nats://b, authorization: {user: b, password: b}}, {name: c, url: nats://c}]}`,
+    `gateway: {name: a, ${SHARED}, gateways: [{name: b, deny: x, url: "nats://u:p@b", ${OWN_LOGIN}}, {name: c, url: nats://c}]}`,
   ],
   [
     `gateway: {name: a, host: h, gateways: [{name: b, deny: x, url: nats://b}, {name: c, url: nats://c}]}`,
@@ -153,7 +166,7 @@ table("single-url", [
 
 const ruled = (rules: string): string => `gateway: {name: a, gateways: [{name: "*", ${rules}}]}`;
 
-table("inboxes-allowed", [
+table("wide-allow-list", [
   [
     ruled('allow: [a, "_INBOX.>"]'),
     "1:50 gateway.gateways[0].allow: warning: _INBOX.> lets the region read the responses",
@@ -165,6 +178,12 @@ table("inboxes-allowed", [
     ruled('deny: ["_R_.>"]'),
   ],
   [ruled('export: {allow: ["*.>"]}'), "1:59", ruled('export: {allow: [">"]}')],
+  [
+    ruled('allow: ["$JS.*.API.>"]'),
+    "1:50 gateway.gateways[0].allow: warning: $JS.*.API.> lets the region create streams",
+    ruled('allow: ["$JS.*.API.STREAM.INFO.>", "$JS.*.API.CONSUMER.>", "$JS.ACK.>"]'),
+  ],
+  [ruled('import: {allow: ["$JS.a.API.STREAM.*.X"]}'), "1:59", ruled('export: {allow: ["$JS.b.>"]}')],
 ]);
 
 const sidecar = (...remotes: string[]): string =>

@@ -1,5 +1,7 @@
 // Warnings about links to other servers: where they lead, and who may claim to be one.
 
+import { SubjectFilter } from "../../accounts/permission.ts";
+import { bytesOf } from "../../lib/bytes.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewaySettings } from "../blocks/gateway.ts";
 import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
@@ -55,13 +57,14 @@ export function lintUnprovenNames(linted: Linted): void {
   lintUnprovenRegion(gateway, linted.places);
   const others = othersOf(gateway);
   if (others.length < SHARED_LIST_MIN) return;
-  const unproven = others.find(
-    (remote) => rulesOf(remote, "") !== null && remote.authorization === undefined,
-  );
+  const canPose = (remote: RemoteSettings): boolean =>
+    isShared(remote) || (hasSharedLogin(gateway, remote) && others.some(isShared));
+  const unproven = others.find((remote) => rulesOf(remote, "") !== null && canPose(remote));
   if (unproven === undefined) return;
-  const message =
-    `${unproven.name} can bypass its rules with the name of another cluster; write authorization: ` +
-    "{user: NAME, password: ...} here, and the same login in its URL for this cluster";
+  const remedy = isShared(unproven)
+    ? "write authorization: {user: NAME, password: ...} here, and the same login in its URL for this cluster"
+    : "write a login into each of its URLs, so that it does not get the one of gateway.authorization";
+  const message = `${unproven.name} can bypass its rules with the name of another cluster; ${remedy}`;
   linted.places.danger(
     "unproven-name",
     ["gateway", "gateways", (gateway.gateways ?? []).indexOf(unproven)],
@@ -69,14 +72,24 @@ export function lintUnprovenNames(linted: Linted): void {
   );
 }
 
+/** The entry's region logs in with `gateway.authorization`. */
+function isShared({ authorization }: RemoteSettings): boolean {
+  return authorization === undefined;
+}
+
+/** A region also learns `gateway.authorization` when we dial it at a URL without a login. */
+function hasSharedLogin(gateway: GatewaySettings, remote: RemoteSettings): boolean {
+  if (isShared(remote) || gateway.authorization === undefined) return true;
+  return urlsOf(remote).some(({ user }) => user === null);
+}
+
 /** Another region that knows the login of our own could claim to be its active server. */
 function lintUnprovenRegion(gateway: GatewaySettings, places: Places): void {
   const { name: own = "", gateways = [] } = gateway;
-  const isShared = ({ authorization }: RemoteSettings): boolean => authorization === undefined;
   const at = gateways.findIndex(
     (entry) => entry.name !== own && isOurs(gateway, entry.name) && isShared(entry),
   );
-  if (at < 0 || !othersOf(gateway).some(isShared)) return;
+  if (at < 0 || !othersOf(gateway).some((other) => hasSharedLogin(gateway, other))) return;
   const message =
     `other regions can log in as a server of ${regionOf(own)}; write authorization: {user: NAME, ` +
     "password: ...} here and the same login in its URLs, or tls.verify_cert_and_check_known_urls: true";
@@ -91,14 +104,33 @@ const OPENED = {
   import: "send forged responses to clients here that use these inboxes",
 };
 
-/** Responses pass an allow list by their tag, so an entry for inboxes only opens those of other requests. */
-export function lintAllowedInboxes({ settings: { gateway }, places }: Linted): void {
+/** A stream can store any subject, and publish its messages again under any other. */
+const STREAM_CHANGES = ["CREATE", "UPDATE", "RESTORE"].map((verb) => bytesOf(`$JS.*.API.STREAM.${verb}.*`));
+/** Their second word is no domain. */
+const NOT_API = /^\$JS\.(ACK|FC|M|S|EVENT)\./;
+
+function changesStreams(entry: string): boolean {
+  const filter = new SubjectFilter({ allow: [entry], deny: [] });
+  return !NOT_API.test(entry) && STREAM_CHANGES.some((each) => filter.allowsInterest(each, 0, each.length));
+}
+
+/** Finds entries that open more than their subjects. Responses pass an allow list by their tag, so an entry
+ *  for inboxes only opens those of other requests. */
+export function lintAllowLists({ settings: { gateway }, places }: Linted): void {
   const check = (allow: Parameters<typeof listOf>[0], path: Path, opened: string): void => {
     const entries = listOf(allow);
-    const entry = entries.find((each) => INBOXES.test(each));
-    if (entry === undefined || entries.includes(">")) return;
-    const message = `${entry} lets the region ${opened}; remove it, because responses need no entry`;
-    places.danger("inboxes-allowed", [...path, "allow"], message);
+    if (entries.includes(">")) return;
+    const warn = (entry: string | undefined, effect: string): void => {
+      if (entry !== undefined)
+        places.danger("wide-allow-list", [...path, "allow"], `${entry} lets the region ${effect}`);
+    };
+    warn(
+      entries.find((each) => INBOXES.test(each)),
+      `${opened}; remove it, because responses need no entry`,
+    );
+    if (opened === OPENED.export) return;
+    const effect = "create streams, and through them read and publish any subject";
+    warn(entries.find(changesStreams), `${effect}; list only the requests that it needs`);
   };
   for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
     const accounts = Object.entries(remote.accounts ?? {});

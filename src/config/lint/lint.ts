@@ -12,7 +12,7 @@ import {
   lintUnverified,
 } from "./access.ts";
 import {
-  lintAllowedInboxes,
+  lintAllowLists,
   lintSelfConnections,
   lintSingleUrls,
   lintUnknownGateways,
@@ -36,7 +36,7 @@ const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
   unverified: lintUnverified,
   "unknown-gateways": lintUnknownGateways,
   "unproven-name": lintUnprovenNames,
-  "inboxes-allowed": lintAllowedInboxes,
+  "wide-allow-list": lintAllowLists,
   "own-cluster-unlisted": lintUnlistedSelf,
   oneself: lintSelfConnections,
   unreachable: lintUnreachable,
