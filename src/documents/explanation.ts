@@ -20,13 +20,14 @@ export interface ExplanationLine {
 /** A heading that names the message, with its receivers below it. */
 export function explanationOf(found: Explainz): ExplanationLine {
   const { account, subject, standby_of: active, reply, receivers, bytes } = found;
-  const fate = reply?.mapped ? "gets a routed reply prefix on gateways" : "is sent unchanged";
+  const fate = reply?.mapped ? "gets a routed reply prefix on gateways" : "gets no routed reply prefix";
   return {
     text: `${subject} in account ${account}, from ${senderText(found)}`,
     below: [
       ...(found.problems ?? []).map(({ kind, reason }) => ({ text: `problem (${kind}): ${reason}` })),
       ...remark(active && `this server is a standby: ask ${active}, which carries the messages`),
       ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
+      ...remark(reply?.tagged && `it gets a tag for the allow list of ${reply.tagged.join(", ")}`),
       ...(found.kept_by ?? []).map(importLine),
       ...receiverLines(found),
       { text: `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire` },

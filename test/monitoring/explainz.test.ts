@@ -181,6 +181,19 @@ describe("over gateways", () => {
     expect(ask("subject=secret.a")["denied"]).toBeUndefined();
   });
 
+  test("under an allow list, tells which reply gets a tag and which one is denied", () => {
+    const list = [{ name: "list", permission: { allow: ["public.>"], deny: [] } }];
+    const rules: RemoteRuleOptions = { out: list, in: list, accounts: null, accountsName: "" };
+    const gateway = { ...OPTIONS.gateway!, rules: { others: null, remotes: new Map([["EAST", rules]]) } };
+    instance = new MonitoredInstance({ ...OPTIONS, gateway });
+    instance.core.start(instance.now);
+    const request = (reply: string) => ask(`subject=public.a&from=gateway&reply=${reply}`);
+    expect(request("secret.a")["denied"]).toEqual([{ name: "EAST", rule: "list" }]);
+    expect([request("public.b")["denied"], request("_INBOX.a")["denied"]]).toEqual([undefined, undefined]);
+    expect(ask("subject=public.a&reply=_INBOX.a")["reply"]).toMatchObject({ tagged: ["EAST"] });
+    expect(request("public.b")["reply"]).not.toHaveProperty("tagged");
+  });
+
   test("adds the routed reply prefix if a recent subscription matches the reply", () => {
     instance.core.start(instance.now);
     const east = instance.dialed("EAST");

@@ -33,6 +33,8 @@ export interface ExplainedReply {
   readonly subject: string;
   readonly mapped: boolean;
   readonly why: string;
+  /** The regions for which it gets a tag, because of an allow list. */
+  readonly tagged?: readonly string[];
 }
 
 /** The receivers of one subject in one account. */

@@ -5,7 +5,7 @@ import type { DeniedRegion, ExplainedRegion } from "../../documents/shapes/expla
 import { MatchList } from "../../interest/store.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
-import { isOwnRegion } from "../../lib/region-name.ts";
+import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { TargetSet } from "../../routing/targets.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
@@ -77,15 +77,33 @@ export function explainGateways(
   });
 }
 
-/** The regions from which our rules accept no message with this subject, and the rule of each. */
-export function deniedRegions(core: Core, account: number, subject: Uint8Array): DeniedRegion[] {
-  const { gateways } = core;
-  if (gateways === null) return [];
+/** The regions from which our rules accept no message with this subject and reply, and the rule of each. */
+export function deniedRegions(
+  core: Core,
+  account: number,
+  subject: Uint8Array,
+  reply: Uint8Array,
+): DeniedRegion[] {
   return otherRemotes(core).flatMap(({ name }) => {
-    const rules = rulesOf(gateways.options, name, core).in(account);
-    const rule = rules.names[rules.denyingRule(subject, 0, subject.length)];
+    const rules = rulesOf(core.gateways!.options, name, core).in(account);
+    const isChecked =
+      reply.length > 0 && rules.tag !== null && rules.tagEntering(reply, 0, reply.length) === null;
+    const [rule] = (isChecked ? [subject, reply] : [subject]).flatMap(
+      (each) => rules.names[rules.denyingRule(each, 0, each.length)] ?? [],
+    );
     return rule === undefined ? [] : [{ name, rule }];
   });
+}
+
+/** The regions at whose border the reply gets a tag. */
+export function taggingRegions(core: Core, account: number, reply: Uint8Array, source: Source): string[] {
+  const tagging = otherRemotes(core).filter(({ name }) => {
+    const rules = rulesOf(core.gateways!.options, name, core);
+    return source === Source.Gateway
+      ? rules.in(account).tagEntering(reply, 0, reply.length)
+      : rules.out(account).tagLeaving(reply, 0, reply.length);
+  });
+  return [...new Set(tagging.map(({ name }) => regionOf(name)))];
 }
 
 /** No message goes to a server of our own region. */

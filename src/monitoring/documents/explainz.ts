@@ -44,7 +44,13 @@ import type { MonitorSource } from "../source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { head, omitEmpty } from "./document.ts";
 import { Cost, type ExplainedMessage } from "./explainz-cost.ts";
-import { deniedRegions, explainGateways, type Patterns, patternsOf } from "./explainz-remotes.ts";
+import {
+  deniedRegions,
+  explainGateways,
+  type Patterns,
+  patternsOf,
+  taggingRegions,
+} from "./explainz-remotes.ts";
 import { standbyOf } from "./region.ts";
 
 /** Maximum number of clients, members or links listed per kind; the others are only counted. */
@@ -93,6 +99,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   const account = core.accounts.idOf(name);
   if (!core.hasAccount(account)) throw new QueryError(`Account ${name} does not exist`);
   const asked = { reply: bytesOf(reply), size, isMapped: isMapped(core, account, reply) };
+  const tagged = taggingRegions(core, account, asked.reply, FROM[from]);
   const sender = from === "leaf" ? senderOf(core, account, leaf) : null;
   const explainer = new Explainer(core, asked, sender);
   const found = yield* explainer.explain(account, bytesOf(subject), FROM[from], 0);
@@ -107,7 +114,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
       problems: problemsOfAccount(core, name),
       kept_by: core.sidecar.inspector.keeping(name, bytesOf(subject)),
     }),
-    ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped) }),
+    ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped, tagged) }),
     ...found,
     receivers: explainer.cost.receivers,
     bytes: explainer.cost.bytes,
@@ -184,7 +191,7 @@ class Explainer {
     }
     const routes = set.routes.filter((target) => isWanted(target, except?.originKey ?? ""));
     return omitEmpty({
-      denied: source === Source.Gateway ? deniedRegions(core, account, subject) : [],
+      denied: source === Source.Gateway ? deniedRegions(core, account, subject, this.asked.reply) : [],
       clients: this.#firstOf(set.plain.filter(isSubscribed), (subscription) =>
         this.#client(subscription, shown),
       ),
@@ -351,9 +358,9 @@ function isMapped(core: Core, account: number, reply: string): boolean {
   return core.replyWindow(account)?.covers(bytes, 0, bytes.length, core.now()) ?? false;
 }
 
-function replyFields(reply: string, mapped: boolean): ExplainedReply {
+function replyFields(reply: string, mapped: boolean, tagged: readonly string[]): ExplainedReply {
   const why = mapped
     ? "it matches a recent subscription that remote clusters may not know yet"
     : "remote clusters know the subscription";
-  return { subject: reply, mapped, why };
+  return { subject: reply, mapped, why, ...omitEmpty({ tagged }) };
 }
