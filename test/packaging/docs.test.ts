@@ -20,7 +20,7 @@ const SECRETS = {
   GATEWAY_PASSWORD: "gateway-for-the-test",
   ROUTE_PASSWORD: "route-for-the-test",
   WEST_PASSWORD: "west-for-the-test",
-  EAST_URL: "nats://west:west-for-the-test@gw.east.example.com:7222",
+  WEST_URL: "nats://east:east-for-the-test@gw.west.example.com:7222",
 };
 
 const lines = (text: string): string[] => text.split("\n").filter((line) => line !== "");

@@ -93,9 +93,10 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     const others = "curl -s http://127.0.0.1:8221/serversz";
     await stage.follow(`${block("sh run at=gw-1.east", others)}\nIt prints \`west/1\` and \`west/2\`.\n`);
     await stage.follow(readPage("docs/guide/jetstream.md"));
+    const atWest = "nats -s nats-1.east.example.com:4222 --js-domain west";
+    await stage.follow(block("sh run refused", `${atWest} stream add ALL --subjects 'secret.>' --defaults`));
     // A consumer of another region gets a message once.
-    const consumer = (command: string) =>
-      `nats -s nats-1.east.example.com:4222 --js-domain west consumer ${command}`;
+    const consumer = (command: string) => `${atWest} consumer ${command}`;
     await stage.follow(block("sh run", consumer("add ORDERS reader --pull --defaults")));
     await stage.follow(block("sh run", consumer("next ORDERS reader --ack")));
     const told = block("sh run", consumer("info ORDERS reader"));
