@@ -50,6 +50,19 @@ export function covers(
   }
 }
 
+/** Returns the pattern of the literal subjects that both patterns match; null if there are none. */
+export function intersection(a: string, b: string): string | null {
+  const [ofA, ofB] = [a.split("."), b.split(".")];
+  const common: string[] = [];
+  for (let i = 0; i < ofA.length && i < ofB.length; i++) {
+    const [one, other] = [ofA[i]!, ofB[i]!];
+    if (one === ">" || other === ">") return [...common, ...(one === ">" ? ofB : ofA).slice(i)].join(".");
+    if (one !== "*" && other !== "*" && one !== other) return null;
+    common.push(one === "*" ? other : one);
+  }
+  return ofA.length === ofB.length ? common.join(".") : null;
+}
+
 /** Reports whether some literal subject matches both patterns. */
 export function collides(
   a: Uint8Array,

@@ -1,8 +1,9 @@
 // Stores a remote cluster's interest as rows of the interest store, from single lines or from batches.
 
-import { bytesOf } from "../../lib/bytes.ts";
+import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { REGION_INTEREST_MAX, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
+import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Interest, SessionCore } from "../common/core.ts";
 import { InterestKind } from "../common/kind.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
@@ -10,6 +11,10 @@ import type { OutboundAccount } from "./outbound-account.ts";
 /** Up to this many no-interest subjects are invalidated one by one after each batch of a list. */
 const NO_INTEREST_FEW = 32;
 const NOTHING = new Uint8Array(0);
+/** Under an allow list, the tag of a row adds up why it exists: DIRECT if the remote has sent its pattern,
+ *  and PART for each wider pattern of which it is an allowed part. */
+const DIRECT = 1;
+const PART = 2;
 
 /** Shared by the connections to all servers of a region, so that more names do not get more memory. */
 export interface RegionQuota {
@@ -24,6 +29,8 @@ export class RemoteRows {
 
   /** The interest of the last line. Reused, because a list may have a million lines. */
   readonly #interest: Interest;
+  /** The patterns that are stored in parts, as `queue pattern` by account. Each counts as a row too. */
+  readonly #wide = new Map<number, Set<string>>();
 
   constructor(
     private readonly core: SessionCore,
@@ -49,31 +56,72 @@ export class RemoteRows {
     const { buf, subjectFrom, subjectTo } = this.core.frame;
     const isAllowed = state.out.isOpen || state.out.allowsInterest(buf, subjectFrom, subjectTo);
     if (!isAllowed) state.deniedInterest++;
-    else if (!this.#add(state, this.#interestOf(state, queue))) return false;
+    else if (!this.#addAllowed(state, queue)) return false;
     const tagged = this.#taggedInterestOf(state, queue);
-    return tagged === null || this.#add(state, tagged);
+    return tagged === null || this.#add(state, tagged, DIRECT);
   }
 
-  #add(state: OutboundAccount, interest: Interest): boolean {
+  /** A pattern that is wider than an allow list is stored as its allowed parts. Otherwise the cluster would
+   *  see subscribers of other subjects, and give them a share of its queue groups. */
+  #addAllowed(state: OutboundAccount, queue: number): boolean {
+    const parts = this.#partsOf(state, queue);
+    if (parts === null) return this.#add(state, this.#interestOf(state, queue), DIRECT);
+    const wide = this.#wide.get(state.account) ?? new Set();
+    if (parts.length === 0 || wide.has(this.#keyOf(queue))) return true;
+    if (this.#rowsLeft <= parts.length) return false;
+    this.#wide.set(state.account, wide.add(this.#keyOf(queue)));
+    this.#used(1);
+    return parts.every((part) => this.#add(state, part, PART));
+  }
+
+  #add(state: OutboundAccount, interest: Interest, reason: number): boolean {
     if (this.#rowsLeft <= 0) return false;
+    const { store } = this.core;
     const { queue } = interest;
-    if (this.core.interest.addOnce(interest) !== 0) this.#counted(state, queue, 1);
+    const added = this.core.interest.addOnce(interest);
+    if (added !== 0) this.#counted(state, queue, 1);
+    if (!state.out.hasAllowList) return true;
+    const row = added || store.find(interest);
+    store.setRowTag(row, reason === DIRECT ? store.rowTag(row) | DIRECT : store.rowTag(row) + PART);
     return true;
   }
 
   /** Removes the interest of the line in the frame. */
   drop(state: OutboundAccount, queue: number): void {
-    this.#drop(state, this.#interestOf(state, queue));
+    if (this.#wide.get(state.account)?.delete(this.#keyOf(queue)) === true) {
+      this.#used(-1);
+      for (const part of this.#partsOf(state, queue)!) this.#drop(state, part, PART);
+    } else this.#drop(state, this.#interestOf(state, queue), DIRECT);
     const tagged = this.#taggedInterestOf(state, queue);
-    if (tagged !== null) this.#drop(state, tagged);
+    if (tagged !== null) this.#drop(state, tagged, DIRECT);
   }
 
-  #drop(state: OutboundAccount, interest: Interest): void {
+  #drop(state: OutboundAccount, interest: Interest, reason: number): void {
+    const { store } = this.core;
     const { queue } = interest;
-    const row = this.core.store.find(interest);
+    const row = store.find(interest);
     if (row === 0) return;
+    const left = reason === DIRECT ? store.rowTag(row) & ~DIRECT : store.rowTag(row) - PART;
+    if (left > 0) return store.setRowTag(row, left);
     this.core.interest.remove(row);
     this.#counted(state, queue, -1);
+  }
+
+  #keyOf(queue: number): string {
+    const { buf, subjectFrom, subjectTo } = this.core.frame;
+    return `${queue} ${latin1TextOf(buf, subjectFrom, subjectTo)}`;
+  }
+
+  /** Returns null if the pattern in the frame is stored as it is. */
+  #partsOf(state: OutboundAccount, queue: number): Interest[] | null {
+    const { buf, subjectFrom, subjectTo } = this.core.frame;
+    const parts = state.out.hasAllowList ? state.out.allowedParts(buf, subjectFrom, subjectTo) : null;
+    const valid = parts?.map(bytesOf).filter((part) => isValidSubject(part, 0, part.length));
+    return valid?.map((part) => this.#interestIn(part, state, queue)) ?? null;
+  }
+
+  #interestIn(pattern: Uint8Array, state: OutboundAccount, queue: number): Interest {
+    return { ...this.#interestOf(state, queue), buf: pattern, from: 0, to: pattern.length };
   }
 
   /** Under an allow list, interest in an inbox is stored behind the region's tag. There it matches only the
@@ -81,7 +129,7 @@ export class RemoteRows {
   #taggedInterestOf(state: OutboundAccount, queue: number): Interest | null {
     const { buf, subjectFrom, subjectTo } = this.core.frame;
     const pattern = state.out.tag?.addToPattern(buf, subjectFrom, subjectTo) ?? null;
-    return pattern && { ...this.#interestOf(state, queue), buf: pattern, from: 0, to: pattern.length };
+    return pattern && this.#interestIn(pattern, state, queue);
   }
 
   /** Returns the interest of the line in the frame. */
@@ -109,6 +157,8 @@ export class RemoteRows {
       this.#counted(state, 0, -1);
     }
     cursor.close();
+    const wide = this.#wide.get(state.account) ?? new Set();
+    for (const key of wide) if (key.startsWith("0 ") && wide.delete(key)) this.#used(-1);
   }
 
   /** Returns the plain row of this gateway at a node; 0 if there is none. */
@@ -144,8 +194,7 @@ export class RemoteRows {
     const before = store.rows();
     interest.receiveInterest(this.owner, this.#rowsLeft);
     const rows = store.rows() - before;
-    this.count += rows;
-    this.quota.rows += rows;
+    this.#used(rows);
     return rows;
   }
 
@@ -161,9 +210,13 @@ export class RemoteRows {
     }
   }
 
+  #used(rows: number): void {
+    this.count += rows;
+    this.quota.rows += rows;
+  }
+
   #counted(state: OutboundAccount, queue: number, change: number): void {
-    this.count += change;
-    this.quota.rows += change;
+    this.#used(change);
     if (queue === 0) state.plainRows += change;
     else state.queueRows += change;
   }

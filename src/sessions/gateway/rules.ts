@@ -6,8 +6,10 @@
 
 import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
 import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
+import { textOf } from "../../lib/bytes.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
+import { intersection } from "../../protocol/subject/match.ts";
 import {
   behindPrefixes,
   inboxPrefixBytes,
@@ -128,6 +130,17 @@ export class SubjectRules {
     if (this.closed !== null) return false;
     if (!this.hasAllowList && (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to))) return true;
     return this.rules.every(({ filter }) => filter.allowsInterest(buf, from, to));
+  }
+
+  /** Returns the parts of a pattern that the allow lists contain; null if they contain all of it. */
+  allowedParts(buf: Uint8Array, from: number, to: number): string[] | null {
+    if (this.rules.every(({ filter }) => filter.allowsAll(buf, from, to))) return null;
+    let parts = [textOf(buf, from, to)];
+    for (const { filter } of this.rules) {
+      const entries = filter.toPermission().allow ?? [">"];
+      parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
+    }
+    return [...new Set(parts)];
   }
 
   /** @hot Returns the index of the rule that denies another subject in the message; -1 if none does. */

@@ -195,3 +195,26 @@ test("a reload that adds an allow list to one direction renews the connections o
   });
   expect([toB.session.closing, fromB.session.closing]).not.toContain(null);
 });
+
+test("the cluster gets only the allowed parts of a region's wider patterns", () => {
+  const { hub, toB } = border({ out: rule(["jobs.*.new", "events.>"]) });
+  const changes = (...lines: string[]): string[] => {
+    toB.send(...lines);
+    return hub
+      .received()
+      .filter((line) => !line.includes("._O"))
+      .sort();
+  };
+  hub.received();
+  expect(changes("RS+ $G > workers 1", "RS+ $G > workers 2")).toEqual([
+    "LS+ events.> workers 1",
+    "LS+ jobs.*.new workers 1",
+  ]);
+  expect(changes("RS- $G > workers")).toEqual(["LS- events.> workers", "LS- jobs.*.new workers"]);
+  expect(changes("RS+ $G *.a.>")).toEqual(["LS+ events.a.>", "LS+ jobs.a.new"]);
+  // A part stays while any pattern needs it.
+  expect(changes("RS+ $G jobs.a.*", "RS+ $G events.a.>", "RS- $G jobs.a.new", "RS- $G *.a.>")).toEqual([]);
+  expect(changes("RS- $G jobs.a.*", "RS- $G events.a.>")).toEqual(["LS- events.a.>", "LS- jobs.a.new"]);
+  expect(changes("RS+ $G jobs.>", start("B", "$G"))).toEqual(["LS+ jobs.*.new", "LS- jobs.*.new"]);
+  expect(changes("RS+ $G jobs.>", complete("B", "$G"))).toEqual(["LS+ jobs.*.new"]);
+});
