@@ -1,9 +1,12 @@
-// Finds the headers in which a nats-server reads a subject. The fast path leaves every message that may have
-// one to the slow path: see fast-path.as. Source: msgtrace.go and stream.go of nats-server 2.15.4.
+// Finds the headers in which a nats-server or a client reads a subject. The fast path leaves every message
+// that may have one to the slow path: see fast-path.as. Source: msgtrace.go and stream.go of nats-server
+// 2.15.4.
 
 import { LF, SP } from "../lib/ascii.ts";
 import { bytesOf, rangeEquals } from "../lib/bytes.ts";
 import { beginsWithName, headerLineEnd } from "./headers.ts";
+import { isFlowControl } from "./subject/reserved.ts";
+import { isValidSubject } from "./subject/subject.ts";
 
 /** Not a valid subject, so servers do not trace the message. */
 export const TRACE_DISABLED = "trace disabled";
@@ -15,10 +18,17 @@ const COUNT_MAX = 8;
 export const HEADER_SUBJECT_BYTES_MAX = 4_096;
 
 /** The server publishes a trace to the first one. A stream publishes a scheduled message to the second,
- *  copies it from the third, and removes the schedule on the fourth. */
-const NAMES = ["nats-trace-dest:", "nats-schedule-target:", "nats-schedule-source:", "nats-scheduler:"].map(
-  bytesOf,
-);
+ *  copies it from the third, and removes the schedule on the fourth. Whoever gets a consumer's heartbeat
+ *  publishes to the last one. */
+const NAMES = [
+  "nats-trace-dest:",
+  "nats-schedule-target:",
+  "nats-schedule-source:",
+  "nats-scheduler:",
+  "nats-consumer-stalled:",
+].map(bytesOf);
+const TRACE = 0;
+const STALLED = NAMES.length - 1;
 const DISABLED = bytesOf(TRACE_DISABLED);
 const TAB = 0x09;
 const LOWER_N = 0x6e;
@@ -47,13 +57,14 @@ export class SubjectHeaders {
     for (let at = from + 1; at < to; at++) {
       if (buf[at - 1] !== LF || (buf[at]! | CASE_BIT) !== LOWER_N) continue;
       for (let i = 0; i < NAMES.length; i++)
-        if (beginsWithName(buf, at, to, NAMES[i]!)) this.#add(buf, at + NAMES[i]!.length, to, i === 0);
+        if (beginsWithName(buf, at, to, NAMES[i]!)) this.#add(buf, at + NAMES[i]!.length, to, i);
     }
     return this;
   }
 
   /** @hot */
-  #add(buf: Uint8Array, start: number, blockTo: number, isTrace: boolean): void {
+  #add(buf: Uint8Array, start: number, blockTo: number, name: number): void {
+    const isTrace = name === TRACE;
     this.isTraced ||= isTrace;
     this.isOverLimit ||= this.count === COUNT_MAX;
     if (this.isOverLimit) return;
@@ -63,6 +74,8 @@ export class SubjectHeaders {
     while (from < to && (buf[from] === SP || buf[from] === TAB)) from++;
     while (to > from && (buf[to - 1] === SP || buf[to - 1] === TAB)) to--;
     if (from === to || (isTrace && rangeEquals(buf, from, to, DISABLED))) return;
+    // The honest value. Only the other direction needs permission for it, and it cannot harm.
+    if (name === STALLED && isFlowControl(buf, from, to) && isValidSubject(buf, from, to)) return;
     if (isTrace) this.traceBits |= 1 << this.count;
     this.bounds[2 * this.count] = from;
     this.bounds[2 * this.count++ + 1] = to;

@@ -35,6 +35,9 @@ const FORBIDDEN: readonly Named[] = [
   ["", block("Nats-Schedule: @hourly", "Nats-Schedule-Target: secret.cmd")],
   ["", block("Nats-Schedule-Target: public.y", "Nats-Schedule-Source: secret.cmd")],
   ["", block("Nats-Schedule-Next: purge", "Nats-Scheduler: secret.cmd")],
+  ["", block("Nats-Consumer-Stalled: secret.cmd")],
+  ["", block("Nats-Consumer-Stalled: $JS.API.STREAM.DELETE.X")],
+  ["", block("Nats-Consumer-Stalled: $JS.FC.s.c.1 secret.cmd")],
   ["", "x\r\nNats-Schedule-Target: secret.cmd\r\n\r\n"],
 ];
 /** Copies of stored messages. */
@@ -50,6 +53,7 @@ const HARMLESS: readonly Named[] = [
   [`${ACK}@public.a@example.org`, ""],
   ["", block(`${TRACE}: public.t`)],
   ["", block(`${TRACE}: trace disabled`)],
+  ["", block("Nats-Consumer-Stalled: $JS.FC.s.c.1")],
   ["", block("Nats-Schedule-Target: public.y", `X-${TRACE}: secret.cmd`, "a: secret.cmd")],
 ];
 

@@ -105,11 +105,16 @@ export function ackSubjectAt(buf: Uint8Array, from: number, to: number): number 
   return -1;
 }
 
+/** @hot Reports whether the subject is that of a response to a consumer's flow control. */
+export function isFlowControl(buf: Uint8Array, from: number, to: number): boolean {
+  return startsWith(buf, from, to, FLOW_CONTROL);
+}
+
 /** @hot Reports whether the subject begins with `$JS.API.` or `$JS.<domain>.API.`. An acknowledgement for a
  *  stream with the name API does not count, nor does its flow control. */
 export function isJetStreamApi(buf: Uint8Array, from: number, to: number): boolean {
   if (buf[from] !== DOLLAR || !startsWith(buf, from, to, JETSTREAM)) return false;
-  if (startsWith(buf, from, to, JETSTREAM_ACK) || startsWith(buf, from, to, FLOW_CONTROL)) return false;
+  if (startsWith(buf, from, to, JETSTREAM_ACK) || isFlowControl(buf, from, to)) return false;
   let at = from + JETSTREAM.length;
   if (startsWith(buf, at, to, API)) return true;
   while (at < to && buf[at] !== DOT) at++;

@@ -44,9 +44,10 @@ export { readLines, readNames, writeKey } from "./lines";
 export { lookAhead } from "./look-ahead";
 
 const LF: u32 = 0x0a;
-/** `nats-tra` and `nats-sch` as words, and the bits that make their letters lower case. */
+/** `nats-tra`, `nats-sch` and `nats-con` as words, and the bits that make their letters lower case. */
 const NATS_TRA: u64 = 0x6172742d7374616e;
 const NATS_SCH: u64 = 0x6863732d7374616e;
+const NATS_CON: u64 = 0x6e6f632d7374616e;
 const CASE_BITS: u64 = 0x2020202020202020;
 /** Each batch has this many times the lines of the one before. Many runs end at their first lines, and the
  *  rest of that batch was read in vain. */
@@ -76,7 +77,7 @@ function mayNameSubject(line: u32): bool {
       const name = at + ctz(ends) + 1;
       if (name + 8 > end) return false;
       const word = load<u64>(name) | CASE_BITS;
-      if (word == NATS_TRA || word == NATS_SCH) return true;
+      if (word == NATS_TRA || word == NATS_SCH || word == NATS_CON) return true;
     }
   }
   return false;
