@@ -6,25 +6,20 @@ import type { Frame } from "../protocol/frame.ts";
 import {
   ackSubjectAt,
   behindPrefixes,
+  inboxPrefixBytes,
   isJetStreamApi,
   isPrefixedSpace,
 } from "../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../protocol/subject/subject.ts";
 import { SubjectFilter } from "./permission.ts";
 
-type SubjectTest = (buf: Uint8Array, from: number, to: number) => boolean;
-
 /**
  * @hot Reports whether the filter allows each subject that a receiver could read in the message. What a
  * consumer delivers is a copy of a stored message. Its stored subjects must be in the allow list, but the
  * deny list does not apply to them: that is how a subject stays at home while its stream is mirrored.
- * `isTraceReply` tells the destinations of traces that need no entry in the allow list.
+ * `tagsInboxes`: an inbox gets a tag as the destination of a trace, so it needs no entry in the allow list.
  */
-export function allowsNamedSubjects(
-  filter: SubjectFilter,
-  frame: Frame,
-  isTraceReply: SubjectTest | null = null,
-): boolean {
+export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInboxes = false): boolean {
   if (filter.isOpen) return true;
   const { buf, replyTo } = frame;
   let isStored = false;
@@ -43,7 +38,8 @@ export function allowsNamedSubjects(
     const isTrace = (traceBits & (1 << i)) !== 0;
     if (
       isTrace &&
-      isTraceReply?.(buf, from, to) &&
+      tagsInboxes &&
+      inboxPrefixBytes(buf, from, to) > 0 &&
       allowsDestination(SubjectFilter.ALL, buf, from, to) &&
       !filter.denies(buf, from, to)
     )

@@ -2,17 +2,13 @@
 // replies get a tag and responses lose it (src/sessions/gateway/reply-tag.ts). And a region may use only its
 // own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
 
-import { bytesOf, textOf } from "../lib/bytes.ts";
 import { Frame } from "../protocol/frame.ts";
-import { headerValue } from "../protocol/headers.ts";
 import { behindPrefixes, isJetStreamAck } from "../protocol/subject/reserved.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { SubjectRules } from "../sessions/gateway/rules.ts";
 import type { MessageView } from "./message-view.ts";
 import { rewrite } from "./rewrite.ts";
 import type { ReplyRouter } from "./routed-replies/reply-router.ts";
-import { HeaderCopy } from "./trace/header-copy.ts";
-import { DESTINATION, isTraced } from "./trace/trace.ts";
 
 const NO_TOKENS = new Int32Array(0);
 
@@ -42,13 +38,12 @@ export class Border {
       from.countDenied(account, buf, frame.replyFrom, replyTo);
       return null;
     }
-    const header = frame.headerBytes > 0 && isTraced(frame) ? withTaggedDestination(frame, rules) : null;
-    if (subject === null && reply === null && header === null && replyFrom === frame.replyFrom) return frame;
+    if (subject === null && reply === null && replyFrom === frame.replyFrom) return frame;
     const changed = {
       account,
       subject: subject ?? buf.subarray(subjectFrom, subjectTo),
       reply: reply ?? buf.subarray(replyFrom, replyTo),
-      header,
+      header: null,
     };
     return rewrite(this.#frame, frame, changed, this.seed);
   }
@@ -59,18 +54,6 @@ export class Border {
 function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
   if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
   return isResponse && isJetStreamAck(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo);
-}
-
-/** The destination of a trace is a reply too. Returns the header block; null if it stays as it is. */
-function withTaggedDestination(frame: Frame, rules: SubjectRules): Uint8Array | null {
-  const destination = bytesOf(
-    headerValue(frame.buf.subarray(frame.payloadFrom, frame.payloadFrom + frame.headerBytes), DESTINATION) ??
-      "",
-  );
-  const tagged = rules.tagEntering(destination, 0, destination.length);
-  if (tagged === null) return null;
-  const { buf, payloadFrom, headerBytes } = new HeaderCopy(DESTINATION).with(frame, textOf(tagged));
-  return buf.subarray(payloadFrom, payloadFrom + headerBytes);
 }
 
 /** Returns the view of a message that leaves under an allow list, and what to write before its reply. */

@@ -100,7 +100,8 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
     expect(await bucket.get("key")).toBe("value");
   });
 
-  test.each([...WAYS])("a trace from %s has the events of %s", async (from, to) => {
+  test("a trace has the events of a region without a list", async () => {
+    const [from, to] = ["EAST", "NORTH"];
     const [sender, subject, inbox] = [await client(from), unique("public"), createInbox()];
     await collect(await client(to), subject);
     const events = await collect(sender, inbox);

@@ -136,7 +136,10 @@ describe.each(Object.keys(LINKS).flatMap((name) => ["from", "to"].map((way) => [
     const all = [...FORBIDDEN, ...STORED, ...HARMLESS];
 
     test("names no subject outside an allow list", () => {
-      expect(crossing(LINKS[name]!, way, ALLOW, all)).toEqual([...HARMLESS]);
+      // A region gets no trace of what is behind the list.
+      const isHidden = ([, header]: Named) =>
+        `${way} ${name}` === "from a region" && header.includes(`${TRACE}: public`);
+      expect(crossing(LINKS[name]!, way, ALLOW, all)).toEqual(HARMLESS.filter((each) => !isHidden(each)));
     });
 
     test("names a denied subject only as that of a stored message", () => {

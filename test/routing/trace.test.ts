@@ -276,7 +276,7 @@ test("a large traced message does not grow on its way to a region", () => {
 });
 
 test("a region's rules also apply to the destination of a trace", () => {
-  const rule = { name: "import", permission: { allow: ["orders.>"], deny: [] } };
+  const rule = { name: "import", permission: { allow: null, deny: ["secret.>"] } };
   const rules = { others: { in: [rule], out: [], accounts: null, accountsName: "" }, remotes: new Map() };
   const isthmus = new TestServer({ gateway: { rules } });
   speaking(isthmus);

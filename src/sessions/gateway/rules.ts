@@ -10,12 +10,7 @@ import { textOf } from "../../lib/bytes.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { intersection } from "../../protocol/subject/match.ts";
-import {
-  behindPrefixes,
-  inboxPrefixBytes,
-  isLoopSubject,
-  isPrefixedSpace,
-} from "../../protocol/subject/reserved.ts";
+import { behindPrefixes, isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
 import { ReplyTag } from "./reply-tag.ts";
 
@@ -146,17 +141,15 @@ export class SubjectRules {
   /** @hot Returns the index of the rule that denies another subject in the message; -1 if none does. */
   ruleAgainstNamed(frame: Frame): number {
     if (this.isOpen || this.closed !== null) return -1;
-    for (let i = 0; i < this.rules.length; i++)
-      if (!allowsNamedSubjects(this.rules[i]!.filter, frame, this.#isTraceReply)) return i;
+    const isEntering = this.tag?.way === "in";
+    // The report of a trace names accounts, clients and subscriptions that are behind the boundary.
+    const isProbe = isEntering && frame.headerBytes > 0 && frame.subjectHeaders().traceBits !== 0;
+    for (let i = 0; i < this.rules.length; i++) {
+      const { filter } = this.rules[i]!;
+      if ((isProbe && filter.hasAllowList) || !allowsNamedSubjects(filter, frame, !isEntering)) return i;
+    }
     return -1;
   }
-
-  /** The destination of a trace needs no entry in allow if it is an inbox: one of ours on the way out, and
-   *  one that has got its tag on the way in. */
-  readonly #isTraceReply = (buf: Uint8Array, from: number, to: number): boolean =>
-    this.tag?.way === "out"
-      ? inboxPrefixBytes(buf, from, to) > 0
-      : Boolean(this.opposite.tag?.remove(buf, from, to));
 
   /** @hot Returns the index of the rule that denies the subject; -1 if none does. A response with its tag
    *  needs no entry in allow, but deny applies to it. */

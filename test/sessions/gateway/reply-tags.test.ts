@@ -218,3 +218,10 @@ test("the cluster gets only the allowed parts of a region's wider patterns", () 
   expect(changes("RS+ $G jobs.>", start("B", "$G"))).toEqual(["LS+ jobs.*.new", "LS- jobs.*.new"]);
   expect(changes("RS+ $G jobs.>", complete("B", "$G"))).toEqual(["LS+ jobs.*.new"]);
 });
+
+test.each(["_INBOX.b.1", "public.report"])("a region's trace to %s does not enter", (destination) => {
+  const { hub, toB, fromB } = border();
+  const header = `NATS/1.0\r\nNats-Trace-Dest: ${destination}\r\n\r\n`;
+  fromB.send(`HMSG $G public.x ${header.length} ${header.length}\r\n${header}`);
+  expect([messages(hub), messages(toB)]).toEqual([[], []]);
+});
