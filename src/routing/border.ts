@@ -2,6 +2,7 @@
 // replies get a tag and responses lose it (src/sessions/gateway/reply-tag.ts). And a region may use only its
 // own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
 
+import type { Millis } from "../lib/clock.ts";
 import { Frame } from "../protocol/frame.ts";
 import { behindPrefixes, isJetStreamAck } from "../protocol/subject/reserved.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -22,22 +23,29 @@ export class Border {
 
   /** @hot Returns a region's message as this side gets it; null if its reply is denied, which is counted. Its
    *  subject has passed the rules. The result is valid until the next call. */
-  enter(frame: Frame, from: GatewayInbound): Frame | null {
+  enter(frame: Frame, from: GatewayInbound, now: Millis): Frame | null {
     const { buf, account, replyFrom, replyTo } = frame;
     const rules = from.accounts.state(account).in;
     const start = this.router.isWayBack(frame, from) ? replyFrom : behindPrefixes(buf, replyFrom, replyTo);
-    return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start);
+    return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start, now);
   }
 
   /** The reply begins at `replyFrom`. */
-  #change(frame: Frame, from: GatewayInbound, rules: SubjectRules, replyFrom: number): Frame | null {
+  #change(
+    frame: Frame,
+    from: GatewayInbound,
+    rules: SubjectRules,
+    replyFrom: number,
+    now: Millis,
+  ): Frame | null {
     const { buf, account, subjectFrom, subjectTo, replyTo } = frame;
-    const subject = rules.tag?.remove(buf, subjectFrom, subjectTo) ?? null;
+    const inbox = rules.tag?.remove(buf, subjectFrom, subjectTo) ?? null;
     const reply = rules.tagEntering(buf, replyFrom, replyTo);
-    if (reply === null && rules.tag !== null && !mayStay(frame, rules, subject !== null)) {
+    if (reply === null && rules.tag !== null && !mayStay(frame, rules, inbox !== null)) {
       from.countDenied(account, buf, frame.replyFrom, replyTo);
       return null;
     }
+    const subject = inbox ?? (rules.hasAllowList ? this.#withoutPrefix(frame, now) : null);
     if (subject === null && reply === null && replyFrom === frame.replyFrom) return frame;
     const changed = {
       account,
@@ -46,6 +54,15 @@ export class Border {
       header: null,
     };
     return rewrite(this.#frame, frame, changed, this.seed);
+  }
+
+  /** A message with our prefix goes on to other regions, which would take it for one of ours. So only a
+   *  proved response keeps the prefix. Returns null if the subject stays as it is. */
+  #withoutPrefix({ buf, account, subjectFrom, subjectTo }: Frame, now: Millis): Uint8Array | null {
+    const start = behindPrefixes(buf, subjectFrom, subjectTo);
+    return start === subjectFrom || this.router.needsPrefix(account, now)
+      ? null
+      : buf.subarray(start, subjectTo);
   }
 }
 

@@ -106,15 +106,15 @@ export class Forwarder {
       // Allocates only for an unknown account.
       return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
     }
-    const prefixBytes = routingPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
-    const subjectFrom = frame.subjectFrom + prefixBytes;
+    const subjectFrom = frame.subjectFrom + routingPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
     if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
-    const entered = this.#border.enter(frame, from);
+    const entered = this.#border.enter(frame, from, now);
     if (entered === null || from.refusesNamed(entered) || this.host.clashes.stopsReply(entered, now)) return;
-    if (prefixBytes > 0) return this.routeByPrefix(entered, Source.Gateway, null, now);
-    // A response that has lost its tag names no queue groups: the region does not know those of inboxes.
+    if (routingPrefixBytes(entered.buf, entered.subjectFrom, entered.subjectTo) > 0)
+      return this.routeByPrefix(entered, Source.Gateway, null, now);
+    // A response that has lost its tag or prefix names no queue groups: the region has not looked for any.
     const listed = entered.subjectTo - entered.subjectFrom === frame.subjectTo - frame.subjectFrom;
     if (this.#isForPartner(entered)) this.#deliverRest(from, Source.Gateway, entered, now);
     else this.#forward(from, Source.Gateway, entered, listed, now);

@@ -79,6 +79,15 @@ export class ReplyRouter {
     return this.prefixes;
   }
 
+  /** Reports whether responses are due that interest would not deliver: in and just after a switchover. */
+  needsPrefix(account: number, now: Millis): boolean {
+    const { handOverGroups, region } = this.host;
+    return (
+      now < this.responsesDueUntil &&
+      (handOverGroups.has(account) || region?.standbyHub(account) !== undefined)
+    );
+  }
+
   /** @hot Reports whether the reply of a region's message has one prefix, which names that region. */
   isWayBack({ buf, replyFrom, replyTo }: Frame, from: GatewayInbound): boolean {
     const start = replyFrom + routingPrefixBytes(buf, replyFrom, replyTo);

@@ -225,3 +225,9 @@ test.each(["_INBOX.b.1", "public.report"])("a region's trace to %s does not ente
   fromB.send(`HMSG $G public.x ${header.length} ${header.length}\r\n${header}`);
   expect([messages(hub), messages(toB)]).toEqual([[], []]);
 });
+
+test("a region reaches no third one by our routing prefix", () => {
+  const { hub, toC, fromB } = border();
+  fromB.send(`RMSG $G ${MAPPED}dddddd.public.x 0\r\n`);
+  expect([messages(hub).length, messages(toC)]).toEqual([1, []]);
+});
