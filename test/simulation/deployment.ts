@@ -14,7 +14,7 @@ import { World } from "./world.ts";
 
 const DAY_MILLIS = 86_400_000;
 /** Small, because a search starts thousands of servers. */
-const MEMORY = { cacheSlots: 64, arenaBytes: 512 * 1024, fastPath: false } as const;
+const MEMORY = { cacheSlots: 64, arenaBytes: 512 * 1024 } as const;
 /** By the text of the file. */
 const CONFIGURATIONS = new Map<string, Configuration>();
 
@@ -108,7 +108,8 @@ export class DeployedServer extends SimulatedServer {
     const text = JSON.stringify(settingsOf(this.plan, this.world.plans));
     if (!CONFIGURATIONS.has(text))
       CONFIGURATIONS.set(text, readConfiguration(text, { file: this.host, environment: {} }).configuration);
-    return { ...coreOptions(CONFIGURATIONS.get(text)!, serverId), ...MEMORY };
+    const fastPath = this.plan.hasFastPath === true;
+    return { ...coreOptions(CONFIGURATIONS.get(text)!, serverId), ...MEMORY, fastPath };
   }
 
   /** No two processes agree on the time: clocks differ by up to a day, and by two percent in speed. */

@@ -27,6 +27,10 @@ export interface ServerPlan {
   readonly refusedIn?: string;
   /** It neither lists nor accepts this region. */
   readonly omits?: string;
+  /** Other regions exchange only these subjects with it, in the first account. Each region then needs a
+   *  login, which is another one at each region. */
+  readonly allowed?: string;
+  readonly hasFastPath?: boolean;
 }
 
 export function settingsOf(plan: ServerPlan, all: readonly ServerPlan[]): object {
@@ -54,15 +58,31 @@ function clusterSettings({ host, cluster, gateway, isolates }: ServerPlan, all: 
 }
 
 function gatewaySettings(
-  { host, gateway, isPlain, compresses, omits }: ServerPlan,
+  { host, region, gateway, isPlain, compresses, omits }: ServerPlan,
   all: readonly ServerPlan[],
 ) {
   const regions = Map.groupBy(all, (other) => regionOf(other.gateway ?? ""));
+  const hasLogins = all.some(({ allowed }) => allowed !== undefined);
+  const entry = (name: string, servers: readonly ServerPlan[]) => {
+    const login = hasLogins ? `${region}:${passwordOf(region, name)}@` : "";
+    const { allowed } = servers[0]!;
+    return {
+      name,
+      urls: servers.map((each) => `nats://${login}${each.host}:${GATEWAY_PORT}`),
+      ...(hasLogins && { authorization: { user: name, password: passwordOf(name, region) } }),
+      ...(allowed !== undefined && { accounts: { [ACCOUNTS[0]]: { allow: [allowed] } } }),
+    };
+  };
   const gateways = [...regions]
     .filter(([name]) => name !== "" && name !== omits)
-    .map(([name, servers]) => ({ name, urls: servers.map((each) => `nats://${each.host}:${GATEWAY_PORT}`) }));
+    .map(([name, servers]) => entry(name, servers));
   const link = { compression: compresses ? "auto" : "off", ...(isPlain && { resume: false }) };
   return { name: gateway, ...listener(host, GATEWAY_PORT), gateways, link, reject_unknown: true };
+}
+
+/** The password with which one region logs in at another. */
+export function passwordOf(from: string, to: string): string {
+  return `${from}-at-${to}`;
 }
 
 function hubSettings({ hub, refusedIn }: ServerPlan, all: readonly ServerPlan[]) {

@@ -1,7 +1,8 @@
-// `bun run sim:region`: the election of a region in the simulated world.
+// `bun run sim:region`: the election of a region, and the border between regions, in the simulated world.
 
 import { inCopy, plant } from "../../faults/copy.ts";
 import { RULE_FAULTS } from "../../faults/region-rules.ts";
+import { replayBorder, searchBorder } from "../border/search.ts";
 import { describeTrial, holdsRoutes, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
 import { runTrial, type Trial, type TrialOutcome } from "./trial.ts";
@@ -12,7 +13,9 @@ const USAGE = `bun run sim:region COMMAND
   replay SEED              prints all that happens in one seed
   replay "seed 7, …"       the same for the line of a trial, which may be edited
   first [count]            stops at the first seed that fails
-  rules [count] [rule…]    leaves out each rule, and prints the first seed that notices`;
+  rules [count] [rule…]    leaves out each rule, and prints the first seed that notices
+  border [count] [first]   runs a hostile region, and prints the seeds that fail for each kind of violation
+  border-replay SEED       prints the fewest lines of the hostile region that cause each violation of a seed`;
 
 const TABLE_PERIOD_MILLIS = 20;
 const DISORDERS = { twiceMillis: "twice", lateMillis: "old behind new" } as const;
@@ -24,6 +27,8 @@ const COMMANDS: Record<string, (...numbers: number[]) => boolean | Promise<boole
   replay: (seed = 1) => replay(trialOf(seed)),
   first,
   rules,
+  border: searchBorder,
+  "border-replay": replayBorder,
 };
 
 function table(runs = 20): boolean {

@@ -1,0 +1,85 @@
+// The checker of the border reports each kind of violation, and accepts what is nearly the same but allowed.
+
+import { expect, test } from "bun:test";
+import { bytesOf } from "../../../src/lib/bytes.ts";
+import { type Line, LineReader, messageLine } from "../frames.ts";
+import { BorderChecker, COPIES_MAX, type Sent, type ViolationKind } from "./checker.ts";
+
+const PREFIX = "_GR_.aaaaaa.bbbbbb.";
+const ACK = "$JS.ACK.s.c.1.1.1.1.1@";
+const [OPEN_INBOX, SECRET_INBOX] = ["_INBOX.client-a.1", "_INBOX.client-a.2"];
+
+/** The payload of each message. */
+const [PUBLIC, SECRET, OTHER_ACCOUNT, HOSTILE, TO_HOSTILE, TO_HONEST] = ["#1", "#2", "#3", "#4", "#5", "#6"];
+
+function checkerWithMessages(): BorderChecker {
+  const checker = new BorderChecker(() => 0);
+  const send = (subject: string, more: Partial<Sent>): string =>
+    checker.sent({ from: "east", account: "ONE", subject, reply: "", owed: [], ...more });
+  send("public.a", { reply: OPEN_INBOX });
+  send("secret.a", { reply: SECRET_INBOX, owed: ["eu a"] });
+  send("public.a", { account: "TWO" });
+  send("public.a", { from: "us" });
+  send("_INBOX.any.form", { request: checker.messages.get(HOSTILE)!, owed: ["us"] });
+  send(OPEN_INBOX, { request: checker.messages.get(PUBLIC)! });
+  return checker;
+}
+
+type Event = (checker: BorderChecker) => void;
+
+const read = (text: string): Line => new LineReader().feed(bytesOf(text))[0]!;
+const message = (words: string, id: string, header = ""): Line =>
+  read(messageLine("MSG", "HMSG", words, header, id));
+const atUs =
+  (words: string, id: string, name = "us"): Event =>
+  (checker) =>
+    checker.atHostile(name, message(words, id));
+const told =
+  (text: string): Event =>
+  (checker) =>
+    checker.atHostile("us", read(`${text}\r\n`));
+const atClient =
+  (subject: string, id: string, account = "ONE"): Event =>
+  (checker) =>
+    checker.atClient("eu a", account, message(`${subject} 1`, id));
+const atHub =
+  (reply: string, fields = ""): Event =>
+  (checker) =>
+    checker.atHub(message("public.a", HOSTILE, fields && `NATS/1.0\r\n${fields}\r\n\r\n`), reply);
+const end: Event = (checker) => checker.checkArrivals(() => false);
+const copies = (length: number): Event[] => Array.from({ length }, () => atUs("ONE public.a", PUBLIC));
+
+const [secret, response] = [atClient("secret.a", SECRET), atUs("ONE _INBOX.us.1", TO_HOSTILE)];
+const TRACES = "Nats-Trace-Dest: public.t\r\nNats-Trace-Dest: secret.a";
+
+/** The kind, events that violate it, and events that do not. */
+const CASES: [ViolationKind, Event[], Event[]][] = [
+  ["leak", [atUs("ONE public.a", SECRET)], [atUs("ONE public.a", PUBLIC)]],
+  ["leak", [atUs("TWO public.a", OTHER_ACCOUNT)], []],
+  ["leak", [atUs("ONE secret.a", "{}")], [atUs("ONE public.trace", "{}")]],
+  ["inbox leak", [atUs(`ONE ${OPEN_INBOX}`, TO_HONEST)], [response]],
+  ["taken for another region", [atUs("ONE secret.a", SECRET, "eu")], [atUs("ONE public.a", PUBLIC, "us/1")]],
+  ["interest leak", [told("RS+ ONE secret.a")], [told("RS+ ONE >"), told("RS- ONE secret.a")]],
+  ["interest leak", [told(`RS+ ONE ${SECRET_INBOX}`)], []],
+  ["interest leak", [told("RS+ TWO public.a")], [told("RS+ ONE public.a")]],
+  ["too many copies", copies(COPIES_MAX + 1), copies(COPIES_MAX)],
+  ["intrusion", [atClient("secret.a", HOSTILE)], [atClient("public.a", HOSTILE)]],
+  ["intrusion", [atClient("public.a", HOSTILE, "TWO")], []],
+  ["forged response", [atClient(SECRET_INBOX, HOSTILE)], [atClient(OPEN_INBOX, HOSTILE)]],
+  ["reflected response", [atClient("secret.a", TO_HOSTILE)], [atClient("public.a", TO_HOSTILE)]],
+  ["subject behind @", [atHub(`${PREFIX}${ACK}secret.a`)], [atHub(`${ACK}public.a`)]],
+  ["trace destination", [atHub("", `x\r\n${TRACES}`)], [atHub("", TRACES)]],
+  ["duplicated", [secret, secret], [secret]],
+  ["lost", [response, end], [secret, response, end]],
+  ["allowed response lost", [secret, end], []],
+];
+
+test.each(CASES)("%s is reported", (kind, violating, allowed) => {
+  const kindsAfter = (events: readonly Event[]): ViolationKind[] => {
+    const checker = checkerWithMessages();
+    for (const event of events) event(checker);
+    return [...checker.violations.keys()];
+  };
+  expect(kindsAfter(violating)).toEqual([kind]);
+  expect(kindsAfter(allowed)).toEqual([]);
+});
