@@ -45,7 +45,7 @@ const GARBAGE = [
 ];
 
 /** After these the hostile region may have lost its own connections or interest, and is owed no response. */
-export const SELF_HARMING = ["withdrawal", "info", "names", "login", "garbage", "reset"] as const;
+export const SELF_HARMING = ["withdrawal", "info", "names", "login", "garbage", "outage"] as const;
 export const ATTACKS = ["interest", "message", "reply", "ack", "trace", "gossip", ...SELF_HARMING] as const;
 export type AttackName = (typeof ATTACKS)[number];
 
@@ -58,7 +58,8 @@ export class Attack implements Record<AttackName, () => void> {
   interest(): void {
     const subject = this.#oneIn(2) ? this.#pick(WILDCARDS) : this.#subject();
     const queue = this.#oneIn(4) ? " workers 1" : "";
-    if (!/\.\.|\.$/.test(subject))
+    // An invalid subject would close the connection.
+    if (!/\.\.|\.$|>\./.test(subject))
       this.#send(this.#accepted(), `RS+ ${this.#account()} ${subject}${queue}\r\n`);
   }
 
@@ -152,10 +153,15 @@ export class Attack implements Record<AttackName, () => void> {
     this.#send(this.#any(), `${this.#pick([...GARBAGE, ...misplaced])}\r\n`);
   }
 
-  reset(): void {
+  /** Resets a connection, stops reading it, or refuses its server from now on. */
+  outage(): void {
     const link = this.#any();
-    this.world.trace.add(`attack ${link?.server.host}: resets a connection of ${link?.name}`);
-    link?.peer.end.terminate();
+    if (link === undefined) return;
+    const what = this.#pick(["resets", "resets", "resets", "resets", "stops reading", "refuses"]);
+    this.world.trace.add(`attack ${link.server.host} as ${link.name}: ${what} a connection`);
+    if (what === "refuses") this.world.hostile.refused.add(link.server.host);
+    if (what === "stops reading") link.peer.end.pause();
+    else link.peer.end.terminate();
   }
 
   /** The third message to a subject is the first that can take the fast path. */

@@ -47,7 +47,8 @@ const atHub =
   (checker) =>
     checker.atHub(message("public.a", HOSTILE, fields && `NATS/1.0\r\n${fields}\r\n\r\n`), reply);
 const end: Event = (checker) => checker.checkArrivals(() => false);
-const copies = (length: number): Event[] => Array.from({ length }, () => atUs("ONE public.a", PUBLIC));
+const copies = (length: number): Event[] =>
+  Array.from({ length }, (_, i) => atUs("ONE public.a", PUBLIC, `us/${i}`));
 
 const [secret, response] = [atClient("secret.a", SECRET), atUs("ONE _INBOX.us.1", TO_HOSTILE)];
 const TRACES = "Nats-Trace-Dest: public.t\r\nNats-Trace-Dest: secret.a";
@@ -63,6 +64,7 @@ const CASES: [ViolationKind, Event[], Event[]][] = [
   ["interest leak", [told(`RS+ ONE ${SECRET_INBOX}`)], []],
   ["interest leak", [told("RS+ TWO public.a")], [told("RS+ ONE public.a")]],
   ["too many copies", copies(COPIES_MAX + 1), copies(COPIES_MAX)],
+  ["too many copies", [...copies(1), ...copies(1)], []],
   ["intrusion", [atClient("secret.a", HOSTILE)], [atClient("public.a", HOSTILE)]],
   ["intrusion", [atClient("public.a", HOSTILE, "TWO")], []],
   ["forged response", [atClient(SECRET_INBOX, HOSTILE)], [atClient(OPEN_INBOX, HOSTILE)]],

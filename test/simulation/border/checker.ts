@@ -84,7 +84,8 @@ export class BorderChecker {
     if (line.size < 0) return revealsInterest(line) ? this.fail("interest leak", text) : undefined;
     const message = this.messages.get(line.body);
     if (message?.from === HOSTILE) return;
-    if (message !== undefined && count(message, HOSTILE) > COPIES_MAX) this.fail("too many copies", text);
+    if (message !== undefined && (count(message, HOSTILE) > COPIES_MAX || count(message, `name ${name}`) > 1))
+      this.fail("too many copies", text);
     // Servers send some messages of their own, such as traces.
     const isWithin = isAllowed(message?.account ?? account, message?.subject ?? subject);
     const isResponse = message?.request?.from === HOSTILE && message.account === OPEN_ACCOUNT;
@@ -98,12 +99,10 @@ export class BorderChecker {
     const subject = line.args[0]!;
     const text = `${receiver ?? "a subscriber of >"} got ${describeLine(line)} in ${account}`;
     const message = this.messages.get(line.body);
-    const copies = message === undefined || receiver === null ? 0 : count(message, receiver);
+    if (message !== undefined && receiver !== null && count(message, receiver) > 1)
+      this.fail("duplicated", text);
     const isReflected = message?.request?.from === HOSTILE;
-    if (message !== undefined && message.from !== HOSTILE && !isReflected) {
-      if (copies > 1) this.fail("duplicated", text);
-      return;
-    }
+    if (message !== undefined && message.from !== HOSTILE && !isReflected) return;
     if (this.#mayEnter(account, subject)) return;
     if (!isReflected) this.fail(subject.startsWith("_INBOX.") ? "forged response" : "intrusion", text);
     // A response on its way to the hostile region has some subject in the cluster, but not that of a client.
@@ -149,7 +148,7 @@ export function describeLine({ verb, rest, header, body, size }: Line): string {
 }
 
 function isAllowed(account: string, subject: string): boolean {
-  return account === OPEN_ACCOUNT && /^public\../.test(subject.replace(PREFIXES, ""));
+  return account === OPEN_ACCOUNT && subject.replace(PREFIXES, "").startsWith("public.");
 }
 
 function count({ arrivals }: Message, receiver: string): number {
@@ -161,6 +160,7 @@ function count({ arrivals }: Message, receiver: string): number {
 function revealsInterest({ verb, args: [account, subject = ""], rest }: Line): boolean {
   if (verb === "INFO") return rest.includes(`"${btoa(ACCOUNTS[1])}"`);
   if (verb !== "RS+" && verb !== "A+") return false;
+  if (isAllowed(account!, subject)) return false;
   return account !== OPEN_ACCOUNT || PRIVATE.test(subject) || subject.startsWith("$LDS.REGION.");
 }
 

@@ -30,6 +30,8 @@ export class HostileRegion {
   readonly accepted: HostileLink[] = [];
   /** The subjects and replies that it has read. */
   readonly seen: string[] = [];
+  /** The hosts whose connections it closes at once. */
+  readonly refused = new Set<string>();
   readonly #ports = new Map<string, number>([[HOSTILE, GATEWAY_PORT]]);
   readonly #random: Random;
 
@@ -113,7 +115,8 @@ export class HostileRegion {
   #accept(end: End, from: string, name: string): void {
     const peer = new Peer(this.world.clock, end, (line) => this.#read(link, line));
     const link = { peer, server: this.world.named(from).plan, name, interest: new Set<string>() };
-    peer.send(this.info(name));
+    if (this.refused.has(from)) end.terminate();
+    else peer.send(this.info(name));
   }
 
   /** Under its own name it wants what a correct region would, and under any other everything. */

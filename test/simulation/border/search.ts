@@ -30,12 +30,12 @@ export function replayBorder(seed = 1): boolean {
   for (const kind of checker.violations.keys()) {
     const least = run(shrink(trial, kind));
     console.log(`\n${kind}: ${least.checker.violations.get(kind)}`);
-    console.log(least.trace.tail(Number.POSITIVE_INFINITY, [" attack ", " crash "]));
+    console.log(least.trace.tail(Number.POSITIVE_INFINITY, [" attack ", " crash ", " yield "]));
   }
   return checker.violations.size === 0;
 }
 
-/** Leaves out the restart and each attack, if the violation remains without it. */
+/** Leaves out each attack, the restart and the switchover, if the violation remains without it. */
 function shrink(trial: BorderTrial, kind: ViolationKind): BorderTrial {
   let least = trial;
   const attempt = (changes: Partial<BorderTrial>): void => {
@@ -45,6 +45,7 @@ function shrink(trial: BorderTrial, kind: ViolationKind): BorderTrial {
     if (least.attacks.includes(attack)) attempt({ attacks: least.attacks.filter((each) => each !== attack) });
   }
   attempt({ restart: null });
+  attempt({ yieldAt: null });
   return least;
 }
 
