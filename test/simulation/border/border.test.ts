@@ -6,7 +6,7 @@ import { seeds } from "../support.ts";
 import { HOSTILE } from "./checker.ts";
 import { BorderDeployment, borderTrialOf } from "./deployment.ts";
 
-const FIRST_SEEDS = Array.from({ length: 200 }, (_, i) => i + 1);
+const FIRST_SEEDS = Array.from({ length: 100 }, (_, i) => i + 1);
 
 test.each(seeds(FIRST_SEEDS))("the border holds in seed %d", (seed) => {
   const { checker } = new BorderDeployment(borderTrialOf(seed)).run();

@@ -148,7 +148,7 @@ export function describeLine({ verb, rest, header, body, size }: Line): string {
 }
 
 function isAllowed(account: string, subject: string): boolean {
-  return account === OPEN_ACCOUNT && subject.replace(PREFIXES, "").startsWith("public.");
+  return account === OPEN_ACCOUNT && /^public\../.test(subject.replace(PREFIXES, ""));
 }
 
 function count({ arrivals }: Message, receiver: string): number {
