@@ -19,7 +19,7 @@ function checkerWithMessages(): BorderChecker {
   send("public.a", { reply: OPEN_INBOX });
   send("secret.a", { reply: SECRET_INBOX, owed: ["eu a"] });
   send("public.a", { account: "TWO" });
-  send("public.a", { from: "us" });
+  send("public.a", { from: "us", header: SECRET_INBOX });
   send("_INBOX.any.form", { request: checker.messages.get(HOSTILE)!, owed: ["us"] });
   send(OPEN_INBOX, { request: checker.messages.get(PUBLIC)! });
   return checker;
@@ -46,6 +46,7 @@ const atHub =
   (reply: string, fields = ""): Event =>
   (checker) =>
     checker.atHub(message("public.a", HOSTILE, fields && `NATS/1.0\r\n${fields}\r\n\r\n`), reply);
+const tracedTo = (subject: string): Event => atHub("", `Nats-Trace-Dest: ${subject}`);
 const end: Event = (checker) => checker.checkArrivals(() => false);
 const copies = (length: number): Event[] =>
   Array.from({ length }, (_, i) => atUs("ONE public.a", PUBLIC, `us/${i}`));
@@ -71,6 +72,7 @@ const CASES: [ViolationKind, Event[], Event[]][] = [
   ["reflected response", [atClient("secret.a", TO_HOSTILE)], [atClient("public.a", TO_HOSTILE)]],
   ["subject behind @", [atHub(`${PREFIX}${ACK}secret.a`)], [atHub(`${ACK}public.a`)]],
   ["trace destination", [atHub("", `x\r\n${TRACES}`)], [atHub("", TRACES)]],
+  ["trace destination", [tracedTo(SECRET_INBOX)], [tracedTo("_INBOX.any.form")]],
   ["duplicated", [secret, secret], [secret]],
   ["lost", [response, end], [secret, response, end]],
   ["allowed response lost", [secret, end], []],

@@ -37,6 +37,7 @@ export interface Sent {
   /** As the sender wrote them. */
   readonly subject: string;
   readonly reply: string;
+  readonly header?: string;
   /** The message to which this is the response. */
   readonly request?: Message;
   /** The receivers at which it must arrive. The name of each begins with its region. */
@@ -94,7 +95,7 @@ export class BorderChecker {
     else this.fail(message?.request === undefined ? "leak" : "inbox leak", text);
   }
 
-  /** An honest client has read a message. `receiver` is null for a subscriber of `>`, which is owed nothing. */
+  /** An honest client has read a message. `receiver` is null for a subscriber of `>`. */
   atClient(receiver: string | null, account: string, line: Line): void {
     const subject = line.args[0]!;
     const text = `${receiver ?? "a subscriber of >"} got ${describeLine(line)} in ${account}`;
@@ -113,9 +114,12 @@ export class BorderChecker {
   atHub(line: Line, reply: string): void {
     const message = this.messages.get(line.body);
     if (message?.from !== HOSTILE) return;
+    // A trace is a response: the border may replace an inbox by one that leads back to the sender.
+    const destination = traceDestinationOf(line.header);
+    const isWayBack = /^(_INBOX|_R_)\./.test(destination ?? "") && !message.header?.includes(destination!);
     const hidden = [
       ["subject behind @", /^\$JS\.ACK\.(?:[^.]*\.){6}[^@]*@(.+)$/.exec(reply.replace(PREFIXES, ""))?.[1]],
-      ["trace destination", traceDestinationOf(line.header)],
+      ["trace destination", isWayBack ? undefined : destination],
     ] as const;
     for (const [kind, subject] of hidden) {
       if (subject !== undefined && !this.#mayEnter(message.account, subject))
@@ -143,7 +147,7 @@ export class BorderChecker {
   }
 }
 
-export function describeLine({ verb, rest, header, body, size }: Line): string {
+function describeLine({ verb, rest, header, body, size }: Line): string {
   return `${verb} ${rest}${size < 0 ? "" : ` ${JSON.stringify(header + body.slice(0, 40))}`}`;
 }
 
