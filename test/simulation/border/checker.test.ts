@@ -19,7 +19,7 @@ function checkerWithMessages(): BorderChecker {
   send("public.a", { reply: OPEN_INBOX });
   send("secret.a", { reply: SECRET_INBOX, owed: ["eu a"] });
   send("public.a", { account: "TWO" });
-  send("public.a", { from: "us", header: SECRET_INBOX });
+  send("public.a", { from: "us" });
   send("_INBOX.any.form", { request: checker.messages.get(HOSTILE)!, owed: ["us"] });
   send(OPEN_INBOX, { request: checker.messages.get(PUBLIC)! });
   return checker;
@@ -72,7 +72,7 @@ const CASES: [ViolationKind, Event[], Event[]][] = [
   ["reflected response", [atClient("secret.a", TO_HOSTILE)], [atClient("public.a", TO_HOSTILE)]],
   ["subject behind @", [atHub(`${PREFIX}${ACK}secret.a`)], [atHub(`${ACK}public.a`)]],
   ["trace destination", [atHub("", `x\r\n${TRACES}`)], [atHub("", TRACES)]],
-  ["trace destination", [tracedTo(SECRET_INBOX)], [tracedTo("_INBOX.any.form")]],
+  ["trace destination", [tracedTo(SECRET_INBOX)], [tracedTo("public.t")]],
   ["duplicated", [secret, secret], [secret]],
   ["lost", [response, end], [secret, response, end]],
   ["allowed response lost", [secret, end], []],

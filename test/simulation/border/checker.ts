@@ -37,7 +37,6 @@ export interface Sent {
   /** As the sender wrote them. */
   readonly subject: string;
   readonly reply: string;
-  readonly header?: string;
   /** The message to which this is the response. */
   readonly request?: Message;
   /** The receivers at which it must arrive. The name of each begins with its region. */
@@ -114,12 +113,9 @@ export class BorderChecker {
   atHub(line: Line, reply: string): void {
     const message = this.messages.get(line.body);
     if (message?.from !== HOSTILE) return;
-    // A trace is a response: the border may replace an inbox by one that leads back to the sender.
-    const destination = traceDestinationOf(line.header);
-    const isWayBack = /^(_INBOX|_R_)\./.test(destination ?? "") && !message.header?.includes(destination!);
     const hidden = [
       ["subject behind @", /^\$JS\.ACK\.(?:[^.]*\.){6}[^@]*@(.+)$/.exec(reply.replace(PREFIXES, ""))?.[1]],
-      ["trace destination", isWayBack ? undefined : destination],
+      ["trace destination", traceDestinationOf(line.header)],
     ] as const;
     for (const [kind, subject] of hidden) {
       if (subject !== undefined && !this.#mayEnter(message.account, subject))

@@ -92,7 +92,7 @@ export class HostileRegion {
   message(sent: Omit<Sent, "from">, queues = "", header = ""): string {
     const { account, subject, reply } = sent;
     const rest = queues === "" ? reply : `${reply === "" ? "|" : `+ ${reply}`} ${queues}`;
-    const id = this.world.checker.sent({ ...sent, header, from: HOSTILE });
+    const id = this.world.checker.sent({ ...sent, from: HOSTILE });
     return messageLine("RMSG", "HMSG", `${account} ${subject} ${rest}`.trim(), header, id);
   }
 
