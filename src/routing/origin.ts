@@ -1,6 +1,7 @@
 // Which leaf nodes a message of a leaf node skips. It never returns to its origin: the leaf node that sent
 // it, and the other servers of that leaf node's cluster, which have it already. And it reaches no isolated
-// leaf node. Source: leafnode.md §12, §18.
+// leaf node, except from a hub to a spoke: the hub is the cluster beside this server.
+// Source: leafnode.md §12, §18.
 
 import type { ClientSession } from "../sessions/client/session.ts";
 import { Kind } from "../sessions/common/kind.ts";
@@ -21,9 +22,10 @@ export interface Origin {
  *  back: it would import it again. */
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
-  if (session.isolated && from.isServiceRequest !== true) return true;
+  const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).isHub;
+  if (session.isolated && from.isServiceRequest !== true && !(isFromHub && session.isHub)) return true;
   if (session.originKey !== from.originKey) return false;
-  return !isImported || (!session.isHub && from.kind === Kind.Leaf && !(from as LeafSession).isHub);
+  return !isImported || (!session.isHub && isFromHub);
 }
 
 /** @hot The same for a member of a queue group, which may be behind a route. */

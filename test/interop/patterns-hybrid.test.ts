@@ -47,7 +47,7 @@ else
       for (const collector of received) expect(collector.count).toBe(EAST.length * COUNT);
     });
 
-    test("messages of an edge server are sent to the cluster or the other region, not only to another edge server", async () => {
+    test("messages of an edge server are sent to the cluster and the other region, not to another edge server", async () => {
       const [first, second, west, ...east] = await clientsOf(world, [...EDGES, "west", ...EAST]);
       const subject = unique("telemetry");
       const others = [await collect(second!, subject), await collect(second!, `${subject}.edges`)];
@@ -58,9 +58,8 @@ else
       for (const collector of received) await collector.has(COUNT);
       for (const client of [west!, ...east]) await reaches(first!, client);
       for (const collector of received) expect(collector.count).toBe(COUNT);
-      // A message sent for another receiver also goes to an edge server with interest, as with nats-server.
       await reaches(west!, second!);
-      expect(others.map(({ count }) => count)).toEqual([COUNT, 0]);
+      expect(others.map(({ count }) => count)).toEqual([0, 0]);
     });
 
     test("no edge server receives the interest of another one", async () => {

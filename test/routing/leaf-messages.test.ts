@@ -106,6 +106,15 @@ describe("a message from", () => {
     expect([alone.received(), other.received()]).toEqual([[], ["LMSG foo 1", "a"]]);
   });
 
+  test("an isolated spoke gets the messages of a hub", () => {
+    const server = new TestServer({ leaf: { remotes: [{}] } });
+    const [alone, hub] = [server.spoke("1", { isolate: true }), server.hub("east")];
+    alone.send("LS+ a");
+    alone.received();
+    hub.send("LMSG a 0", "");
+    expect(alone.receivedRaw()).toContain("LMSG a 0");
+  });
+
   test("a leaf node's message for a queue group goes to a member that is not isolated", () => {
     const server = new TestServer();
     const [alone, from, to] = [server.spoke("1", { isolate: true }), server.spoke("2"), server.spoke("3")];
