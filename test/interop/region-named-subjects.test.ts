@@ -21,7 +21,7 @@ describeWith("a region that may exchange only public.>", ["isthmus", "2.15"], ()
   });
 
   test("gets no other subject into a stream, and cannot name one as the second destination of a trace", async () => {
-    const allow = ["public.>", "probe.>"];
+    const allow = ["public.>", "probe.>", "$JS.ACK.>"];
     const change = withGateways((entries) => [...entries, { name: "*", allow }]);
     await inTurn(pair(), (server) => server.reload(change));
     const east = await pair().world.client("EAST", { account: "APP" });
@@ -39,6 +39,10 @@ describeWith("a region that may exchange only public.>", ["isthmus", "2.15"], ()
     await until("the last message is stored", async () => "public.stored" in (await stored()));
     expect(await stored()).toEqual({ "public.stored": 1 });
 
+    // Under an allow list, no trace enters.
+    const denying = withGateways((entries) => [...entries.slice(0, -1), { name: "*", deny: ["secret.>"] }]);
+    await inTurn(pair(), (server) => server.reload(denying));
+    await allReach(east, west);
     for (const second of ["secret.trace", "public.trace"]) {
       const both = headers();
       for (const destination of ["public.first", second]) both.append("Nats-Trace-Dest", destination);

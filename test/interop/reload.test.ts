@@ -113,10 +113,9 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
       await here.flush();
       return got.count > 0;
     });
-    const open = got.count;
     here.publish(`${stem}.closed`, "closed");
     here.publish(`${stem}.open`, "last");
-    await got.has(open + 1);
+    await until("the last message arrives", () => got.texts.includes("last"));
     expect(got.texts.filter((text) => text !== "open")).toEqual(["last"]);
     const text = JSON.stringify(await gatewayz(isthmus));
     expect(text).toContain('"refused_by":"gateway.gateways[B].export"');
