@@ -6,6 +6,7 @@ import { LeafWorld } from "../support/leaf-world.ts";
 import { collect, reaches, unique } from "../support/messages.ts";
 import { guardProcesses } from "../support/process.ts";
 import { describeWith } from "../support/sides.ts";
+import { until } from "../support/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -62,10 +63,11 @@ describeWith("a large message", ["isthmus", "2.15"], () => {
     expect(await arriving(name)).toEqual([6, LARGE.length, 5]);
   });
 
-  test("closes the connection once to a leaf node that does not announce its limit, and the log has the reason", async () => {
+  test("is dropped for a leaf node that does not announce its limit, after it has closed with that reason", async () => {
     const why = "Leafnode connection closed: Maximum Message Payload Exceeded";
     const times = (): number => world.member("L").log.split(why).length - 1;
-    await arriving("T");
+    // A reset can end the write of the message before the leaf node's error is read.
+    await until("the error is read", async () => (await arriving("T")).length > 0 && times() > 0, 20_000);
     expect(times()).toBe(1);
     expect(await arriving("T")).toEqual([6, 5]);
     expect([times(), await droppedTo("T")]).toEqual([1, 1]);
