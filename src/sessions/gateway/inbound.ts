@@ -152,9 +152,13 @@ export class GatewayInbound extends ProtocolSession {
     }
   }
 
-  #sendChange(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number) {
+  #isSilent(account: number): boolean {
     const { handOverGroups } = this.core;
-    if (added && handOverGroups.size > 0 && handOverGroups.get(account)?.phase.isSilent === true) return;
+    return handOverGroups.size > 0 && handOverGroups.get(account)?.phase.isSilent === true;
+  }
+
+  #sendChange(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number) {
+    if (added && this.#isSilent(account)) return;
     const state = this.accounts.state(account);
     // An interest-only account receives every change.
     if (queue !== 0 || state.mode === "InterestOnly")
@@ -337,7 +341,8 @@ export class GatewayInbound extends ProtocolSession {
   announceAll(): void {
     for (const account of this.core.ownAccounts) {
       const { in: rules } = this.accounts.state(account);
-      if (this.core.store.queueGroups(account) > 0 && !rules.isClosed)
+      // A successor announces its groups later. Until then it would drop the jobs that they draw.
+      if (this.core.store.queueGroups(account) > 0 && !rules.isClosed && !this.#isSilent(account))
         this.#interestSender.add(account, "queues", rules);
     }
     this.#interestSender.pump();
