@@ -66,7 +66,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
     expect(out).toStartWith("orders.eu in account EU, from a client\n");
     expect(out).toMatch(/clients \(1\)\n +cid:\d+ +watcher +sid \d+ +by orders\.> +\d+ B/);
     expect(out).toMatch(/EAST +sends +Interest-Only +interest: orders\.\* +28 B/);
-    expect(out).toMatch(/WEST +sends +Interest-Only +interest: > +28 B/);
+    expect(out).toMatch(/WEST +sends +Interest-Only +interest: orders\.> +28 B/);
     expect(code).toBe(0);
     const [before, there] = [east.count, west.count];
     here.publish("orders.eu", "hello");
