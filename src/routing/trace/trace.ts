@@ -74,15 +74,13 @@ export class Trace {
     account: string,
     private readonly now: Millis,
   ) {
-    const block = frame.buf.subarray(frame.payloadFrom, frame.payloadFrom + frame.headerBytes);
-    this.#headers = headersOf(block);
-    const isWhole = block.length <= REPORTED_HEADER_BYTES_MAX;
-    const first = (name: string) => (isWhole ? this.#headers[name]?.[0] : headerValue(block, name)) ?? "";
+    this.#headers = headersOf(frame);
     this.#bytes = frame.size;
     this.account = frame.account;
-    this.destination = first(DESTINATION);
-    this.only = this.destination !== "" && ["1", "true", "on"].includes(first(ONLY).toLowerCase());
-    this.#hop = from.kind === Kind.Client ? "" : first(HOP).slice(0, HOP_LENGTH_MAX);
+    this.destination = this.#first(frame, DESTINATION);
+    this.only =
+      this.destination !== "" && ["1", "true", "on"].includes(this.#first(frame, ONLY).toLowerCase());
+    this.#hop = from.kind === Kind.Client ? "" : this.#first(frame, HOP).slice(0, HOP_LENGTH_MAX);
     const name = nameOf(from);
     this.#events.push({
       type: "in",
@@ -92,6 +90,11 @@ export class Trace {
       acc: account,
       subj: textOf(frame.buf, frame.subjectFrom, frame.subjectTo),
     });
+  }
+
+  #first({ buf, payloadFrom, headerBytes }: Frame, name: string): string {
+    if (headerBytes <= REPORTED_HEADER_BYTES_MAX) return this.#headers[name]?.[0] ?? "";
+    return headerValue(buf.subarray(payloadFrom, payloadFrom + headerBytes), name) ?? "";
   }
 
   /** Reports whether the trace can be published to its destination. */
@@ -145,10 +148,10 @@ export class Trace {
   }
 }
 
-function headersOf(block: Uint8Array): Record<string, string[]> {
+function headersOf({ buf, payloadFrom, headerBytes }: Frame): Record<string, string[]> {
   const headers: Record<string, string[]> = Object.create(null);
-  const lines = headerLines(block, 0, Math.min(block.length, REPORTED_HEADER_BYTES_MAX));
-  for (const line of lines.slice(1, block.length > REPORTED_HEADER_BYTES_MAX ? -1 : undefined)) {
+  const lines = headerLines(buf, payloadFrom, payloadFrom + Math.min(headerBytes, REPORTED_HEADER_BYTES_MAX));
+  for (const line of lines.slice(1, headerBytes > REPORTED_HEADER_BYTES_MAX ? -1 : undefined)) {
     const at = line.indexOf(":");
     const value = line.slice(at + 1).trim();
     if (at <= 0 || value === "") continue;
