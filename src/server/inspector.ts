@@ -13,9 +13,9 @@ import type { Core } from "./core.ts";
 
 /** Requests go out in rounds, so that they share a write. */
 const ROUND_MILLIS: Millis = 1_000;
-/** Each account is polled this often, while a round has room for it. With 1,000 accounts it is 40 s. */
+/** Each account is polled this often, while a round has room for it. With 1,000 accounts it is 100 s. */
 const POLL_MILLIS: Millis = 3_000;
-const ROUND_REQUESTS_MAX = 25;
+const ROUND_REQUESTS_MAX = 10;
 /** A large response, as of a service with thousands of open requests, is requested less often. */
 const POLL_MILLIS_PER_BYTE = 0.01;
 /** After its first login, an account waits this long for a result, and then forwards without one. */
