@@ -2,7 +2,7 @@
 // also accept a CR or an LF alone. Changed headers must mean the same to those parsers. A peer chooses the
 // number of lines, so only headerLines() makes an object for each.
 
-import { CR, LF, SP } from "../lib/ascii.ts";
+import { CASE_BIT, CR, LF, SP } from "../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../lib/bytes.ts";
 
 const VERSION_LINE = bytesOf("NATS/1.0\r\n");
@@ -10,7 +10,6 @@ const COLON = 0x3a;
 const NO_BREAK_SPACE = 0xa0;
 const UPPER_A = 0x41;
 const UPPER_Z = 0x5a;
-const CASE_BIT = 0x20;
 
 /** Returns the lines of buf[from, to), beginning with the version, without the blank line at the end. Each
  *  character is one byte. The caller bounds the size. */

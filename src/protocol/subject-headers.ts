@@ -2,7 +2,7 @@
 // that may have one to the slow path: see fast-path.as. Source: msgtrace.go and stream.go of nats-server
 // 2.15.4.
 
-import { LF, SP } from "../lib/ascii.ts";
+import { CASE_BIT, LF, SP, TAB } from "../lib/ascii.ts";
 import { bytesOf, rangeEquals } from "../lib/bytes.ts";
 import { beginsWithName, headerLineEnd } from "./headers.ts";
 import { isFlowControl } from "./subject/reserved.ts";
@@ -30,9 +30,7 @@ const NAMES = [
 const TRACE = 0;
 const STALLED = NAMES.length - 1;
 const DISABLED = bytesOf(TRACE_DISABLED);
-const TAB = 0x09;
 const LOWER_N = 0x6e;
-const CASE_BIT = 0x20;
 
 /** The values of such headers in one message. nats-server reads only the first of a name, in exact case and
  *  behind a CRLF. But its parsers disagree on which one is the first, so each line counts here. */

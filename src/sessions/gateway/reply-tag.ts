@@ -2,6 +2,7 @@
 // `_INBOX.<word>.<MAC>.a.1` instead. A message to that subject may cross the same border the other way, and
 // gets `_INBOX.a.1` back. No state is kept. See docs/develop/decisions/0035-allow-is-a-boundary.md.
 
+import { DOT } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals } from "../../lib/bytes.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { behindPrefixes, INBOX_PREFIXES, inboxPrefixBytes } from "../../protocol/subject/reserved.ts";
@@ -77,8 +78,6 @@ export class ReplyTag {
     return this.keys.verifies(mac, ...this.#scope, latin1TextOf(buf, from, at) + latin1TextOf(buf, rest, to));
   }
 }
-
-const DOT = 0x2e;
 
 /** Returns buf[from, at), the text, and buf[rest, to). */
 function joined(
