@@ -11,11 +11,11 @@ import { formatFinding } from "../../src/config/finding.ts";
 import { readConfiguration } from "../../src/config/read.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
+import { ROOT } from "../architecture/sources.ts";
 import { Deployment, whyNoDeployment } from "../support/deployment.ts";
 import { findHelm } from "../support/helm.ts";
 import { reaches } from "../support/messages.ts";
 import { guardProcesses } from "../support/process.ts";
-import { ROOT } from "../tidy/sources.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();

@@ -4,7 +4,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { completionFiles } from "../../scripts/completion.ts";
-import { ROOT } from "../tidy/sources.ts";
+import { ROOT } from "../architecture/sources.ts";
 
 setDefaultTimeout(20_000);
 

@@ -8,11 +8,11 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { parseDocument } from "yaml";
 import { formatFinding } from "../../src/config/finding.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
+import { ROOT } from "../architecture/sources.ts";
 import { Deployment, whyNoDeployment } from "../support/deployment.ts";
 import { collect, reaches } from "../support/messages.ts";
 import { guardProcesses, type ServerProcess } from "../support/process.ts";
 import { until } from "../support/wait.ts";
-import { ROOT } from "../tidy/sources.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();

@@ -11,8 +11,8 @@ import { formatFinding } from "../../src/config/finding.ts";
 import { readConfiguration } from "../../src/config/read.ts";
 import * as limits from "../../src/lib/limits.ts";
 import { REQUESTS } from "../../src/monitoring/requests.ts";
+import { filesOf, ROOT } from "../architecture/sources.ts";
 import { blocksOf, readPage as read } from "../support/page.ts";
-import { filesOf, ROOT } from "../tidy/sources.ts";
 
 const PAGES = ["README.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
 const SECRETS = {

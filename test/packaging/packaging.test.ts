@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { parseArguments } from "../../src/cli/flags.ts";
+import { filesOf, ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../support/certificates.ts";
-import { filesOf, ROOT } from "../tidy/sources.ts";
 
 setDefaultTimeout(20_000);
 

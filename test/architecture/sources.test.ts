@@ -1,4 +1,4 @@
-// Checks the source parser on which the tidy tests depend.
+// Checks the source parser on which the architecture tests depend.
 
 import { expect, test } from "bun:test";
 import { codeOf, sourcesOf } from "./sources.ts";

@@ -10,8 +10,8 @@ const COLUMNS_MAX = 110;
 
 const src = sourcesOf("src");
 const all = ["src", "test", "bench", "scripts", "packaging", "examples"].flatMap(sourcesOf);
-/** The tidy tests contain the forbidden words themselves. */
-const others = all.filter(({ path }) => !path.startsWith("test/tidy/"));
+/** The architecture tests contain the forbidden words themselves. */
+const others = all.filter(({ path }) => !path.startsWith("test/architecture/"));
 
 /** `path:line` of every line that matches. */
 function hits(files: readonly Source[], part: "text" | "code", pattern: RegExp): string[] {

@@ -21,13 +21,13 @@ export const LAYERS: string[][] = [
   ["lib"],
 ];
 
-/** The room of a path from the top of the repository: "protocol" for src/protocol/op.ts. */
-export function roomOf(path: string): string {
+/** The folder of a path from the top of the repository: "protocol" for src/protocol/op.ts. */
+export function folderOf(path: string): string {
   const [, first = "", second = ""] = path.split("/");
   return first === "sessions" ? `${first}/${second}` : first;
 }
 
-/** 0 for the highest layer; -1 for a room that no layer has. */
-export function layerOf(room: string): number {
-  return LAYERS.findIndex((rooms) => rooms.includes(room));
+/** 0 for the highest layer; -1 for a folder that no layer has. */
+export function layerOf(folder: string): number {
+  return LAYERS.findIndex((folders) => folders.includes(folder));
 }

@@ -1,7 +1,7 @@
 // Checks the layers of the architecture: which folder may import which, and where system access is allowed.
 
 import { expect, test } from "bun:test";
-import { layerOf, roomOf } from "./layers.ts";
+import { folderOf, layerOf } from "./layers.ts";
 import { filesOf, type Source, sourcesOf } from "./sources.ts";
 
 /** Packages and runtime modules, with the folders that may import them. */
@@ -35,7 +35,7 @@ const WORLD =
 const sources = sourcesOf("src");
 
 test("every folder of src stands on a line of the architecture", () => {
-  const folders = new Set(sources.map(({ path }) => roomOf(path)));
+  const folders = new Set(sources.map(({ path }) => folderOf(path)));
   expect([...folders].filter((folder) => layerOf(folder) < 0)).toEqual([]);
 });
 
@@ -44,7 +44,7 @@ test("a file imports from its own folder and from lower lines only", () => {
   for (const { path, imports } of sources) {
     for (const { file, from } of imports) {
       if (file === "") continue;
-      const [mine, theirs] = [roomOf(path), roomOf(file)];
+      const [mine, theirs] = [folderOf(path), folderOf(file)];
       const allowed = file.startsWith("src/") && (mine === theirs || layerOf(mine) < layerOf(theirs));
       if (!allowed) upward.push(`${path} imports ${from}`);
     }
@@ -53,9 +53,9 @@ test("a file imports from its own folder and from lower lines only", () => {
 });
 
 test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {
-  const isInBrowser = (path: string): boolean => roomOf(path) === "dashboard" || isShared(path);
+  const isInBrowser = (path: string): boolean => folderOf(path) === "dashboard" || isShared(path);
   const isShared = (path: string): boolean =>
-    roomOf(path) === "documents" || path === "src/lib/region-name.ts";
+    folderOf(path) === "documents" || path === "src/lib/region-name.ts";
   const crossing = sources.flatMap(({ path, imports }) =>
     imports
       .filter(({ file }) => file !== "" && !isShared(file) && isInBrowser(path) !== isInBrowser(file))
@@ -78,7 +78,7 @@ test("packages are imported only where they belong", () => {
   const wrong: string[] = [];
   for (const { path, imports } of sources) {
     for (const { file, from } of imports) {
-      if (file === "" && !PACKAGES[from]?.includes(roomOf(path))) wrong.push(`${path} imports ${from}`);
+      if (file === "" && !PACKAGES[from]?.includes(folderOf(path))) wrong.push(`${path} imports ${from}`);
     }
   }
   expect(wrong).toEqual([]);
@@ -110,7 +110,7 @@ function cyclesOf(files: readonly Source[]): string[] {
     if (at >= 0) cycles.push([...trail.slice(at), path].join(" → "));
     if (at >= 0 || done.has(path)) return;
     for (const { file, typeOnly } of byPath.get(path)?.imports ?? []) {
-      const harmless = typeOnly && roomOf(file) === roomOf(path);
+      const harmless = typeOnly && folderOf(file) === folderOf(path);
       if (file !== "" && !harmless) visit(file, [...trail, path]);
     }
     done.add(path);

@@ -1,4 +1,4 @@
-// A parser for the sources, used by the tidy tests: text, code without comments and strings, imports and
+// A parser for the sources, used by the architecture tests: text, code without comments and strings, imports and
 // exports. It needs no compiler, because the formatter makes the layout regular enough.
 
 import { readdirSync, readFileSync } from "node:fs";
