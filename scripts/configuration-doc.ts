@@ -1,7 +1,7 @@
 // Generates docs/reference/configuration.md, which describes every key of the schema. `bun run schema` writes
 // it; a test checks that the file is up to date.
 
-import { CHAPTERS, SETTINGS } from "../src/config/config.ts";
+import { CHAPTERS, SETTINGS } from "../src/config/blocks/config.ts";
 import {
   alternative,
   type Key,

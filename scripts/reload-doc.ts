@@ -3,7 +3,7 @@
 
 import { writeFileSync } from "node:fs";
 import { type Effect, planOf } from "../src/config/plan.ts";
-import { readConfiguration } from "../src/config/read.ts";
+import { readConfiguration } from "../src/config/read/read.ts";
 import { changes, type KeyChange } from "../test/config/reload-changes.ts";
 
 export const RELOAD_PAGE = `${import.meta.dir}/../docs/operate/reload.md`;

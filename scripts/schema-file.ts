@@ -1,6 +1,6 @@
 // Writes the JSON Schema for editors: `bun run schema`. A test checks that the file is up to date.
 
-import { toJsonSchema } from "../src/config/schema/json-schema.ts";
+import { toJsonSchema } from "../src/config/json-schema.ts";
 
 export const SCHEMA_FILE = new URL("../docs/reference/appliance.schema.json", import.meta.url).pathname;
 

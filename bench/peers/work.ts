@@ -2,7 +2,7 @@
 // A new kind of work gets a row here.
 
 import { parseCredentials } from "../../src/accounts/credentials.ts";
-import { signNonce } from "../../src/accounts/nkey.ts";
+import { signNonce } from "../../src/accounts/jwt/nkey.ts";
 import { Predictors } from "../../src/net/stream/compiled/predictor.ts";
 import { acknowledgeFrame, Frame } from "../../src/net/stream/frame.ts";
 import { Operator } from "../../test/support/operator.ts";

@@ -1,7 +1,7 @@
 // Parser for .creds files, which contain a user JWT and the seed that proves its ownership. Source:
 // client-and-auth.md §4.3.
 
-import { isSeed } from "./nkey.ts";
+import { isSeed } from "./jwt/nkey.ts";
 
 export interface CredentialsFile {
   readonly jwt: string;

@@ -3,8 +3,8 @@
 
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX } from "../accounts/jwt/limits.ts";
-import { isPublicKey } from "../accounts/nkey.ts";
-import type { AccountDisk, AccountFile } from "../server/resolver.ts";
+import { isPublicKey } from "../accounts/jwt/nkey.ts";
+import type { AccountDisk, AccountFile } from "../server/operator/resolver.ts";
 
 const ENDING = ".jwt";
 const DIRECTORY_MODE = 0o750;

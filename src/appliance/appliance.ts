@@ -1,24 +1,24 @@
 // One running server: starts, reloads and stops all its parts. Listeners accept before any remote is
 // dialed.
 
-import type { Configuration } from "../config/config.ts";
+import type { Configuration } from "../config/blocks/config.ts";
 import { type AppliedPlan, type Change, planOf, requireReloadable } from "../config/plan.ts";
-import type { Loaded } from "../config/read.ts";
+import { effectiveOf } from "../config/read/effective.ts";
+import type { Loaded } from "../config/read/read.ts";
 import { withPorts } from "../config/running.ts";
-import { effectiveOf } from "../config/schema/effective.ts";
 import { CHECKS_AGAIN } from "../config/schema/schema.ts";
 import { dateOf, type Millis, SystemClock } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
 import { Stage } from "../lib/staged.ts";
 import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
+import { OtherServers } from "../monitoring/common/other-servers.ts";
+import { runAtOnce } from "../monitoring/common/slices.ts";
+import type { MonitorSource } from "../monitoring/common/source.ts";
 import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../monitoring/problems/log.ts";
 import { problemsOf } from "../monitoring/problems/problems.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
-import { runAtOnce } from "../monitoring/slices.ts";
-import type { MonitorSource } from "../monitoring/source.ts";
-import { OtherServers } from "../monitoring/system-account/other-servers.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
 import { Driver } from "../net/driver.ts";
 import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/sockets.ts";

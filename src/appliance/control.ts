@@ -1,9 +1,9 @@
 // Operations on the running server that signals, the admin socket and $SYS requests share. A reload is
 // applied completely or not at all, and its result is logged.
 
-import { ConfigurationError, type Finding, formatFinding } from "../config/finding.ts";
 import { type AppliedPlan, type Change, handOverLine, planLine } from "../config/plan.ts";
-import type { Loaded } from "../config/read.ts";
+import type { Loaded } from "../config/read/read.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../config/schema/finding.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { SecretWatch } from "./secret-watch.ts";

@@ -3,11 +3,11 @@
 // them. `tls` stays behind: sockets get it from tls-contexts.ts.
 
 import { hostname } from "node:os";
+import type { Configuration } from "../config/blocks/config.ts";
 import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
-import type { Configuration } from "../config/config.ts";
 import { hash6 } from "../lib/digest.ts";
 import { NATS_VERSION } from "../lib/version.ts";
-import { runAtOnce } from "../monitoring/slices.ts";
+import { runAtOnce } from "../monitoring/common/slices.ts";
 import { loginCluster } from "../region/mark.ts";
 import type { CoreOptions } from "../server/options.ts";
 import { urlKey } from "../sessions/gateway/options.ts";

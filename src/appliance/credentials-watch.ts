@@ -1,9 +1,9 @@
 // Watches the credentials of leaf node remotes: connects the account of a new file, disconnects that of a
 // removed one, and logs in with renewed credentials. It never reads the configuration file.
 
-import type { Configuration } from "../config/config.ts";
+import type { Configuration } from "../config/blocks/config.ts";
 import type { Millis } from "../lib/clock.ts";
-import { runAtOnce, runSlice } from "../monitoring/slices.ts";
+import { runAtOnce, runSlice } from "../monitoring/common/slices.ts";
 import type { Core } from "../server/core.ts";
 import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import type { LeafDialRequest, LeafRemote } from "../sessions/leaf/remotes.ts";

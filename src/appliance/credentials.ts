@@ -2,11 +2,11 @@
 // for each file. A bad file affects only its own account.
 
 import { readdirSync } from "node:fs";
+import type { Configuration } from "../config/blocks/config.ts";
 import { isCredentialsFolder } from "../config/blocks/users.ts";
-import type { Configuration } from "../config/config.ts";
 import { nameProblem } from "../config/schema/kinds.ts";
-import type { Sliced } from "../monitoring/slices.ts";
-import type { CredentialsStatus } from "../server/credentials-problems.ts";
+import type { Sliced } from "../monitoring/common/slices.ts";
+import type { CredentialsStatus } from "../server/auth/credentials-problems.ts";
 import type { LeafCredentials, LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import { type FileContent, readCredentialsFile } from "./credentials-file.ts";
 

@@ -1,8 +1,8 @@
 // The protocol listeners: opened at the start, changed by a reload.
 
 import { isDeepStrictEqual } from "node:util";
+import type { Configuration } from "../config/blocks/config.ts";
 import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
-import type { Configuration } from "../config/config.ts";
 import type { Ports } from "../config/running.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";

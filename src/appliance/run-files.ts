@@ -2,7 +2,7 @@
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Configuration } from "../config/config.ts";
+import type { Configuration } from "../config/blocks/config.ts";
 import type { Ports } from "../config/running.ts";
 import type { BoundAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";

@@ -1,7 +1,7 @@
 // Snapshot of the server's internal state for diagnosis. SIGQUIT prints it, and bug reports include it.
 
-import { pick } from "../monitoring/pick.ts";
-import type { Sliced } from "../monitoring/slices.ts";
+import { pick } from "../monitoring/common/pick.ts";
+import type { Sliced } from "../monitoring/common/slices.ts";
 import type { Core } from "../server/core.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { IsthmusServer } from "./appliance.ts";

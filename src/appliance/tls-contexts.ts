@@ -2,10 +2,10 @@
 // when they change.
 
 import { readFileSync } from "node:fs";
+import type { Configuration } from "../config/blocks/config.ts";
 import type { LeafConfiguration } from "../config/blocks/leafnodes.ts";
 import type { CallerTlsConfiguration } from "../config/blocks/resolver.ts";
 import type { ListenerTlsConfiguration, TlsConfiguration } from "../config/blocks/tls.ts";
-import type { Configuration } from "../config/config.ts";
 import type { Running } from "../config/running.ts";
 import type { ResolverTls } from "../net/account-fetch.ts";
 import { TlsContext } from "../net/tls/context.ts";

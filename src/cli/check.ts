@@ -3,13 +3,13 @@
 import { aboutCertificate, certificateWarnings, dateProblem } from "../appliance/certificate-checks.ts";
 import { readCredentials } from "../appliance/credentials.ts";
 import { TlsContexts } from "../appliance/tls-contexts.ts";
-import type { Configuration } from "../config/config.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../config/finding.ts";
+import type { Configuration } from "../config/blocks/config.ts";
 import { loadConfiguration } from "../config/load.ts";
-import type { Overrides } from "../config/overrides.ts";
-import type { Loaded } from "../config/read.ts";
-import { runAtOnce } from "../monitoring/slices.ts";
-import { credentialsProblems } from "../server/credentials-problems.ts";
+import type { Overrides } from "../config/read/overrides.ts";
+import type { Loaded } from "../config/read/read.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../config/schema/finding.ts";
+import { runAtOnce } from "../monitoring/common/slices.ts";
+import { credentialsProblems } from "../server/auth/credentials-problems.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 

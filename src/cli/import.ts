@@ -2,11 +2,11 @@
 // convert.
 
 import { existsSync } from "node:fs";
-import { type Finding, formatFinding } from "../config/finding.ts";
 import { importConfiguration, loadClusterFile, writeNewFile } from "../config/load.ts";
 import type { Imported } from "../config/nats-conf/import.ts";
 import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
+import { type Finding, formatFinding } from "../config/schema/finding.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";

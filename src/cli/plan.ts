@@ -1,9 +1,9 @@
 // `isthmus plan`: shows what a reload would change. It asks the running server, because only that knows the
 // configuration in use, its flags and its environment.
 
-import { ConfigurationError, type Finding } from "../config/finding.ts";
 import { isNatsConf, loadConfiguration, readText } from "../config/load.ts";
 import { type Change, planLine, planOf } from "../config/plan.ts";
+import { ConfigurationError, type Finding } from "../config/schema/finding.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { ServerClient } from "./server-client.ts";

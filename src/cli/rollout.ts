@@ -1,8 +1,8 @@
 // `isthmus rollout`: reloads the servers of a region one by one, or guides their restarts. Standbys come
 // first, so a bad configuration or version stops the rollout before it reaches the active server.
 
-import { type Finding, formatFinding } from "../config/finding.ts";
 import { type Change, planLine } from "../config/plan.ts";
+import { type Finding, formatFinding } from "../config/schema/finding.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";

@@ -3,12 +3,12 @@
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { ConfigurationError } from "./finding.ts";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
-import type { Overrides } from "./overrides.ts";
-import { type ConfigurationSource, type Loaded, readConfiguration } from "./read.ts";
+import type { Overrides } from "./read/overrides.ts";
+import { type ConfigurationSource, type Loaded, readConfiguration } from "./read/read.ts";
+import { ConfigurationError } from "./schema/finding.ts";
 import type { EnvironmentVariables, FileText } from "./schema/written.ts";
 
 /** Maximum size of a configuration file, enough for about ten thousand accounts with users. Unit: bytes. */

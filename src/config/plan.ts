@@ -2,8 +2,8 @@
 // A plan names keys and never values, because some are secrets.
 
 import { isDeepStrictEqual } from "node:util";
-import { type Configuration, SETTINGS } from "./config.ts";
-import type { Loaded } from "./read.ts";
+import { type Configuration, SETTINGS } from "./blocks/config.ts";
+import type { Loaded } from "./read/read.ts";
 import { alternativeOf, type BlockKind, defaultOf, type Key, type ValueKind } from "./schema/schema.ts";
 
 /** now: applied at once. later: applied to new connections. restart: cannot be changed by a reload. */

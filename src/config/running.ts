@@ -1,7 +1,7 @@
 // The configuration of a running server, with what is known only at run time. Monitoring shows it.
 
 import type { Millis } from "../lib/clock.ts";
-import type { Configuration } from "./config.ts";
+import type { Configuration } from "./blocks/config.ts";
 import type { BoundAddress } from "./schema/address.ts";
 
 /** A snapshot: reloads and renewed certificates change it. */

@@ -4,8 +4,8 @@ import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
 import { isValidSubject } from "../protocol/subject/subject.ts";
-import { Query } from "./query.ts";
-import type { Sliced } from "./slices.ts";
+import { Query } from "./common/query.ts";
+import type { Sliced } from "./common/slices.ts";
 
 /** The operations that the admin API can run on a server. */
 export interface AdminActions {

@@ -4,11 +4,11 @@
 import { requestUrl } from "../lib/request-url.ts";
 import { listenError } from "../lib/system-error.ts";
 import { ADMIN_ROUTES, type AdminActions } from "./admin-routes.ts";
-import { jsonInSlices } from "./answer-text.ts";
-import { QueryError } from "./query.ts";
+import { jsonInSlices } from "./common/answer-text.ts";
+import { QueryError } from "./common/query.ts";
+import type { Sliced } from "./common/slices.ts";
+import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "./common/time-budget.ts";
 import { response } from "./response.ts";
-import type { Sliced } from "./slices.ts";
-import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "./time-budget.ts";
 
 /** Maximum size of a request body in bytes: the same as for a configuration file. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;

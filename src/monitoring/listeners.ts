@@ -3,9 +3,9 @@
 import type { BoundAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
+import type { MonitorListener } from "./common/source.ts";
 import { HttpListener, type SecureContext } from "./http-listener.ts";
 import { errorResponse } from "./response.ts";
-import type { MonitorListener } from "./source.ts";
 
 export interface MonitorOptions {
   /** Port 0: any free port. null: no HTTP listener. */

@@ -2,6 +2,10 @@
 // and events.go.
 
 import type { Accstatz } from "../documents/shapes/clients.ts";
+import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./common/options.ts";
+import { type BodyShape, RequestError } from "./common/request-body.ts";
+import type { Sliced } from "./common/slices.ts";
+import type { MonitorListener, MonitorSource } from "./common/source.ts";
 import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./documents/accountz.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "./documents/accstatz.ts";
 import { CONNZ_OPTIONS, connz } from "./documents/connz.ts";
@@ -25,10 +29,6 @@ import {
 import { varz } from "./documents/varz.ts";
 import { METRICS_OPTIONS, metrics } from "./metrics/metrics.ts";
 import { METRICS_TYPE } from "./metrics/text.ts";
-import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./options.ts";
-import type { Sliced } from "./slices.ts";
-import type { MonitorListener, MonitorSource } from "./source.ts";
-import { type BodyShape, RequestError } from "./system-account/request-body.ts";
 import { DASHBOARD_PATH } from "./ui.ts";
 
 /** The ways to ask for a document. */

@@ -1,15 +1,15 @@
 // The monitoring server: HTTP and HTTPS listeners with read-only endpoints.
 
 import { requestUrl } from "../lib/request-url.ts";
-import { jsonInSlices } from "./answer-text.ts";
+import { jsonInSlices } from "./common/answer-text.ts";
+import { inUrl } from "./common/options.ts";
+import { QueryError } from "./common/query.ts";
+import { runAtOnce, type Sliced } from "./common/slices.ts";
+import type { MonitorSource } from "./common/source.ts";
+import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "./common/time-budget.ts";
 import { MonitorListeners, withoutBase } from "./listeners.ts";
-import { inUrl } from "./options.ts";
-import { QueryError } from "./query.ts";
 import { HttpAnswer, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
 import { errorResponse, LongBodies, response } from "./response.ts";
-import { runAtOnce, type Sliced } from "./slices.ts";
-import type { MonitorSource } from "./source.ts";
-import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "./time-budget.ts";
 import { DASHBOARD_PATH, Dashboard } from "./ui.ts";
 
 /** Maximum URL length in bytes: enough for any filter, and a bound for what is parsed and echoed. */

@@ -9,8 +9,8 @@ import { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription, SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
+import { admitted } from "./auth/logins.ts";
 import type { Core, OpenSocket } from "./core.ts";
-import { admitted } from "./review-users.ts";
 
 export class Clients implements ClientHost {
   /** Until they have ended. */

@@ -2,9 +2,9 @@
 // removes or refuses does not count: a standby could only delay that.
 
 import type { Core } from "./core.ts";
-import { isSameRemote } from "./leafs.ts";
+import { reconnects } from "./gateways/review-gateways.ts";
+import { isSameRemote } from "./leafs/leafs.ts";
 import type { CoreOptions } from "./options.ts";
-import { reconnects } from "./review-gateways.ts";
 
 /** Whether these options would close a connection to a region or hub, and then open it again. */
 export function wouldInterrupt(core: Core, next: CoreOptions): boolean {

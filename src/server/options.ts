@@ -12,10 +12,10 @@ import type { LeafOptions } from "../sessions/leaf/options.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
-import type { AccountsOptions } from "./configured-users.ts";
-import type { CredentialsStatus } from "./credentials-problems.ts";
-import type { PasswordMatches } from "./password-checks.ts";
-import type { AccountDisk } from "./resolver.ts";
+import type { AccountsOptions } from "./auth/configured-users.ts";
+import type { CredentialsStatus } from "./auth/credentials-problems.ts";
+import type { PasswordMatches } from "./auth/password-checks.ts";
+import type { AccountDisk } from "./operator/resolver.ts";
 
 export interface CoreOptions {
   readonly accounts: AccountsOptions;

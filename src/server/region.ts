@@ -18,7 +18,7 @@ import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
 import type { Core } from "./core.ts";
-import type { Gateways } from "./gateways.ts";
+import type { Gateways } from "./gateways/gateways.ts";
 import { HandOver } from "./hand-over.ts";
 import { RegionHubs } from "./region-hubs.ts";
 import { type PartnerSession, RegionLinks } from "./region-links.ts";

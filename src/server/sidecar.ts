@@ -11,7 +11,7 @@ import { DOUBT_MILLIS } from "../region/times.ts";
 import type { SidecarHost } from "../sessions/leaf/host.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Core } from "./core.ts";
-import { Inspector } from "./inspector.ts";
+import { Inspector } from "./leafs/inspector.ts";
 import { Strangers } from "./strangers.ts";
 
 const KEY_CHARACTERS = 32;

@@ -4,8 +4,8 @@ import { describe, expect, test } from "bun:test";
 import { accountFaults, userFaults } from "../../src/accounts/jwt/claim-rules.ts";
 import { type Claims, readClaims, timeRefusal } from "../../src/accounts/jwt/claims.ts";
 import { decodeJwt, isSigned } from "../../src/accounts/jwt/jwt.ts";
+import { isPublicKey } from "../../src/accounts/jwt/nkey.ts";
 import { isRefusal } from "../../src/accounts/jwt/refusal.ts";
-import { isPublicKey } from "../../src/accounts/nkey.ts";
 import { corpus, granted } from "./corpus.ts";
 
 interface Verdict {

@@ -3,10 +3,10 @@
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser, type KeyPair } from "@nats-io/nkeys";
 import type { AccountClaims } from "../../src/accounts/jwt/claims.ts";
+import { signNonce } from "../../src/accounts/jwt/nkey.ts";
 import type { JwtRefusal } from "../../src/accounts/jwt/refusal.ts";
 import { operatorOf, Trust } from "../../src/accounts/jwt/trust.ts";
 import type { LoginAttempt, UserLogin } from "../../src/accounts/jwt/user-login.ts";
-import { signNonce } from "../../src/accounts/nkey.ts";
 import { granted } from "./corpus.ts";
 
 export const NOW = Math.floor(Date.now() / 1_000);

@@ -18,7 +18,7 @@ import {
   publicKeyOf,
   signNonce,
   verifyNonce,
-} from "../../src/accounts/nkey.ts";
+} from "../../src/accounts/jwt/nkey.ts";
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
 
 const seedOf = (pair: KeyPair): string => textOf(pair.getSeed());

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CertificateWatch } from "../../src/appliance/certificate-watch.ts";
 import { TlsContexts } from "../../src/appliance/tls-contexts.ts";
-import { readConfiguration } from "../../src/config/read.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";
 import { Authority, whyNoCertificates } from "../support/certificates.ts";
 import type { JsonObject } from "../support/member.ts";

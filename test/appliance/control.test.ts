@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Control } from "../../src/appliance/control.ts";
-import type { Loaded } from "../../src/config/read.ts";
+import type { Loaded } from "../../src/config/read/read.ts";
 import { Log } from "../../src/lib/log.ts";
 import { until } from "../support/wait.ts";
 

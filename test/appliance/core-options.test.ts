@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
 import { coreOptions } from "../../src/appliance/core-options.ts";
+import type { Configuration } from "../../src/config/blocks/config.ts";
 import { linkOf } from "../../src/config/blocks/link.ts";
 import { streamOf } from "../../src/config/blocks/link-stream.ts";
-import type { Configuration } from "../../src/config/config.ts";
-import { readConfiguration } from "../../src/config/read.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
 import { withPorts } from "../../src/config/running.ts";
 
 const IDENTITY = { serverId: "NID", serverName: "isthmus", version: "2.15.2" };

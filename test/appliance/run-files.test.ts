@@ -6,8 +6,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RunFiles } from "../../src/appliance/run-files.ts";
-import type { Configuration } from "../../src/config/config.ts";
-import { readConfiguration } from "../../src/config/read.ts";
+import type { Configuration } from "../../src/config/blocks/config.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
 import { Log } from "../../src/lib/log.ts";
 
 let dir: string;

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { CONFIGURATION_PAGE, configurationPage } from "../../scripts/configuration-doc.ts";
-import { CHAPTERS, SETTINGS } from "../../src/config/config.ts";
+import { CHAPTERS, SETTINGS } from "../../src/config/blocks/config.ts";
 
 const PAGE = configurationPage();
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
-import { effectiveOf, withoutSecrets } from "../../src/config/schema/effective.ts";
+import { effectiveOf, withoutSecrets } from "../../src/config/read/effective.ts";
 import { read } from "./support.ts";
 
 const SEED = new TextDecoder().decode(createUser().getSeed());

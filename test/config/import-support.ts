@@ -1,9 +1,9 @@
 // Imports nats-server configurations from strings in tests, and parses the results.
 
-import { ConfigurationError, type Finding, formatFinding } from "../../src/config/finding.ts";
 import { importNatsConf } from "../../src/config/nats-conf/import.ts";
 import { readNatsConf } from "../../src/config/nats-conf/written.ts";
-import type { Loaded } from "../../src/config/read.ts";
+import type { Loaded } from "../../src/config/read/read.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/finding.ts";
 import { isNoDanger, read } from "./support.ts";
 
 export interface World {

@@ -2,7 +2,7 @@
 // itself.
 
 import { expect, test } from "bun:test";
-import { readConfiguration } from "../../src/config/read.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
 
 const GATEWAY = "gateway: {name: E, listen: 127.0.0.1:7222}";
 

@@ -2,8 +2,8 @@
 // none.
 
 import { expect, test } from "bun:test";
-import { formatFinding, Places } from "../../src/config/finding.ts";
-import { isLoopback } from "../../src/config/listeners.ts";
+import { isLoopback } from "../../src/config/blocks/listeners.ts";
+import { formatFinding, Places } from "../../src/config/schema/finding.ts";
 import { of, table } from "./lint-table.ts";
 import { allFindings, dangers } from "./support.ts";
 

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ConfigurationError, formatFinding } from "../../src/config/finding.ts";
 import { FILE_BYTES_MAX, loadConfiguration } from "../../src/config/load.ts";
 import { planOf } from "../../src/config/plan.ts";
+import { ConfigurationError, formatFinding } from "../../src/config/schema/finding.ts";
 import { Operator } from "../support/operator.ts";
 
 let folder = "";

@@ -3,9 +3,9 @@
 
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { ConfigurationError } from "../../src/config/finding.ts";
 import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
 import type { ConfValue } from "../../src/config/nats-conf/tree.ts";
+import { ConfigurationError } from "../../src/config/schema/finding.ts";
 
 interface Vector {
   readonly text: string;

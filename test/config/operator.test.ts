@@ -3,8 +3,8 @@
 import { expect, test } from "bun:test";
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
-import { ConfigurationError, formatFinding } from "../../src/config/finding.ts";
-import { type Loaded, readConfiguration } from "../../src/config/read.ts";
+import { type Loaded, readConfiguration } from "../../src/config/read/read.ts";
+import { ConfigurationError, formatFinding } from "../../src/config/schema/finding.ts";
 
 const keys = createOperator();
 const [system, red, other] = [createAccount(), createAccount(), createAccount()];

@@ -1,7 +1,7 @@
 // Gateway names of the form region/server in a configuration.
 
 import { expect, test } from "bun:test";
-import { readConfiguration } from "../../src/config/read.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
 import { optionsOf } from "../../src/sessions/gateway/options.ts";
 import { findings } from "./support.ts";
 

@@ -2,7 +2,7 @@
 // key on a reload.
 
 import { createUser } from "@nats-io/nkeys";
-import { SETTINGS } from "../../src/config/config.ts";
+import { SETTINGS } from "../../src/config/blocks/config.ts";
 import { alternative, type BlockKind, type Key, type ValueKind } from "../../src/config/schema/schema.ts";
 import type { Json, JsonObject } from "../support/member.ts";
 import { Operator } from "../support/operator.ts";

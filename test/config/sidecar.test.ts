@@ -3,9 +3,9 @@
 
 import { expect, test } from "bun:test";
 import { parse } from "yaml";
-import { formatFinding } from "../../src/config/finding.ts";
 import { ClusterFile } from "../../src/config/nats-conf/cluster-file.ts";
 import { planSidecar } from "../../src/config/nats-conf/sidecar.ts";
+import { formatFinding } from "../../src/config/schema/finding.ts";
 
 const REGIONS = new Map(
   ["east", "west"].map((name) => [name, [1, 2].map((at) => ({ host: `gw-${at}.${name}`, port: null }))]),

@@ -1,8 +1,8 @@
 // Parses a configuration from a string in tests, and formats its findings as a person sees them.
 
-import type { Configuration } from "../../src/config/config.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../../src/config/finding.ts";
-import { type ConfigurationSource, type Loaded, readConfiguration } from "../../src/config/read.ts";
+import type { Configuration } from "../../src/config/blocks/config.ts";
+import { type ConfigurationSource, type Loaded, readConfiguration } from "../../src/config/read/read.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/finding.ts";
 
 export function read(text: string, source: Partial<ConfigurationSource> = {}): Loaded {
   return readConfiguration(text, { file: "isthmus.yaml", environment: {}, ...source });

@@ -2,9 +2,9 @@
 
 import { expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "../../src/monitoring/documents/accstatz.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { ACCSTATZ, expectShape } from "./shape.ts";
 import { MonitoredInstance } from "./support.ts";
 

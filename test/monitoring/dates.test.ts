@@ -1,9 +1,9 @@
 // Dates in monitoring after the wall clock was set: they follow it, and durations do not.
 
 import { expect, test } from "bun:test";
-import { inUrl } from "../../src/monitoring/options.ts";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { HttpAnswer, JSON_TYPE, requestAt } from "../../src/monitoring/requests.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
 const DAY = 86_400_000;

@@ -1,7 +1,7 @@
 // Durations and times in Go's format.
 
 import { expect, test } from "bun:test";
-import { dateText, durationText, rttText, uptimeText } from "../../src/monitoring/documents/format.ts";
+import { dateText, durationText, rttText, uptimeText } from "../../src/monitoring/common/format.ts";
 
 const SECOND = 1_000;
 const DAY = 86_400 * SECOND;

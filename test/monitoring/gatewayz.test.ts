@@ -1,9 +1,9 @@
 // /gatewayz: the fields of nats-server, and additional ones.
 
 import { describe, expect, test } from "bun:test";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/documents/gatewayz.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { expectShape, GATEWAYZ } from "./shape.ts";
 import { MonitoredInstance, OPTIONS, START } from "./support.ts";
 

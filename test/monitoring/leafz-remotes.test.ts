@@ -1,10 +1,10 @@
 // /leafz: the hubs that Isthmus dials, and loops.
 
 import { describe, expect, test } from "bun:test";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/documents/leafz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
 interface Remote {

@@ -1,9 +1,9 @@
 // /leafz: the fields of nats-server, and additional ones.
 
 import { describe, expect, test } from "bun:test";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/documents/leafz.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
 import { expectShape, LEAFZ } from "./shape.ts";

@@ -1,10 +1,10 @@
 // Paged lists of accounts, leaf nodes and subjects. Without the parameters they have nats-server's format.
 
 import { expect, test } from "bun:test";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import type { Document } from "../../src/monitoring/documents/document.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { MonitoredInstance } from "./support.ts";
 
 interface Account {

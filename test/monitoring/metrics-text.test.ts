@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { labelsOf, MetricsText, NO_LABELS, withLabels } from "../../src/monitoring/metrics/text.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { readPrometheus } from "./prometheus.ts";
 
 const textOf = (text: MetricsText): string => new TextDecoder().decode(runAtOnce(text.bytes()));

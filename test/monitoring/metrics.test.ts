@@ -4,12 +4,12 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { METRICS_PAGE, metricsPage } from "../../scripts/metrics-doc.ts";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCOUNT_SERIES_MAX } from "../../src/monitoring/metrics/accounts.ts";
 import { OWN_METRICS } from "../../src/monitoring/metrics/catalogue.ts";
 import { LEAF_SERIES_MAX } from "../../src/monitoring/metrics/leafs.ts";
 import { METRICS_OPTIONS, metrics } from "../../src/monitoring/metrics/metrics.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { type ReadFamily, readPrometheus } from "./prometheus.ts";
 import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";
 

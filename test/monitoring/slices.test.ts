@@ -2,16 +2,16 @@
 // each. The tests count the work in virtual time.
 
 import { describe, expect, test } from "bun:test";
-import { jsonInSlices } from "../../src/monitoring/answer-text.ts";
+import { jsonInSlices } from "../../src/monitoring/common/answer-text.ts";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { pick } from "../../src/monitoring/common/pick.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
+import { type BudgetClock, TimeBudget } from "../../src/monitoring/common/time-budget.ts";
 import { accstatz } from "../../src/monitoring/documents/accstatz.ts";
 import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/documents/subsz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
-import { pick } from "../../src/monitoring/pick.ts";
 import { MonitorServer } from "../../src/monitoring/server.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
-import { type BudgetClock, TimeBudget } from "../../src/monitoring/time-budget.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 

@@ -2,10 +2,10 @@
 
 import { expect, test } from "bun:test";
 import type { OutboundGateway } from "../../src/documents/shapes/gatewayz.ts";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/documents/gatewayz.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
-import { Period } from "../../src/server/wire-usage.ts";
+import { Period } from "../../src/server/statistics/wire-usage.ts";
 import type { Encoder } from "../../src/sessions/common/egress.ts";
 import { ONE_LANE } from "../../src/sessions/common/lanes/options.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";

@@ -3,15 +3,15 @@
 import { describe, expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
+import { dateText } from "../../src/monitoring/common/format.ts";
+import { inUrl } from "../../src/monitoring/common/options.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCOUNTZ_OPTIONS, accountz } from "../../src/monitoring/documents/accountz.ts";
-import { dateText } from "../../src/monitoring/documents/format.ts";
 import { HEALTHZ_OPTIONS, healthz } from "../../src/monitoring/documents/healthz.ts";
 import { routez } from "../../src/monitoring/documents/routez.ts";
 import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/documents/subsz.ts";
 import { varz } from "../../src/monitoring/documents/varz.ts";
-import { inUrl } from "../../src/monitoring/options.ts";
 import { ProcessMeter } from "../../src/monitoring/process-meter.ts";
-import { runAtOnce } from "../../src/monitoring/slices.ts";
 import { configuration } from "../config/support.ts";
 import { ACCOUNTZ_DETAIL, expectShape, SUBSZ, VARZ, VARZ_LEAF_REMOTES } from "./shape.ts";
 import { dialing, MonitoredInstance, OPTIONS, RUNNING } from "./support.ts";

@@ -6,7 +6,7 @@ import { bytesOf } from "../../src/lib/bytes.ts";
 import { NameTable } from "../../src/lib/intern.ts";
 import { connect } from "../../src/protocol/connect.ts";
 import { readObject } from "../../src/protocol/documents.ts";
-import { type AccountsOptions, ConfiguredUsers } from "../../src/server/configured-users.ts";
+import { type AccountsOptions, ConfiguredUsers } from "../../src/server/auth/configured-users.ts";
 import { Kind } from "../../src/sessions/common/kind.ts";
 import type { CertificateNames } from "../../src/sessions/common/transport.ts";
 

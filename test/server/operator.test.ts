@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";
 import { createAccount, createOperator } from "@nats-io/nkeys";
+import { signNonce } from "../../src/accounts/jwt/nkey.ts";
 import { operatorOf } from "../../src/accounts/jwt/trust.ts";
-import { signNonce } from "../../src/accounts/nkey.ts";
 import { NEVER } from "../../src/lib/clock.ts";
 import { FETCHES_MAX } from "../../src/lib/limits.ts";
 import type { Session } from "../../src/sessions/common/session.ts";

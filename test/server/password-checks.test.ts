@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { Log, SILENT } from "../../src/lib/log.ts";
-import { PasswordChecks } from "../../src/server/password-checks.ts";
+import { PasswordChecks } from "../../src/server/auth/password-checks.ts";
 
 /** A server with slow password checks, which finish when the test says so. */
 function checking(passwordThreads = 1) {

@@ -1,8 +1,8 @@
 // A world of Isthmus servers from configuration files, with clients that exchange numbered messages.
 
 import { coreOptions } from "../../src/appliance/core-options.ts";
-import type { Configuration } from "../../src/config/config.ts";
-import { readConfiguration } from "../../src/config/read.ts";
+import type { Configuration } from "../../src/config/blocks/config.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { below } from "../../src/lib/random.ts";
 import type { CoreOptions } from "../../src/server/options.ts";

@@ -1,10 +1,10 @@
 // Activation tokens: JWTs with which an account allows another one to import a private export. Source:
 // client-and-auth.md §4.
 
-import { isPublicKey } from "../nkey.ts";
 import type { AccountClaims, ExportClaim, ImportClaim } from "./account-claims.ts";
 import { type ActivationClaims, readClaims, timeRefusal } from "./claims.ts";
 import { isSigned, unsigned } from "./jwt.ts";
+import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { isContained, subjectFaults } from "./subject-rules.ts";
 

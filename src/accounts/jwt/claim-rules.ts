@@ -1,12 +1,12 @@
 // Validates the claims of account and user JWTs, with nats-server's messages, which are shown to the
 // account's owner. Source: client-and-auth.md §4.
 
-import { isPublicKey } from "../nkey.ts";
 import type { AccountClaims, ExportClaim, ImportClaim } from "./account-claims.ts";
 import { activationFaults } from "./activation.ts";
 import { parseBlock } from "./cidr.ts";
 import type { UserClaims } from "./claims.ts";
 import { FAULTS_SHOWN_MAX } from "./limits.ts";
+import { isPublicKey } from "./nkey.ts";
 import { cut, quoted } from "./refusal.ts";
 import type { PermissionClaims, UserRights } from "./rights.ts";
 import {

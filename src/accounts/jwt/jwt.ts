@@ -1,9 +1,9 @@
 // Decodes JWTs in NATS's format. Decoding performs only cheap checks; the signature is verified separately.
 // Source: client-and-auth.md §4.
 
-import { isSignedBy } from "../nkey.ts";
 import { type ClaimFields, fieldsOf } from "./claim-reader.ts";
 import { JWT_CHARACTERS_MAX, JWT_DEPTH_MAX, JWT_HEADER_CHARACTERS_MAX } from "./limits.ts";
+import { isSignedBy } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, refuse } from "./refusal.ts";
 
 export interface Jwt {

@@ -1,12 +1,12 @@
 // Requests to a full NATS resolver over the system account, and their responses. Source: client-and-auth.md
 // §4.1, nats-server 2.15.
 
-import { isPublicKey } from "../nkey.ts";
 import { fieldsOf } from "./claim-reader.ts";
 import { accountFaults } from "./claim-rules.ts";
 import { type AccountClaims, readClaims, readGeneric, timeRefusal } from "./claims.ts";
 import { isSigned, unsigned } from "./jwt.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
+import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, refuse } from "./refusal.ts";
 import type { ResolverStore } from "./resolver-store.ts";
 import type { Trust } from "./trust.ts";

@@ -1,7 +1,6 @@
 // The chain of trust in operator mode: operators sign accounts, and accounts sign users. Cheap checks precede
 // the verification of signatures. Source: client-and-auth.md §4.2.
 
-import { isPublicKey, verifyNonce } from "../nkey.ts";
 import { isRevoked } from "./activation.ts";
 import { isInBlock, parseBlock, parseIp } from "./cidr.ts";
 import { accountFaults, userFaults } from "./claim-rules.ts";
@@ -13,6 +12,7 @@ import {
   type UserClaims,
 } from "./claims.ts";
 import { isSigned, type Jwt, undecorated, unsigned } from "./jwt.ts";
+import { isPublicKey, verifyNonce } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { effectivePermissions, hasNoRights, type UserRights } from "./rights.ts";
 import { expandTemplate } from "./scope.ts";

@@ -3,9 +3,9 @@
 
 import { extname } from "node:path";
 import { compressionOf } from "../../config/blocks/compression.ts";
+import type { Configuration } from "../../config/blocks/config.ts";
 import { authTimeout, LOOPBACK } from "../../config/blocks/listener.ts";
 import { ruleOf } from "../../config/blocks/permissions.ts";
-import type { Configuration } from "../../config/config.ts";
 import { type Ports, withPorts } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
 import { base62, SystemRandom } from "../../lib/random.ts";

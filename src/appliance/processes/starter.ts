@@ -3,7 +3,7 @@
 
 import { rmSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Configuration } from "../../config/config.ts";
+import type { Configuration } from "../../config/blocks/config.ts";
 import { type Millis, SystemClock } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";

@@ -2,10 +2,9 @@
 
 import type { AccountBounds } from "../../accounts/login.ts";
 import { withOther } from "../../accounts/passwords.ts";
-import type { AccountsOptions, UserOptions } from "../../server/configured-users.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
+import type { AccountsOptions, UserOptions } from "../../server/auth/configured-users.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { count, duration, name, PROXY_REQUIRED, secret, size, text } from "../schema/kinds.ts";
 import {
   block,
@@ -17,6 +16,7 @@ import {
   table,
   type UnsupportedKeys,
 } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 import { listenAddress } from "./listener.ts";
 import type { OperatorConfiguration } from "./operator.ts";
 import { OTHER_PASSWORD } from "./other-secrets.ts";

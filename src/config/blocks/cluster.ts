@@ -1,9 +1,8 @@
 // The `cluster` block: the name of this cluster, and routes to its other servers.
 
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import {
   advertise,
   count,
@@ -18,6 +17,7 @@ import {
 import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
+import type { Settings } from "./config.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import { rule, ruleOf } from "./permissions.ts";

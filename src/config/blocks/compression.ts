@@ -1,8 +1,8 @@
 // The `compression` of leaf node connections and routes.
 
 import type { CompressionMode, CompressionOptions } from "../../sessions/common/compression.ts";
-import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { duration } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, choice, key, list, scalar, type ValueOf } from "../schema/schema.ts";

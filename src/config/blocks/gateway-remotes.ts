@@ -3,11 +3,11 @@
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { name } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 import type { GatewaySettings } from "./gateway.ts";
 import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
 import { RULES, rulesOf } from "./gateway-subjects.ts";

@@ -2,12 +2,12 @@
 
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, list } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";
+import type { Settings } from "./config.ts";
 import { AUTHORIZATION, checkLogin, loginOf } from "./gateway-login.ts";
 import {
   ALL_OTHERS,

@@ -1,8 +1,8 @@
 // `server_tags` and `server_metadata`: labels that monitoring shows, and by which tools select servers.
 
 import { PRODUCT_VERSION } from "../../lib/version.ts";
-import type { Settings } from "../config.ts";
 import { key, listOrOne, scalar, table } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 
 /** Any text; nats-server accepts an empty one too. */
 const LABEL = scalar(["string"], { wants: "a text", example: '"az:1"' }, (value) => ({ value }));

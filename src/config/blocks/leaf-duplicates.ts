@@ -1,7 +1,7 @@
 // Leaf node remotes that together would displace each other, or deliver messages twice.
 
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
+import type { Path, Places } from "../schema/finding.ts";
+import type { Settings } from "./config.ts";
 import { type LeafRemoteSettings, leafUrlsOf } from "./leaf-remotes.ts";
 import { writtenTraffic } from "./traffic.ts";
 import { GLOBAL_ACCOUNT } from "./users.ts";

@@ -1,8 +1,8 @@
 // The `proxy` of a leaf node remote: an HTTP proxy on the way to the hub.
 
 import type { LeafProxy } from "../../sessions/leaf/options.ts";
-import type { Path, Places } from "../finding.ts";
 import { isSecure, type Parsed, parseProxyUrl } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, scalar, type ValueOf } from "../schema/schema.ts";
 import { callerTls, TIME, UNSUPPORTED_CALLER_TLS } from "./tls.ts";

@@ -1,14 +1,14 @@
 // The `remotes` of `leafnodes`: hubs that this server connects to.
 
-import { isSeed } from "../../accounts/nkey.ts";
+import { isSeed } from "../../accounts/jwt/nkey.ts";
 import type { LeafUrl } from "../../sessions/leaf/options.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
 import { block, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
+import type { Settings } from "./config.ts";
 import { buildProxy, checkProxy, PROXY } from "./leaf-proxy.ts";
 import type { LeafSettings } from "./leafnodes.ts";
 import { listOf } from "./permissions.ts";

@@ -1,9 +1,8 @@
 // The `leafnodes` block: the listener for leaf nodes and their logins.
 
 import type { LeafAuthorization, LeafUser } from "../../sessions/leaf/options.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import {
   advertise,
   duration,
@@ -19,6 +18,7 @@ import {
 import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { checkCompression, compressionOf, LEAF_COMPRESSION } from "./compression.ts";
+import type { Settings } from "./config.ts";
 import { checkImporters, checkRepeatedRemotes } from "./leaf-duplicates.ts";
 import { WAIT } from "./leaf-proxy.ts";
 import { buildRemote, checkIsolation, checkRemotes, hubName, REMOTE } from "./leaf-remotes.ts";

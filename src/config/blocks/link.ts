@@ -2,12 +2,12 @@
 // than it takes them.
 
 import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../sessions/common/lanes/options.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { count, duration, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 import { STREAM_KEYS } from "./link-stream.ts";
 import { listOf } from "./permissions.ts";
 import { isOperated, knownAccounts } from "./users.ts";

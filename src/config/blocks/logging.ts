@@ -1,9 +1,9 @@
 // What is logged, how, and to which file.
 
-import type { Settings } from "../config.ts";
 import type { Parsed } from "../schema/address.ts";
 import { count, flag, size, text } from "../schema/kinds.ts";
 import { key, OTHER_KIND, scalar } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 
 /** The format of log lines. */
 function logFormat() {

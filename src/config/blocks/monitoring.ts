@@ -1,10 +1,10 @@
 // Monitoring over HTTP and HTTPS: `http`, `https` and their ports.
 
-import type { Settings } from "../config.ts";
-import type { Places } from "../finding.ts";
 import type { BoundAddress, ListenAddress } from "../schema/address.ts";
+import type { Places } from "../schema/finding.ts";
 import { listen, port, text } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 import { checkSame, listenAddress } from "./listener.ts";
 
 export const MONITORING = {

@@ -2,16 +2,16 @@
 // validateTrustedOperators.
 
 import { type OperatorClaims, readClaims } from "../../accounts/jwt/claims.ts";
+import { isPublicKey } from "../../accounts/jwt/nkey.ts";
 import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { hasNoRights } from "../../accounts/jwt/rights.ts";
 import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../accounts/jwt/trust.ts";
-import { isPublicKey } from "../../accounts/nkey.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { text } from "../schema/kinds.ts";
 import { CHECKS_AGAIN, choice, key, list, scalar, table } from "../schema/schema.ts";
 import type { FileText } from "../schema/written.ts";
+import type { Settings } from "./config.ts";
 import {
   type CallerTlsConfiguration,
   type DirectoryConfiguration,

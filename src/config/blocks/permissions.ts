@@ -2,10 +2,10 @@
 
 import { type AllowedResponses, allowedResponses, publishWithResponses } from "../../accounts/jwt/rights.ts";
 import type { Permission } from "../../accounts/permission.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { count, duration, flag, subject, subjectOrGroup, subjects } from "../schema/kinds.ts";
 import { block, choice, key, list, type ValueOf } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 
 const WANTS = "a subject, a list of subjects, or allow and deny";
 

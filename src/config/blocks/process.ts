@@ -1,11 +1,11 @@
 // The process, or processes: their number, admin socket, pid file, ports file, and lame duck mode.
 
 import { availableParallelism } from "node:os";
-import type { Settings } from "../config.ts";
-import type { Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Places } from "../schema/finding.ts";
 import { count, duration, HOUR_MILLIS, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 
 /** Maximum length of a socket path that all systems support. Unit: bytes. */
 const PATH_BYTES_MAX = 100;

@@ -1,12 +1,12 @@
 // The `resolver` of operator mode, where account JWTs come from. Source: nats-server 2.15, opts.go.
 
 import { STORED_ACCOUNTS_MAX } from "../../accounts/jwt/limits.ts";
-import type { ResolverOptions } from "../../server/resolver.ts";
-import type { Settings } from "../config.ts";
-import type { Places } from "../finding.ts";
+import type { ResolverOptions } from "../../server/operator/resolver.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Places } from "../schema/finding.ts";
 import { count, duration, flag, text } from "../schema/kinds.ts";
 import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 import { callerTls, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
 
 /** Source of account JWTs: resolver_preload, or this URL followed by the account's public key. */

@@ -1,8 +1,8 @@
 // TLS versions, cipher suites and curves: nats-server's names and the corresponding OpenSSL names. Source:
 // nats-server 2.15 server/ciphersuites.go, which takes them from Go's crypto/tls.
 
-import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { flag } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { key, list, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";

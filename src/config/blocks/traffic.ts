@@ -11,11 +11,11 @@ import {
   type StreamImportOptions,
   withJetStream,
 } from "../../routing/imports/options.ts";
-import type { Settings } from "../config.ts";
-import type { Path } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path } from "../schema/finding.ts";
 import { duration, flag, HOUR_MILLIS, name, OFF, subject, text } from "../schema/kinds.ts";
 import { block, choice, key, list, OTHER_KIND, scalar, table, type ValueOf } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 import { listenAddress } from "./listener.ts";
 import { GLOBAL_ACCOUNT, knownAccounts } from "./users.ts";
 

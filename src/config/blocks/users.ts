@@ -1,12 +1,12 @@
 // Users of accounts, and the same users in one form, whichever block defines them.
 
+import { isPublicUserKey } from "../../accounts/jwt/nkey.ts";
 import { CONNECTION_TYPES, type ConnectionType } from "../../accounts/jwt/user-login.ts";
-import { isPublicUserKey } from "../../accounts/nkey.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
 import type { Parsed } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";
 import { block, key, list, scalar } from "../schema/schema.ts";
+import type { Settings } from "./config.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import { PERMISSIONS, type PermissionsSettings } from "./permissions.ts";
 

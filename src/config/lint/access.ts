@@ -1,12 +1,12 @@
 // Warnings about who can connect, and about passwords.
 
+import type { Settings } from "../blocks/config.ts";
 import { urlsOf } from "../blocks/gateway-remotes.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
+import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
 import { admitsGuests, calledBy, isOperated, writtenUsers } from "../blocks/users.ts";
-import type { Settings } from "../config.ts";
-import type { Path, Places } from "../finding.ts";
-import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../listeners.ts";
 import { formatAddress } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { othersOf } from "./links.ts";
 import type { Linted } from "./lint.ts";
 

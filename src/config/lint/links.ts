@@ -7,11 +7,11 @@ import type { GatewaySettings } from "../blocks/gateway.ts";
 import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
 import { rulesOf } from "../blocks/gateway-subjects.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
+import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
 import { listOf } from "../blocks/permissions.ts";
 import { isCredentialsFolder } from "../blocks/users.ts";
-import type { Path, Places } from "../finding.ts";
-import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../listeners.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import type { Linted } from "./lint.ts";
 
 export function lintUnreachable({ listeners, places }: Linted): void {

@@ -1,8 +1,8 @@
 // Warnings about valid but dangerous settings.
 
-import type { Settings } from "../config.ts";
-import type { Danger, Places } from "../finding.ts";
-import { type ConfiguredListener, listenersOf } from "../listeners.ts";
+import type { Settings } from "../blocks/config.ts";
+import { type ConfiguredListener, listenersOf } from "../blocks/listeners.ts";
+import type { Danger, Places } from "../schema/finding.ts";
 import {
   lintClearText,
   lintNoCredentials,

@@ -2,7 +2,13 @@
 // additions to its text that leave all else as it is.
 
 import { Scalar } from "yaml";
-import { ConfigurationError, type FilePlace, type Finding, formatPath, type Path } from "../finding.ts";
+import {
+  ConfigurationError,
+  type FilePlace,
+  type Finding,
+  formatPath,
+  type Path,
+} from "../schema/finding.ts";
 import { parseNatsConf } from "./parser.ts";
 import type { ConfSource, ConfValue } from "./tree.ts";
 

@@ -2,7 +2,8 @@
 // Isthmus does not have are omitted and reported, unless they may restrict access.
 
 import { Document, type Node, Pair, Scalar, YAMLMap, YAMLSeq } from "yaml";
-import { SETTINGS } from "../config.ts";
+import { SETTINGS } from "../blocks/config.ts";
+import { readWritten } from "../read/read.ts";
 import {
   ConfigurationError,
   type Finding,
@@ -10,8 +11,7 @@ import {
   formatPath,
   type Path,
   Places,
-} from "../finding.ts";
-import { readWritten } from "../read.ts";
+} from "../schema/finding.ts";
 import { knownKey, reportOtherKey, unsupportedKey } from "../schema/key-names.ts";
 import { alternative, type BlockKind, readScalar, scalar, type ValueKind } from "../schema/schema.ts";
 import type { EnvironmentVariables } from "../schema/written.ts";

@@ -2,8 +2,8 @@
 // cluster, and the order of the steps. Source: docs/guide/sidecar.md.
 
 import { Document, isCollection, isSeq, visit } from "yaml";
-import type { Finding } from "../finding.ts";
 import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
+import type { Finding } from "../schema/finding.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
 import { checkCluster } from "./sidecar-checks.ts";
 import {

@@ -1,8 +1,8 @@
 // The syntax of nats-server for the reader of settings, with nats-server's rules for keys: the last one of a
 // name counts, a key may only define a variable, 0 means the default, and listeners use all addresses.
 
-import type { Path, Places } from "../finding.ts";
-import { type ConfigurationSource, type Loaded, readWritten } from "../read.ts";
+import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
+import type { Path, Places } from "../schema/finding.ts";
 import { knownKey } from "../schema/key-names.ts";
 import { accepts, alternative, type BlockKind, type ValueKind } from "../schema/schema.ts";
 import type { WrittenValue } from "../schema/written.ts";

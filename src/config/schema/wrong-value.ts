@@ -1,6 +1,6 @@
 // Describes an invalid value and what to write instead, without quoting secrets.
 
-import { withoutSecrets } from "./effective.ts";
+import { withoutSecrets } from "../read/effective.ts";
 import { accepts, OTHER_KIND, type ValueKind } from "./schema.ts";
 import type { OpenedScalar, OpenedValue } from "./written.ts";
 

@@ -3,9 +3,9 @@
 import type { AccountDetail, IdentityFields } from "../../documents/shapes/clients.ts";
 import { dateOf } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
-import type { ShownIdentity } from "../../server/ended.ts";
+import type { ShownIdentity } from "../../server/statistics/ended.ts";
+import { dateText } from "../common/format.ts";
 import { omitEmpty } from "./document.ts";
-import { dateText } from "./format.ts";
 
 const MILLIS = 1_000;
 

@@ -2,11 +2,11 @@
 
 import type { AccountDetail, Accountz } from "../../documents/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
-import { declared, type OptionValue, text } from "../options.ts";
-import { pick } from "../pick.ts";
-import { QueryError } from "../query.ts";
-import type { Sliced } from "../slices.ts";
-import type { MonitorSource } from "../source.ts";
+import { declared, type OptionValue, text } from "../common/options.ts";
+import { pick } from "../common/pick.ts";
+import { QueryError } from "../common/query.ts";
+import type { Sliced } from "../common/slices.ts";
+import type { MonitorSource } from "../common/source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
 import { head } from "./document.ts";
 import { isPaged, listingOptions, selectionOf } from "./listing.ts";

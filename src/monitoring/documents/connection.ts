@@ -10,15 +10,15 @@ import type {
 } from "../../documents/shapes/parts.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
-import type { EndedSession } from "../../server/ended.ts";
+import type { EndedSession } from "../../server/statistics/ended.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { CompressibleSession } from "../../sessions/common/compressible-session.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import type { MonitorSource } from "../source.ts";
-import { dateText, rttText, timeText, uptimeText } from "./format.ts";
+import { dateText, rttText, timeText, uptimeText } from "../common/format.ts";
+import type { MonitorSource } from "../common/source.ts";
 
 /** For a closed connection, `now` is the time at which it closed. */
 export function connectionFields(

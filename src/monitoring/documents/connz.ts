@@ -7,23 +7,33 @@ import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { collides } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
-import { GLOBAL_ACCOUNT } from "../../server/configured-users.ts";
+import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
-import { EndedSession, type ShownIdentity } from "../../server/ended.ts";
+import { EndedSession, type ShownIdentity } from "../../server/statistics/ended.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { declared, flag, int, type Option, type OptionValue, parsed, SUBS, text, uint } from "../options.ts";
-import { pick } from "../pick.ts";
-import { QueryError, type Subs } from "../query.ts";
-import { forEachInSlices, Pace, rowsOf, type Sliced } from "../slices.ts";
-import type { MonitorSource } from "../source.ts";
+import { timeText } from "../common/format.ts";
+import {
+  declared,
+  flag,
+  int,
+  type Option,
+  type OptionValue,
+  parsed,
+  SUBS,
+  text,
+  uint,
+} from "../common/options.ts";
+import { pick } from "../common/pick.ts";
+import { QueryError, type Subs } from "../common/query.ts";
+import { forEachInSlices, Pace, rowsOf, type Sliced } from "../common/slices.ts";
+import type { MonitorSource } from "../common/source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
 import { connectionFields, inAccount, linkedLeafs, tlsFields } from "./connection.ts";
 import { Budget, head, omitEmpty, page } from "./document.ts";
-import { timeText } from "./format.ts";
 import { orderNamed } from "./listing.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT, subscriptionLists, subscriptionsIn } from "./subject-list.ts";

@@ -13,7 +13,7 @@ import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundMode, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import { omitEmpty } from "./document.ts";
 import type { Cost, ExplainedMessage } from "./explainz-cost.ts";
 import { remoteState } from "./remote.ts";

@@ -31,16 +31,16 @@ import type {
   RouteTarget,
   TargetSet,
 } from "../../routing/targets.ts";
-import { GLOBAL_ACCOUNT } from "../../server/configured-users.ts";
+import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { declared, type OptionValue, parsed, text, uint } from "../options.ts";
+import { declared, type OptionValue, parsed, text, uint } from "../common/options.ts";
+import { QueryError } from "../common/query.ts";
+import type { Sliced } from "../common/slices.ts";
+import type { MonitorSource } from "../common/source.ts";
 import { problemsOfAccount } from "../problems/problems.ts";
-import { QueryError } from "../query.ts";
-import type { Sliced } from "../slices.ts";
-import type { MonitorSource } from "../source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { head, omitEmpty } from "./document.ts";
 import { Cost, type ExplainedMessage } from "./explainz-cost.ts";

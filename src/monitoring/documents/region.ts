@@ -3,7 +3,7 @@
 import type { OwnRegion } from "../../documents/shapes/gatewayz.ts";
 import { carries } from "../../region/roles.ts";
 import type { Core } from "../../server/core.ts";
-import { timeText } from "./format.ts";
+import { timeText } from "../common/format.ts";
 
 /** For /gatewayz. Empty if the gateway name has no slash. */
 export function regionDocument({ region, world }: Core): { region?: OwnRegion } {

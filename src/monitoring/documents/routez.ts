@@ -7,12 +7,12 @@ import type { Core } from "../../server/core.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import { declared, type OptionValue, SUBS } from "../options.ts";
-import type { Sliced } from "../slices.ts";
-import type { MonitorSource } from "../source.ts";
+import { rttText, timeText, uptimeText } from "../common/format.ts";
+import { declared, type OptionValue, SUBS } from "../common/options.ts";
+import type { Sliced } from "../common/slices.ts";
+import type { MonitorSource } from "../common/source.ts";
 import { tlsFields, trafficFields, wireFields } from "./connection.ts";
 import { Budget, head, omitEmpty } from "./document.ts";
-import { rttText, timeText, uptimeText } from "./format.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT } from "./subject-list.ts";
 

@@ -3,7 +3,7 @@
 import type { ExplainedRegion } from "../../documents/shapes/explainz.ts";
 import type { Sent, UsageByDate } from "../../documents/shapes/gatewayz.ts";
 import type { Core } from "../../server/core.ts";
-import type { Period } from "../../server/wire-usage.ts";
+import type { Period } from "../../server/statistics/wire-usage.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";
 
 /** The unit of prices: providers bill in powers of ten. */

@@ -6,13 +6,13 @@ import type { Running } from "../../config/running.ts";
 import type { CountsByKind, Varz } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
-import type { Totals } from "../../server/totals.ts";
+import type { Totals } from "../../server/statistics/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
-import type { MonitorListener, MonitorSource } from "../source.ts";
+import { dateText, nanosOf, timeText, uptimeText } from "../common/format.ts";
+import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { type Document, omitEmpty } from "./document.ts";
-import { dateText, nanosOf, timeText, uptimeText } from "./format.ts";
 import { countSubscriptions } from "./subsz.ts";
 
 /** nats-server's value without TLS. */

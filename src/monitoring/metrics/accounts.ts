@@ -13,12 +13,12 @@ import {
   type GatewaySession,
   keyOf,
   type PastTraffic,
-} from "../../server/totals.ts";
+} from "../../server/statistics/totals.ts";
 import type { InboundMode } from "../../sessions/gateway/inbound-account.ts";
 import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
 import type { OutboundMode } from "../../sessions/gateway/outbound-account.ts";
-import { pick } from "../pick.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import { pick } from "../common/pick.ts";
+import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { type GatewayLink, gatewayLabels, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";

@@ -10,13 +10,13 @@ import {
   gatewayKey,
   LinkTotals,
   type PastTraffic,
-} from "../../server/totals.ts";
+} from "../../server/statistics/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
+import type { Sliced } from "../common/slices.ts";
 import { remoteState } from "../documents/remote.ts";
-import type { Sliced } from "../slices.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { dropsOf, scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, NO_LABELS, withLabels } from "./text.ts";

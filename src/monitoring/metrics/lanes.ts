@@ -1,7 +1,7 @@
 // Metrics of the lanes in which messages wait for a slow link: what waits, how old it is, and what was
 // dropped.
 
-import type { LinkTotals } from "../../server/totals.ts";
+import type { LinkTotals } from "../../server/statistics/totals.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { LinkOptions } from "../../sessions/common/lanes/options.ts";

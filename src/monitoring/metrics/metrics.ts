@@ -1,9 +1,9 @@
 // /metrics: Isthmus's own metrics, and those of prometheus-nats-exporter.
 
-import { declared, type OptionValue, parsed, text } from "../options.ts";
-import { QueryError } from "../query.ts";
-import type { Sliced } from "../slices.ts";
-import type { MonitorListener, MonitorSource } from "../source.ts";
+import { declared, type OptionValue, parsed, text } from "../common/options.ts";
+import { QueryError } from "../common/query.ts";
+import type { Sliced } from "../common/slices.ts";
+import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { scrapeAccounts } from "./accounts.ts";
 import { OwnMetricsWriter } from "./catalogue.ts";
 import { ExporterScrape } from "./exporter.ts";

@@ -3,7 +3,7 @@
 import { regionOf } from "../../lib/region-name.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionStatus } from "../../region/status.ts";
 import type { Core } from "../../server/core.ts";
-import { regionStates } from "../../server/region-states.ts";
+import { regionStates } from "../../server/gateways/region-states.ts";
 import { whyInactive } from "../documents/region.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { gatewayLabels } from "./gateways.ts";

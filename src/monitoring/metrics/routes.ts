@@ -1,7 +1,7 @@
 // Metrics of routes, by server: connections to one server share a series, also after a reconnect.
 
 import type { Core } from "../../server/core.ts";
-import { LinkTotals, type PastTraffic } from "../../server/totals.ts";
+import { LinkTotals, type PastTraffic } from "../../server/statistics/totals.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { LEAF_SERIES_MAX, scrapeCompression } from "./leafs.ts";
 import { labelsOf } from "./text.ts";

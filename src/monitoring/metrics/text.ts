@@ -1,8 +1,8 @@
 // Writer for the text format of Prometheus, version 0.0.4. Families keep their order, each with HELP and
 // TYPE; label values are escaped, since peers choose some of them.
 
-import { AnswerText } from "../answer-text.ts";
-import { forEachInSlices, type Sliced } from "../slices.ts";
+import { AnswerText } from "../common/answer-text.ts";
+import { forEachInSlices, type Sliced } from "../common/slices.ts";
 
 /** The content type that scrapers request and prometheus-nats-exporter sends. */
 export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";

@@ -2,12 +2,12 @@
 
 import { dateOf } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
+import { credentialsProblems } from "../../server/auth/credentials-problems.ts";
 import type { Core } from "../../server/core.ts";
-import { credentialsProblems } from "../../server/credentials-problems.ts";
-import { regionStates } from "../../server/region-states.ts";
+import { regionStates } from "../../server/gateways/region-states.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
-import { timeText } from "../documents/format.ts";
+import { timeText } from "../common/format.ts";
 import { remoteState } from "../documents/remote.ts";
 import type { Found } from "./kinds.ts";
 

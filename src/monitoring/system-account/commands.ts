@@ -7,7 +7,7 @@ import { clientInfoLine } from "../../sessions/client/info.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
-import { type BodyShape, RequestError, readValues } from "./request-body.ts";
+import { type BodyShape, RequestError, readValues } from "../common/request-body.ts";
 
 const KICK: BodyShape = { outer: "KickClientReq", inner: "KickClientReq", members: { cid: "uint64" } };
 

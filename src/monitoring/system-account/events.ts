@@ -3,7 +3,7 @@
 
 import type { AccountStat } from "../../documents/shapes/clients.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { GLOBAL_ACCOUNT } from "../../server/configured-users.ts";
+import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -11,11 +11,11 @@ import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
+import { nanosOf, timeText } from "../common/format.ts";
+import type { Sliced } from "../common/slices.ts";
 import { identityFields, nameTag } from "../documents/account-jwt.ts";
 import { accstatz } from "../documents/accstatz.ts";
 import { type Document, omitEmpty } from "../documents/document.ts";
-import { nanosOf, timeText } from "../documents/format.ts";
-import type { Sliced } from "../slices.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 

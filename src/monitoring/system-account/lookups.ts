@@ -12,11 +12,11 @@ import type { InternalMessage } from "../../routing/system-subscriptions.ts";
 import type { Core } from "../../server/core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
+import { nanosOf } from "../common/format.ts";
+import { parsedObject, RequestError } from "../common/request-body.ts";
+import { Pace, type Sliced } from "../common/slices.ts";
 import { nameTag } from "../documents/account-jwt.ts";
 import { type Document, omitEmpty } from "../documents/document.ts";
-import { nanosOf } from "../documents/format.ts";
-import { Pace, type Sliced } from "../slices.ts";
-import { parsedObject, RequestError } from "./request-body.ts";
 
 /** The account in `$SYS.REQ.ACCOUNT.<account>.<name>`. */
 export function requestedAccount(subject: string): string {

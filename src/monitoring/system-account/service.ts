@@ -6,20 +6,20 @@ import type { Millis } from "../../lib/clock.ts";
 import { base62 } from "../../lib/random.ts";
 import type { Handler, InternalMessage } from "../../routing/system-subscriptions.ts";
 import { Kind } from "../../sessions/common/kind.ts";
-import { jsonInSlices } from "../answer-text.ts";
+import { jsonInSlices } from "../common/answer-text.ts";
+import { timeText } from "../common/format.ts";
+import { inBody, NO_OPTIONS } from "../common/options.ts";
+import { QueryError } from "../common/query.ts";
+import { isSelected, RequestError, readValues } from "../common/request-body.ts";
+import { inOneStep, type Sliced } from "../common/slices.ts";
+import type { MonitorListener, MonitorSource } from "../common/source.ts";
+import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "../common/time-budget.ts";
 import type { Document } from "../documents/document.ts";
-import { timeText } from "../documents/format.ts";
-import { inBody, NO_OPTIONS } from "../options.ts";
-import { QueryError } from "../query.ts";
 import { type MonitorRequest, REQUESTS } from "../requests.ts";
-import { inOneStep, type Sliced } from "../slices.ts";
-import type { MonitorListener, MonitorSource } from "../source.ts";
-import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "../time-budget.ts";
 import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";
 import { countSubscribers, requestedAccount, userInfo } from "./lookups.ts";
 import { OwnServer } from "./own-server.ts";
-import { isSelected, RequestError, readValues } from "./request-body.ts";
 import { Statsz } from "./statsz.ts";
 
 export interface SystemOptions {

@@ -6,11 +6,11 @@ import type { Millis } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import { Count } from "../../sessions/common/counters.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import { inOneStep } from "../common/slices.ts";
+import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "../documents/connection.ts";
 import { type Document, omitEmpty } from "../documents/document.ts";
 import { varz } from "../documents/varz.ts";
-import { inOneStep } from "../slices.ts";
-import type { MonitorListener, MonitorSource } from "../source.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 

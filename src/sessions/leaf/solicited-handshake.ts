@@ -1,7 +1,7 @@
 // The handshake of a connection to a hub: its INFO, optional TLS and compression, our CONNECT, its second
 // INFO. Source: leafnode.md §2, §9.2, §11.
 
-import { publicKeyOf, signNonce } from "../../accounts/nkey.ts";
+import { publicKeyOf, signNonce } from "../../accounts/jwt/nkey.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FENCE_LOGIN_MILLIS, HUB_LIST_MILLIS } from "../../lib/limits.ts";

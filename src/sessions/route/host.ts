@@ -12,7 +12,7 @@ import type { RouteSession } from "./session.ts";
 /** The credentials that another server presented. */
 export type RouteLogin = Pick<Connect, "user" | "pass">;
 
-/** What routes use of src/server/bridge.ts. */
+/** What routes use of src/server/routes/bridge.ts. */
 interface RouteBridge {
   readonly since: Millis;
   /** May close the route. */

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ServerLog } from "../../../src/appliance/log/output.ts";
-import { readConfiguration } from "../../../src/config/read.ts";
+import { readConfiguration } from "../../../src/config/read/read.ts";
 
 let dir: string;
 beforeAll(() => {

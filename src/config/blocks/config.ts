@@ -1,0 +1,166 @@
+// The whole configuration: its keys by topic, the rules between blocks, and the form that the server uses.
+
+import { namesServer } from "../../lib/region-name.ts";
+import type { Path, Places } from "../schema/finding.ts";
+import { name, text } from "../schema/kinds.ts";
+import { block, CHECKS_AGAIN, type Keys, key, type ValueOf } from "../schema/schema.ts";
+import { ACCOUNTS, AUTHORIZATION, buildAccounts, checkAccounts } from "./accounts.ts";
+import { buildClient, CLIENTS, checkClients, checkClientTls } from "./clients.ts";
+import { buildCluster, CLUSTER, checkCluster } from "./cluster.ts";
+import { buildGateway, checkGateway, GATEWAY } from "./gateway.ts";
+import { buildLabels, LABELS } from "./labels.ts";
+import { buildLeaf, checkLeaf, LEAFNODES } from "./leafnodes.ts";
+import { checkCollisions } from "./listeners.ts";
+import { buildLog, LOGGING } from "./logging.ts";
+import { buildMonitor, checkMonitoring, MONITORING } from "./monitoring.ts";
+import { OPERATOR_KEYS, type OperatorConfiguration } from "./operator.ts";
+import { OTHER_KEYS } from "./other-keys.ts";
+import { checkPermissions } from "./permissions.ts";
+import { buildProcess, checkProcess, PROCESS } from "./process.ts";
+import { buildTraffic, MAPPINGS } from "./traffic.ts";
+import { checkTraffic } from "./traffic-rules.ts";
+import { buildWebSocket, checkWebSocket, WEBSOCKET } from "./websocket.ts";
+
+const IDENTITY = {
+  server_name: key(
+    name("a name for this server", "isthmus-1"),
+    "Name of this server, unique in the super-cluster (default: a gateway.name with a slash, or an id).",
+    { restart: true },
+  ),
+  ...LABELS,
+  cluster: key(CLUSTER, "The cluster of this server: its name, and routes to its other servers."),
+};
+
+const IDENTITIES = {
+  authorization: key(
+    AUTHORIZATION,
+    "Users that belong to no configured account, and the login timeout.",
+    CHECKS_AGAIN,
+  ),
+  accounts: key(
+    ACCOUNTS,
+    "Accounts, whose messages are not visible in others (default: those of leafnodes.remotes).",
+    {
+      ...CHECKS_AGAIN,
+      entries: { added: "", removed: "closes the connections of the account" },
+    },
+  ),
+  mappings: key(MAPPINGS, "Subject mappings of account $G.", { aliases: ["maps"] }),
+  no_auth_user: key(
+    text("the name or nkey of a user", "alice"),
+    "User for clients without credentials (default: they are rejected if users are configured).",
+    CHECKS_AGAIN,
+  ),
+  system_account: key(
+    name("an account name", "SYS"),
+    "System account, in operator mode its public key. Must be the same on all servers.",
+    { default: "$SYS", restart: true, aliases: ["system"] },
+  ),
+};
+
+const PEERS = {
+  gateway: key(GATEWAY, "Gateway connections to other clusters (default: none)."),
+  leafnodes: key(LEAFNODES, "Leaf node connections: incoming, and outgoing to hubs (default: none).", {
+    aliases: ["leaf"],
+  }),
+  websocket: key(WEBSOCKET, "WebSocket listener for clients and leaf nodes (default: none).", {
+    aliases: ["ws"],
+  }),
+};
+
+/** The top-level keys grouped by topic, for documentation; the file has no such groups. */
+export const CHAPTERS: Readonly<Record<string, Keys>> = {
+  "This server": IDENTITY,
+  "Gateways and leaf nodes": PEERS,
+  Clients: CLIENTS,
+  "Accounts and users": IDENTITIES,
+  "Operator mode": OPERATOR_KEYS,
+  Monitoring: MONITORING,
+  Logging: LOGGING,
+  "The process": PROCESS,
+};
+
+export const SETTINGS = block(
+  {
+    ...IDENTITY,
+    ...CLIENTS,
+    ...IDENTITIES,
+    ...OPERATOR_KEYS,
+    ...PEERS,
+    ...MONITORING,
+    ...LOGGING,
+    ...PROCESS,
+  },
+  OTHER_KEYS,
+);
+
+/** The parsed settings of a configuration, with defaults applied. */
+export type Settings = ValueOf<typeof SETTINGS>;
+
+/** Adds a finding to `places` for every conflict between keys. */
+export function checkRules(settings: Settings, places: Places): void {
+  checkProcess(settings, places);
+  checkClients(settings, places);
+  checkClientTls(settings, places);
+  checkMonitoring(settings, places);
+  checkCollisions(settings, places);
+  checkBounds(settings, places);
+  checkAccounts(settings, places);
+  checkPermissions(settings, places);
+  checkTraffic(settings, places);
+  checkCluster(settings, places);
+  checkGateway(settings, places);
+  checkLeaf(settings, places);
+  checkWebSocket(settings, places);
+}
+
+function checkBounds(settings: Settings, places: Places): void {
+  const { max_payload, max_pending, gateway, leafnodes } = settings;
+  if (max_payload > max_pending) {
+    const path: Path = places.isGiven(["max_payload"]) ? ["max_payload"] : ["max_pending"];
+    places.onValue(path, `max_payload (${max_payload}) cannot be larger than max_pending (${max_pending})`);
+  }
+  for (const [block, egress] of [
+    ["gateway", gateway?.max_pending],
+    ["leafnodes", leafnodes?.max_pending],
+  ] as const) {
+    if (egress === undefined || max_payload <= egress) continue;
+    places.onValue([block, "max_pending"], `cannot be smaller than max_payload (${max_payload})`);
+  }
+}
+
+/** Requires settings without error findings: required keys are assumed to be present. */
+export function build(settings: Settings, operator: OperatorConfiguration | null = null) {
+  const { cluster, gateway, leafnodes, websocket } = settings;
+  const accounts = buildAccounts(settings, operator);
+  return {
+    /** Null: the server uses its generated id as its name. */
+    serverName:
+      settings.server_name ??
+      (gateway?.name !== undefined && namesServer(gateway.name) ? gateway.name : null),
+    labels: buildLabels(settings),
+    clusterName: cluster?.name ?? gateway?.name ?? null,
+    cluster: cluster === undefined ? null : buildCluster(settings, cluster, accounts.systemAccount),
+    client: buildClient(settings),
+    gateway: gateway === undefined ? null : buildGateway(settings, gateway),
+    leaf: leafnodes === undefined ? null : buildLeaf(settings, leafnodes),
+    webSocket: websocket === undefined ? null : buildWebSocket(websocket),
+    monitor: buildMonitor(settings),
+    /** Maximum connections accepted per second by each listener; null: no limit. */
+    connectionRates: {
+      client: settings.connection_rate ?? null,
+      gateway: gateway?.connection_rate ?? null,
+      leaf: leafnodes?.connection_rate ?? null,
+      route: cluster?.connection_rate ?? null,
+      websocket: websocket?.connection_rate ?? null,
+    },
+    accounts,
+    /** Imports and mappings of the accounts that have any. In operator mode, JWTs have them. */
+    traffic: operator === null ? buildTraffic(settings) : [],
+    log: buildLog(settings),
+    ...buildProcess(settings),
+  };
+}
+
+/** The configuration as the server uses it: with defaults applied, in fixed units. */
+export type Configuration = ReturnType<typeof build>;

@@ -1,0 +1,124 @@
+// All listeners that a configuration opens: their addresses, the keys that set them, and collisions.
+
+import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
+import type { Path, Places } from "../schema/finding.ts";
+import type { Settings } from "./config.ts";
+import { type HostAndPort, LOOPBACK, listenAddress } from "./listener.ts";
+import { monitorAddress, secureMonitorAddress } from "./monitoring.ts";
+import { processCount } from "./process.ts";
+
+export interface ConfiguredListener {
+  readonly is: keyof typeof NAMES;
+  readonly address: BoundAddress;
+  /** The keys that set host and port. They may be absent. */
+  readonly host: Path;
+  readonly port: Path;
+  /** The advertised address and its key; null: none. */
+  readonly advertise: { readonly path: Path; readonly address: AdvertisedAddress } | null;
+}
+
+/** How findings name what a listener accepts. */
+const NAMES = {
+  clients: "clients",
+  gateways: "gateways",
+  leafs: "leaf nodes",
+  routes: "routes",
+  webSocket: "WebSocket peers",
+  monitoring: "monitoring",
+  secureMonitoring: "monitoring with TLS",
+};
+
+export function listenersOf(settings: Settings): ConfiguredListener[] {
+  const { cluster, gateway, leafnodes, websocket, http, https } = settings;
+  const all: ConfiguredListener[] = [];
+  const add = (
+    is: ConfiguredListener["is"],
+    path: Path,
+    block: HostAndPort = {},
+    advertise?: AdvertisedAddress,
+  ) => {
+    const address = listenAddress(block);
+    if (address === null) return;
+    const pathOf = (key: string): Path => [...path, block.listen === undefined ? key : "listen"];
+    const advertisePath = [...path, is === "clients" ? "client_advertise" : "advertise"];
+    all.push({
+      is,
+      address,
+      host: pathOf("host"),
+      port: pathOf("port"),
+      advertise: advertise === undefined ? null : { path: advertisePath, address: advertise },
+    });
+  };
+  add("clients", [], settings, settings.client_advertise);
+  add("gateways", ["gateway"], gateway, gateway?.advertise);
+  add("leafs", ["leafnodes"], leafnodes, leafnodes?.advertise);
+  add("routes", ["cluster"], cluster, cluster?.advertise);
+  add("webSocket", ["websocket"], websocket, websocket?.advertise);
+  const addMonitoring = (is: ConfiguredListener["is"], key: string, address: BoundAddress | null): void => {
+    if (address !== null) all.push({ is, address, host: [key], port: [key], advertise: null });
+  };
+  addMonitoring("monitoring", http ? "http" : "http_port", monitorAddress(settings));
+  addMonitoring("secureMonitoring", https ? "https" : "https_port", secureMonitorAddress(settings));
+  return all;
+}
+
+/** Reports whether other machines can connect. */
+export function isPublic({ address }: ConfiguredListener): boolean {
+  return !isLoopback(address.host);
+}
+
+/** Reports whether other machines can connect as such a peer. */
+export function isReachable(
+  { listeners }: { readonly listeners: readonly ConfiguredListener[] },
+  is: ConfiguredListener["is"],
+) {
+  return listeners.some((one) => one.is === is && isPublic(one));
+}
+
+/** Reports whether the address is a loopback address; false for unknown names. */
+export function isLoopback(host: string): boolean {
+  const bare = host.toLowerCase().replace(/^\[(.*)\]$/, "$1");
+  if (bare === "localhost" || bare.endsWith(".localhost")) return true;
+  return /^(::ffff:)?127(\.\d+){1,3}$/.test(bare) || /^(0*:){2,7}0*1$/.test(bare);
+}
+
+/** With `processes`, each server has a port of its own for these: the configured one and the next ones. */
+const NUMBERED: ReadonlySet<ConfiguredListener["is"]> = new Set(["routes", "monitoring", "secureMonitoring"]);
+
+const PORT_MAX = 65_535;
+
+/** Records a finding for each listener whose port another one has already. */
+export function checkCollisions(settings: Settings, places: Places): void {
+  const listeners = listenersOf(settings);
+  const count = processCount(settings);
+  const lastPort = ({ is, address }: ConfiguredListener): number =>
+    address.port + (NUMBERED.has(is) ? count - 1 : 0);
+  const numbered = `${count} processes need ${count} ports in a row for monitoring and for routes`;
+  for (const [at, listener] of listeners.entries()) {
+    const { is, port: path, address } = listener;
+    if (lastPort(listener) > PORT_MAX) places.onValue(path, `is too high; ${numbered}`);
+    for (const before of listeners.slice(0, at)) {
+      const port = Math.max(before.address.port, address.port);
+      if (port > Math.min(lastPort(before), lastPort(listener)) || !mayCollide(before.address, address))
+        continue;
+      const there = before.is === "monitoring" ? "monitoring is" : `${NAMES[before.is]} do`;
+      const message = `${NAMES[is]} cannot listen on ${address.host}:${port}, where ${there}`;
+      places.onValue(path, before.address.port === address.port ? message : `${message}; ${numbered}`);
+    }
+  }
+}
+
+/** Reports whether two listeners have a host in common; port 0 selects a free port and never collides. */
+function mayCollide(a: BoundAddress, b: BoundAddress): boolean {
+  if (a.port === 0 || b.port === 0) return false;
+  const [left, right] = [canonicalHost(a.host), canonicalHost(b.host)];
+  return left === right || isWildcard(left) || isWildcard(right);
+}
+
+function canonicalHost(host: string): string {
+  return host.toLowerCase() === "localhost" ? LOOPBACK : host.toLowerCase();
+}
+
+function isWildcard(host: string): boolean {
+  return host === "0.0.0.0" || host === "::";
+}

@@ -1,0 +1,53 @@
+// The effective configuration, with defaults and flags, under the keys of the file and without secrets.
+
+import { SETTINGS, type Settings } from "../blocks/config.ts";
+import { alternativeOf, type ValueKind } from "../schema/schema.ts";
+
+const HIDDEN = "***";
+
+/** Matches JWTs, nkey seeds, bcrypt hashes and the credentials of URLs. */
+const SECRETS =
+  /\beyJ[\w-]*\.[\w-]+\.[\w-]+|\bS[ACNOUX][A-Z2-7]{56}\b|\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}|(?<=:\/\/)[^/@\s"]+(?=@)/g;
+
+/** Returns the settings for display; durations and addresses are formatted as in a file. */
+export function effectiveOf(settings: Settings): object {
+  return shown(settings, SETTINGS) as object;
+}
+
+/** Returns the text with everything that looks like a secret masked. */
+export function withoutSecrets(text: string): string {
+  return text.replace(SECRETS, HIDDEN);
+}
+
+function shown(value: unknown, kind: ValueKind): unknown {
+  if (value === undefined || value === null) return value;
+  const { secret, unit } = kind;
+  const chosen = alternativeOf(kind, value);
+  if (chosen.is === "list" && Array.isArray(value)) return value.map((entry) => shown(entry, chosen.entry));
+  if (chosen.is === "table" || chosen.is === "block") {
+    const kindOf = (name: string): ValueKind =>
+      chosen.is === "table" ? chosen.entry : chosen.keys[name]!.kind;
+    return Object.fromEntries(
+      Object.entries(value).map(([name, inner]) => [name, shown(inner, kindOf(name))]),
+    );
+  }
+  if (unit === "milliseconds") return `${value}ms`;
+  const address = addressOf(value);
+  if (address !== null) return address;
+  return secret ? HIDDEN : plain(value);
+}
+
+/** Returns `host:port` of a value that has both, without its credentials; null for other values. */
+function addressOf(value: unknown): string | null {
+  if (typeof value !== "object" || value === null || !("host" in value) || !("port" in value)) return null;
+  return [value.host, value.port].filter((part) => part !== null).join(":");
+}
+
+/** Converts values that the schema parsed into objects or maps to plain ones. */
+function plain(value: unknown): unknown {
+  if (typeof value === "string") return withoutSecrets(value);
+  if (value instanceof Map) return plain(Object.fromEntries(value));
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, plain(inner)]));
+}

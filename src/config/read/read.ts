@@ -1,0 +1,131 @@
+// Converts the text of a configuration to a Configuration, or to findings; accesses no files itself.
+
+import { createHash } from "node:crypto";
+import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
+import { checkOperator } from "../blocks/operator.ts";
+import { lint } from "../lint/lint.ts";
+import { ConfigurationError, type Finding, type Path, Places } from "../schema/finding.ts";
+import { SettingsReader } from "../schema/reader.ts";
+import type { EnvironmentVariables, FileText, WrittenValue } from "../schema/written.ts";
+import { writtenYaml } from "../schema/yaml.ts";
+import { effectiveOf } from "./effective.ts";
+import { type Overrides, override } from "./overrides.ts";
+import { withOwnServer } from "./own-server.ts";
+
+/** A valid configuration. */
+export interface Loaded {
+  /** As written, under the keys of the file, with defaults and flags. */
+  readonly settings: Settings;
+  /** As the server uses it. */
+  readonly configuration: Configuration;
+  /** Findings about valid but probably unintended settings. */
+  readonly warnings: readonly Finding[];
+  /**
+   * `sha256:...` of the file's settings, independent of syntax, layout and comments. Secrets are left out:
+   * /varz shows the digest, and a reader could test guessed passwords against it.
+   */
+  readonly digest: string;
+  /** What each file held that the configuration names or includes, as a digest. */
+  readonly files: ReadonlyMap<string, string>;
+  /** Those that hold a password or token. */
+  readonly secretFiles: readonly string[];
+}
+
+/** A file that the configuration refers to, and the key that names it. */
+interface NamedFile {
+  readonly path: Path;
+  readonly file: string;
+}
+
+export interface ConfigurationSource {
+  /** The file name used in findings. */
+  readonly file: string;
+  readonly environment: EnvironmentVariables;
+  readonly overrides?: Overrides;
+  /** Returns why a file cannot be read, or null. Absent: files are not checked. */
+  readonly unreadable?: (file: string) => string | null;
+  /** Reads a file that the configuration refers to. Absent: no such files exist. */
+  readonly readFile?: (file: string) => FileText;
+}
+
+/** Reads YAML. Throws ConfigurationError with all findings if one of them is an error. */
+export function readConfiguration(text: string, source: ConfigurationSource): Loaded {
+  return readWritten((places) => writtenYaml(text, places, source.environment), source);
+}
+
+/** The same for any syntax. `parse` returns null after it has recorded why the text cannot be read. */
+export function readWritten(
+  parse: (places: Places) => WrittenValue | null,
+  source: ConfigurationSource,
+): Loaded {
+  const { readFile = noFile, environment, overrides = {} } = source;
+  const places = new Places(source.file);
+  const written = parse(places);
+  if (written === null) throw new ConfigurationError(places.findings());
+  const reader = new SettingsReader(places, environment, readFile);
+  const ofFile = reader.read(SETTINGS, written);
+  const settings = withOwnServer(override(ofFile, overrides, places), places, readFile);
+  checkRules(settings, places);
+  const operator = checkOperator(settings, places, readFile);
+  for (const { path, file } of namedFiles(settings)) {
+    const problem = source.unreadable?.(file) ?? null;
+    if (problem !== null) places.onValue(path, problem);
+  }
+  lint(settings, places);
+  const findings = places.findings();
+  if (places.hasErrors) throw new ConfigurationError(findings);
+  return {
+    settings,
+    configuration: build(settings, operator),
+    warnings: findings,
+    digest: digestOf(effectiveOf(ofFile)),
+    files: new Map(),
+    secretFiles: [...reader.secretFiles],
+  };
+}
+
+const noFile = (): FileText => ({ problem: "no such file" });
+
+/** Returns the files that must be readable at start. */
+function namedFiles({ tls, cluster, gateway, leafnodes, websocket, resolver_tls }: Settings): NamedFile[] {
+  const files = [
+    ...filesOf(["tls"], tls),
+    ...filesOf(["cluster", "tls"], cluster?.tls),
+    ...filesOf(["gateway", "tls"], gateway?.tls),
+    ...filesOf(["leafnodes", "tls"], leafnodes?.tls),
+    ...filesOf(["websocket", "tls"], websocket?.tls),
+    ...filesOf(["resolver_tls"], resolver_tls),
+  ];
+  for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
+    files.push(...filesOf(["gateway", "gateways", at, "tls"], remote.tls));
+  }
+  for (const [at, { tls, proxy, credentials: file }] of (leafnodes?.remotes ?? []).entries()) {
+    const path = ["leafnodes", "remotes", at];
+    files.push(...filesOf([...path, "tls"], tls), ...filesOf([...path, "proxy", "tls"], proxy?.tls));
+    if (file !== undefined) files.push({ path: [...path, "credentials"], file });
+  }
+  return files;
+}
+
+const FILE_KEYS = ["cert_file", "key_file", "ca_file"] as const;
+
+type NamedTlsFiles = Readonly<Partial<Record<(typeof FILE_KEYS)[number], string | undefined>>>;
+
+function filesOf(path: Path, tls: NamedTlsFiles | undefined): NamedFile[] {
+  const files: NamedFile[] = [];
+  for (const key of FILE_KEYS) {
+    const file = tls?.[key];
+    if (file !== undefined) files.push({ path: [...path, key], file });
+  }
+  return files;
+}
+
+function digestOf(plain: unknown): string {
+  return `sha256:${createHash("sha256").update(JSON.stringify(plain, sorted)).digest("hex")}`;
+}
+
+/** Sorts the keys of objects, so that the digest does not depend on their order. */
+function sorted(_key: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

@@ -1,0 +1,215 @@
+// Configuration findings: what is wrong, where, and what to write instead.
+
+import { IsthmusError } from "../../lib/errors.ts";
+
+export type Severity = "error" | "warning";
+
+/**
+ * An error or warning about a configuration. `line` and `column` start at 1; line 0: no place in the file.
+ */
+export interface Finding {
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+  /** The key, such as `gateway.gateways[0].urls`; empty for the file as a whole. */
+  readonly path: string;
+  readonly message: string;
+  readonly severity: Severity;
+  /** What is allowed here: the keys of the block, or a description of the value. */
+  readonly allowed?: readonly string[];
+  /** The known key that is most similar to an unknown one. */
+  readonly nearest?: string;
+  /** The kind of risk, for warnings about valid but dangerous settings. */
+  readonly danger?: Danger;
+}
+
+/** Stable identifiers, for tools that filter warnings. */
+export type Danger =
+  | "anybody"
+  | "clear-text"
+  | "imports-unread"
+  | "wide-allow-list"
+  | "large-payload"
+  | "oneself"
+  | "own-cluster-unlisted"
+  | "plain-password"
+  | "shared-token"
+  | "single-url"
+  | "system-account"
+  | "unknown-gateways"
+  | "unproven-name"
+  | "unreachable"
+  | "unverified";
+
+/** Additional fields of a finding, for tools. */
+export type Details = Pick<Finding, "allowed" | "nearest" | "danger">;
+
+/** A place in a file; line 0: none. */
+export interface FilePlace {
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+/**
+ * Formats a finding: `appliance.yaml:12:5 gateway.gateways[0].urls: expected a list of URLs, got a number`.
+ */
+export function formatFinding(finding: Finding): string {
+  const place = finding.line > 0 ? `${finding.file}:${finding.line}:${finding.column}` : finding.file;
+  const path = finding.path === "" ? "" : ` ${finding.path}`;
+  const warning = finding.severity === "warning" ? " warning:" : "";
+  return `${place}${path}:${warning} ${finding.message}`;
+}
+
+/** Thrown for an invalid configuration; carries all findings, including warnings. */
+export class ConfigurationError extends IsthmusError {
+  override readonly name = "ConfigurationError";
+  readonly code = "configuration";
+
+  constructor(readonly findings: readonly Finding[]) {
+    super(findings.map(formatFinding).join("\n"));
+  }
+}
+
+/** The path to a key: names of keys and indexes of lists. */
+export type Path = readonly (string | number)[];
+
+/**
+ * Formats a path, such as `gateway.gateways[0].urls`; names with special characters are quoted in brackets.
+ */
+export function formatPath(path: Path): string {
+  let text = "";
+  for (const step of path) {
+    if (typeof step === "number") text += `[${step}]`;
+    else if (!/^[\w$-]+$/.test(step)) text += `[${JSON.stringify(step)}]`;
+    else text += text === "" ? step : `.${step}`;
+  }
+  return text;
+}
+
+/** The place and origin of one value in the text. */
+export interface Spot {
+  /** The place of the key; for a list entry, of the entry. */
+  readonly key: FilePlace;
+  readonly value: FilePlace;
+  /** The environment variable, as $NAME, or the file that the value came from; null: neither. */
+  readonly origin: string | null;
+}
+
+/** Maximum number of findings; a final one counts the omitted ones. */
+const FINDINGS_MAX = 200;
+
+export class Places {
+  readonly #spots = new Map<string, Spot>();
+  readonly #broken = new Set<string>();
+  readonly #findings: Finding[] = [];
+  #leftOut = 0;
+  #leftOutErrors = 0;
+
+  constructor(readonly file: string) {}
+
+  set(path: Path, spot: Spot): void {
+    this.#spots.set(formatPath(path), spot);
+  }
+
+  get(path: Path): Spot | null {
+    return this.#spots.get(formatPath(path)) ?? null;
+  }
+
+  /** Reports whether the key is in the file or on the command line, whether or not its value is valid. */
+  isGiven(path: Path): boolean {
+    return this.#spots.has(formatPath(path));
+  }
+
+  /** Marks an invalid value that already has a finding, so that none of its keys is reported as missing. */
+  markBroken(path: Path): void {
+    this.#broken.add(formatPath(path));
+  }
+
+  /** Reports whether the key is absent from a valid block. */
+  isMissing(path: Path): boolean {
+    for (let length = 0; length < path.length; length++) {
+      if (this.#broken.has(formatPath(path.slice(0, length)))) return false;
+    }
+    return !this.isGiven(path);
+  }
+
+  /** Records a finding about a value. If the key is absent, it is placed at the nearest enclosing block. */
+  onValue(path: Path, message: string, severity: Severity = "error", details: Details = {}): void {
+    const spot = this.#nearest(path);
+    const exact = spot !== null && spot === this.get(path);
+    this.at(exact ? spot.value : (spot?.key ?? this.nowhere), path, message, severity, details);
+  }
+
+  /** Records a finding about a key, independent of its value. */
+  onKey(path: Path, message: string, severity: Severity = "error"): void {
+    this.at(this.#nearest(path)?.key ?? this.nowhere, path, message, severity);
+  }
+
+  /** Records a warning about a valid but dangerous setting, at the value or where the key belongs. */
+  danger(danger: Danger, path: Path, message: string): void {
+    this.onValue(path, message, "warning", { danger });
+  }
+
+  /** Records one warning for several places, at the first of them; does nothing without places. */
+  dangers(danger: Danger, paths: readonly Path[], message: string): void {
+    const [first, ...others] = paths;
+    if (first === undefined) return;
+    this.danger(
+      danger,
+      first,
+      others.length === 0 ? message : `${message} (and in ${others.length} more places)`,
+    );
+  }
+
+  at(
+    place: FilePlace,
+    path: Path,
+    message: string,
+    severity: Severity = "error",
+    details: Details = {},
+  ): void {
+    if (this.isFull) {
+      this.#leftOut += 1;
+      if (severity === "error") this.#leftOutErrors += 1;
+      return;
+    }
+    this.#findings.push({ ...place, path: formatPath(path), message, severity, ...details });
+  }
+
+  /** Returns all findings in the order of the text, those of included files last. */
+  findings(): Finding[] {
+    const included = ({ file, line }: Finding): string => (file === this.file || line === 0 ? "" : file);
+    const findings = this.#findings.toSorted(
+      (a, b) => included(a).localeCompare(included(b)) || a.line - b.line || a.column - b.column,
+    );
+    if (this.#leftOut > 0) {
+      const message = `${this.#leftOut} more findings are not shown`;
+      const severity = this.#leftOutErrors > 0 ? "error" : "warning";
+      findings.push({ ...this.nowhere, path: "", message, severity });
+    }
+    return findings;
+  }
+
+  /** Further findings are only counted, so callers need not create their messages. */
+  get isFull(): boolean {
+    return this.#findings.length >= FINDINGS_MAX;
+  }
+
+  get hasErrors(): boolean {
+    return this.#leftOutErrors > 0 || this.#findings.some((finding) => finding.severity === "error");
+  }
+
+  /** The place of findings about the file as a whole. */
+  get nowhere(): FilePlace {
+    return { file: this.file, line: 0, column: 0 };
+  }
+
+  #nearest(path: Path): Spot | null {
+    for (let length = path.length; length >= 0; length--) {
+      const spot = this.get(path.slice(0, length));
+      if (spot !== null) return spot;
+    }
+    return null;
+  }
+}

@@ -1,0 +1,77 @@
+// Options of monitoring requests. A document declares each of its options once: its type, its name in a URL,
+// and its name in the JSON body of a request in the system account. Source: nats-server 2.15, monitor.go.
+
+import { Query, type Subs } from "./query.ts";
+import type { BodyMembers, BodyShape, BodyValues, GoType } from "./request-body.ts";
+
+/** What a request brings along. One of the two is empty. */
+export interface GivenOptions {
+  readonly query: Query;
+  readonly body: BodyValues;
+}
+
+export function inUrl(query: string): GivenOptions {
+  return { query: new Query(new URLSearchParams(query)), body: new Map() };
+}
+
+export function inBody(body: BodyValues): GivenOptions {
+  return { ...inUrl(""), body };
+}
+
+export interface Option<T> {
+  /** The members of a body that it reads. */
+  readonly members: BodyMembers;
+  /** Returns "", false or 0 for an option that is absent. Throws QueryError for an invalid one. */
+  read(given: GivenOptions): T;
+}
+
+export type OptionValue<Declared> = Declared extends Option<infer T> ? T : never;
+
+/** Each of these takes the name in a URL, and the name in a body if bodies have the option. */
+export const text = ofType("string", (query, name) => query.text(name));
+export const flag = ofType("bool", (query, name) => query.flag(name));
+export const int = ofType("int", (query, name) => query.int(name));
+export const uint = ofType("uint64", (query, name) => query.uint(name));
+
+function ofType<T>(type: GoType, fromUrl: (query: Query, name: string) => T) {
+  return (name: string, member = ""): Option<T> => ({
+    members: member === "" ? {} : { [member]: type },
+    read: ({ query, body }) => (body.get(member) as T | undefined) ?? fromUrl(query, name),
+  });
+}
+
+/** Only bodies have lists. */
+export function texts(member: string): Option<readonly string[]> {
+  return { members: { [member]: "[]string" }, read: ({ body }) => (body.get(member) ?? []) as string[] };
+}
+
+/** How subscriptions are listed: one parameter in a URL, two members in a body. */
+export const SUBS: Option<Subs> = {
+  members: { subscriptions: "bool", subscriptions_detail: "bool" },
+  read({ query, body }) {
+    if (body.get("subscriptions_detail") === true) return "detail";
+    return body.get("subscriptions") === true ? "list" : query.subs();
+  },
+};
+
+/** `parse` converts the value, or throws QueryError. */
+export function parsed<From, To>({ members, read }: Option<From>, parse: (value: From) => To): Option<To> {
+  return { members, read: (given) => parse(read(given)) };
+}
+
+/** Several options as one object. They are read in this order, which decides the error that is reported.
+ *  `go`: how the names of nats-server's types for the body begin, such as "Connz"; error texts have them. */
+export function declared<T>(
+  options: { readonly [Name in keyof T]: Option<T[Name]> },
+  go = "",
+): Option<Readonly<T>> & BodyShape {
+  const all = Object.entries<Option<unknown>>(options);
+  return {
+    outer: go === "" ? "EventFilterOptions" : `${go}EventOptions`,
+    inner: `${go}Options`,
+    members: Object.fromEntries(all.flatMap(([, { members }]) => Object.entries(members))),
+    read: (given) => Object.fromEntries(all.map(([name, { read }]) => [name, read(given)])) as T,
+  };
+}
+
+export const NO_OPTIONS = declared({});

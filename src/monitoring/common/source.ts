@@ -1,0 +1,58 @@
+// Input of the monitoring documents: the core, the configuration in use, and the state of the process.
+
+import type { Running } from "../../config/running.ts";
+import type { BoundAddress } from "../../config/schema/address.ts";
+import type { Core } from "../../server/core.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { OtherServers } from "./other-servers.ts";
+
+/** Resource usage of the process. */
+export interface ProcessFigures {
+  /** Resident memory in bytes. */
+  readonly memBytes: number;
+  /** In percent of one core; above 100 with several busy threads. */
+  readonly cpuPercent: number;
+  readonly cores: number;
+}
+
+/** TLS parameters of one connection in nats-server's notation: "1.3", "TLS_AES_128_GCM_SHA256". */
+export interface TlsFigures {
+  readonly version: string;
+  readonly cipherSuite: string;
+  /** The TLS handshake came before INFO. */
+  readonly first?: boolean;
+  /** The peer's certificate; absent if it sent none. */
+  readonly peer?: PeerCertificate;
+}
+
+export interface PeerCertificate {
+  readonly subject: string;
+  /** SHA-256 of the public key info and of the whole certificate, hex. */
+  readonly keyDigest: string;
+  readonly digest: string;
+}
+
+export interface MonitorSource {
+  readonly core: Core;
+  /** Filled from the system account. */
+  readonly servers: OtherServers;
+  running(): Running;
+  process(): ProcessFigures;
+  /** Why connections are not accepted; null when all listeners accept. */
+  notReady(): string | null;
+  /** null: the connection does not use TLS, or its transport is closed. */
+  tls(session: Session): TlsFigures | null;
+  /** Connections rejected by the rate limit, by listener; absent: there is no limit. */
+  refusedConnections?(): Readonly<Record<string, number>>;
+}
+
+/** The monitoring listener's own fields in /varz. */
+export interface MonitorListener extends BoundAddress {
+  /** 0 or absent without an HTTPS listener, as `port` is 0 without an HTTP listener. */
+  readonly securePort?: number;
+  readonly basePath: string;
+  /** Requests by endpoint, without the base path. */
+  readonly requests: ReadonlyMap<string, number>;
+  /** Requests rejected because too many were open; absent: 0. */
+  readonly refused?: number;
+}

@@ -1,0 +1,128 @@
+// Logged-in connections by account, and the limits on their number, for configured and JWT accounts. Source:
+// client-and-auth.md §4, nats-server 2.15.
+
+import type { ConnectionType } from "../../accounts/jwt/user-login.ts";
+import { ACCOUNT_FULL, type AccountBounds, type Credentials, type Login } from "../../accounts/login.ts";
+import type { Log } from "../../lib/log.ts";
+import type { ClientSession } from "../../sessions/client/session.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import { Kind } from "../../sessions/common/kind.ts";
+import type { LeafAccepted } from "../../sessions/leaf/accepted.ts";
+
+/** A connection that is logging in or has logged in. */
+export type AccountMember = ClientSession | LeafAccepted;
+
+/** How a connection logged in, so that the login can be checked again. */
+export interface Admission {
+  readonly said: Credentials;
+  readonly login: Pick<Login, "account" | "publish" | "subscribe" | "responses" | "signedBy">;
+  /** The configured password or hash that it matched; "": none. */
+  readonly proof: string;
+}
+
+/** The connections of one account, oldest first. */
+interface Group {
+  readonly clients: Set<AccountMember>;
+  readonly leafs: Set<AccountMember>;
+}
+
+const NO_CONNECTIONS: Group = { clients: new Set(), leafs: new Set() };
+
+export class AccountConnections {
+  readonly #groups = new Map<string, Group>();
+  readonly #groupOfMember = new Map<AccountMember, Group>();
+  readonly #admissions = new Map<AccountMember, Admission>();
+
+  constructor(private readonly log: Log) {}
+
+  /** Adds a connection. false: the account has its maximum number of connections of this kind. */
+  admit(member: AccountMember, account: string, bounds: AccountBounds, admission: Admission): boolean {
+    const group = this.#groupOf(account);
+    if (isFull(group, member.kind, bounds)) {
+      this.log.error(`${member.name} - ${ACCOUNT_FULL} - Account: "${account}"`);
+      return false;
+    }
+    group[member.kind === Kind.Leaf ? "leafs" : "clients"].add(member);
+    this.#groupOfMember.set(member, group);
+    this.#admissions.set(member, admission);
+    return true;
+  }
+
+  /** Number of the account's clients that are logged in. */
+  clientCount(account: string): number {
+    return this.#groups.get(account)?.clients.size ?? 0;
+  }
+
+  /** How each logged-in connection logged in. */
+  admissions(): Iterable<readonly [AccountMember, Admission]> {
+    return this.#admissions;
+  }
+
+  /** Replaces the admission of a connection whose login was checked again after a reload. */
+  updateAdmission(member: AccountMember, admission: Admission): void {
+    this.#admissions.set(member, admission);
+  }
+
+  /** Removes a closed connection. */
+  remove(member: AccountMember): void {
+    const group = this.#groupOfMember.get(member);
+    group?.clients.delete(member);
+    group?.leafs.delete(member);
+    this.#groupOfMember.delete(member);
+    this.#admissions.delete(member);
+  }
+
+  /** Applies new limits to an account. If it has too many connections, the newest are closed. `stays` checks
+   *  each connection and closes it if it must not stay; `kept` is called for each that stays. */
+  review(
+    account: string,
+    { connections, leafs: leafsMax }: AccountBounds,
+    stays: (member: AccountMember) => boolean,
+    kept: (member: AccountMember) => void,
+  ): void {
+    const group = this.#groups.get(account);
+    if (group === undefined) return;
+    let [clients, leafs] = [0, 0];
+    for (const member of [...group.leafs, ...group.clients]) {
+      if (!stays(member)) continue;
+      const isLeaf = member.kind === Kind.Leaf;
+      if (isLeaf) leafs++;
+      else clients++;
+      const isOver = isLeaf
+        ? leafsMax >= 0 && leafs > leafsMax
+        : connections >= 0 && clients + leafs > connections;
+      if (isOver) member.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+      else kept(member);
+    }
+  }
+
+  /** Closes all connections of a deleted account. */
+  closeAll(account: string, reason: CloseReason, answer: string): void {
+    const { clients, leafs } = this.#groups.get(account) ?? NO_CONNECTIONS;
+    for (const member of [...leafs, ...clients]) member.close(reason, answer);
+  }
+
+  #groupOf(account: string): Group {
+    let group = this.#groups.get(account);
+    if (group === undefined) {
+      group = { clients: new Set(), leafs: new Set() };
+      this.#groups.set(account, group);
+    }
+    return group;
+  }
+}
+
+/** The connection type as users' `allowed_connection_types` name it. */
+export function connectionTypeOf({
+  kind,
+  webSocket,
+}: Pick<AccountMember, "kind" | "webSocket">): ConnectionType {
+  if (kind === Kind.Leaf) return webSocket ? "LEAFNODE_WS" : "LEAFNODE";
+  return webSocket ? "WEBSOCKET" : "STANDARD";
+}
+
+/** Leaf nodes have their own limit; they also count towards the limit of all connections. */
+function isFull({ clients, leafs }: Group, kind: Kind, bounds: AccountBounds): boolean {
+  if (kind === Kind.Leaf) return bounds.leafs >= 0 && leafs.size >= bounds.leafs;
+  return bounds.connections >= 0 && clients.size + leafs.size >= bounds.connections;
+}

@@ -1,0 +1,118 @@
+// Checks passwords on other threads, a few at a time and by source address in turn. One bcrypt check takes
+// about 0.1 s.
+
+import type { Millis } from "../../lib/clock.ts";
+import { WAITING_LOGINS_MAX } from "../../lib/limits.ts";
+import type { Log } from "../../lib/log.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import type { Address } from "../../sessions/common/session.ts";
+import { FairQueue } from "./source-limits.ts";
+
+/** Returns whether `given` matches the password or hash `wanted`, or a function that checks it on another
+ *  thread. */
+export type PasswordMatches = (given: string, wanted: string) => boolean | (() => Promise<boolean>);
+
+/** The same for a login. "waits": the login is repeated when the check is done. */
+export type AskPassword = (given: string, wanted: string) => boolean | "waits";
+
+/** A connection that waits for a login decision. */
+export interface Waiter {
+  /** The connection's name in log lines. */
+  readonly name: string;
+  readonly remote: Address;
+  /** If not null, the connection is closing and needs no decision. */
+  readonly closing: CloseReason | null;
+  /** Repeats the login. Does nothing if the connection is closed. */
+  resume(now: Millis): void;
+}
+
+interface Check {
+  readonly from: Waiter;
+  readonly given: string;
+  readonly wanted: string;
+  find(): Promise<boolean>;
+}
+
+interface Answer {
+  readonly given: string;
+  readonly wanted: string;
+  readonly isRight: boolean;
+}
+
+export class PasswordChecks {
+  readonly #waiting = new FairQueue<Check>(WAITING_LOGINS_MAX);
+  #running = 0;
+  /** Results, kept until the login that needs them is repeated. */
+  readonly #answers = new WeakMap<Waiter, Answer>();
+
+  constructor(
+    private readonly world: {
+      readonly log: Log;
+      readonly passwordMatches: PasswordMatches;
+      /** How many passwords are checked in parallel; absent: one. */
+      readonly passwordThreads?: number;
+      readonly clock: { now(): number };
+    },
+  ) {}
+
+  checkFor(from: Waiter): AskPassword {
+    return (given, wanted) => {
+      const known = this.#answers.get(from);
+      this.#answers.delete(from);
+      if (known !== undefined && known.given === given && known.wanted === wanted) return known.isRight;
+      const find = this.world.passwordMatches(given, wanted);
+      if (typeof find === "boolean") return find;
+      const refused = this.#waiting.push(from.remote.ip, { from, given, wanted, find });
+      if (refused !== null) this.#refuse(refused, from);
+      if (refused?.from === from) return false;
+      this.#next();
+      return "waits";
+    };
+  }
+
+  /** Repeats the login of an open connection after a reload. `decide` is called again when a check that it
+   *  waits for is done, unless the connection is closed. */
+  repeat(of: Omit<Waiter, "resume">, decide: (check: AskPassword) => void): void {
+    const { name, remote } = of;
+    const resume = (): void => {
+      if (of.closing === null) decide(this.checkFor(waiter));
+    };
+    const waiter: Waiter = {
+      name,
+      remote,
+      resume,
+      get closing() {
+        return of.closing;
+      },
+    };
+    resume();
+  }
+
+  /** The queue is full. `asking` gets its refusal as the return value; any other login is repeated and
+   *  refused. */
+  #refuse(check: Check, asking: Waiter): void {
+    this.world.log.warn(`${check.from.name} - too many pending password checks`);
+    if (check.from !== asking) this.#decide(check, false);
+  }
+
+  #next(): void {
+    const { passwordThreads = 1 } = this.world;
+    while (this.#running < passwordThreads) {
+      const check = this.#waiting.shift();
+      if (check === undefined) return;
+      // The connection has closed meanwhile.
+      if (check.from.closing !== null) continue;
+      this.#running++;
+      void check.find().then((isRight) => {
+        this.#running--;
+        this.#next();
+        this.#decide(check, isRight);
+      });
+    }
+  }
+
+  #decide({ from, given, wanted }: Check, isRight: boolean): void {
+    this.#answers.set(from, { given, wanted, isRight });
+    from.resume(this.world.clock.now());
+  }
+}

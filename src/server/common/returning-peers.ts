@@ -1,0 +1,56 @@
+// Recognizes a leaf node or gateway that connects again. A peer chooses its name and its server id, so what
+// the server keeps for it belongs to its login too.
+
+import { NEVER } from "../../lib/clock.ts";
+import type { Log } from "../../lib/log.ts";
+import type { CertificateNames } from "../../sessions/common/transport.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+
+const DUPLICATE = "Duplicate Remote LeafNode Connection";
+
+/** Closes the older connections of a leaf node, among the `others` with its name and account. As in
+ *  nats-server, the name is enough for a plain connection. A stream keeps messages, so only the same login
+ *  ends it. Source: leafnode.md §7. */
+export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSession[], log: Log): void {
+  const { remoteName, cluster, remoteAccount } = session;
+  if (remoteAccount === "") return;
+  for (const other of others) {
+    if (other.cluster !== cluster || other.remoteAccount !== remoteAccount) continue;
+    if (other.stream !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
+    if (other.awaySince !== NEVER) {
+      // The leaf node has restarted, and does not continue the stream that it lost.
+      other.close("Not Resumed", null, true);
+      continue;
+    }
+    const text = `${DUPLICATE}: "${remoteName}" connected again, closing the older connection`;
+    log.error(`${other.name} - ${text}`, { ...other.fields, peer: remoteName, reason: DUPLICATE });
+    other.close(DUPLICATE, DUPLICATE);
+  }
+}
+
+/** A gateway that begins a new session has restarted: ends the streams that wait for it. */
+export function closeOlderInbounds(session: GatewayInbound, others: Iterable<GatewayInbound>): void {
+  const keyOf = ({ gateway, serverName, login }: GatewayInbound): string =>
+    JSON.stringify([gateway, serverName, login && loginOf(login.asked.user, login.certificate)]);
+  for (const other of others) {
+    if (other.awaySince !== NEVER && keyOf(other) === keyOf(session)) other.close("Not Resumed", null, true);
+  }
+}
+
+/** Returns the same text for each leaf node connection of one process, login and account. The hubs of one
+ *  cluster count as one process: they have the same accounts. */
+export function peerOf(session: LeafSession): string {
+  const { account, solicited, cluster, remoteServerId } = session;
+  return `${account} ${leafLoginOf(session)} ${solicited && cluster !== "" ? cluster : remoteServerId}`;
+}
+
+/** "" for a hub that we dialed: it does not log in. */
+function leafLoginOf(session: LeafSession): string {
+  return session instanceof LeafAccepted ? loginOf(session.user, session.certificate) : "";
+}
+
+function loginOf(user: string, certificate: CertificateNames | null): string {
+  return JSON.stringify([user, certificate?.all ?? []]);
+}

@@ -1,0 +1,349 @@
+// The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
+
+import { bytesOf } from "../../lib/bytes.ts";
+import { dateOf, type Millis } from "../../lib/clock.ts";
+import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import type { GatewayInfo } from "../../protocol/documents.ts";
+import { CommandWriter, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
+import { carries } from "../../region/roles.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import { NO_STREAM, type StreamOptions } from "../../sessions/common/stream.ts";
+import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway/admission.ts";
+import type { GatewayHost, OwnInfo } from "../../sessions/gateway/host.ts";
+import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { type GatewayOptions, offersStreams, optionsOf, urlKey } from "../../sessions/gateway/options.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
+import type { RegionQuota } from "../../sessions/gateway/remote-rows.ts";
+import { type DialRequest, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
+import { mayGossip } from "../../sessions/gateway/trust.ts";
+import type { RouteSession } from "../../sessions/route/session.ts";
+import { closeOlderInbounds } from "../common/returning-peers.ts";
+import type { Core, OpenSocket } from "../core.ts";
+import { BRIDGE_WAITS } from "../routes/bridge.ts";
+import { WireUsage } from "../statistics/wire-usage.ts";
+import { ReachedRegions } from "./reached-regions.ts";
+import { RegionStateLog } from "./region-states.ts";
+import { reviewGateways } from "./review-gateways.ts";
+
+/** In milliseconds, more than any round trip. */
+const UNREACHABLE_DISTANCE: Millis = 1e9;
+
+/** More than the time from a leaf node's connection to its interest. */
+const LEAF_HANDSHAKE_MILLIS: Millis = 10_000;
+
+const OVER_LIMIT: GatewayRefusal = {
+  reason: "Maximum Connections Exceeded",
+  answer: "maximum connections exceeded, or gateway name refused; see the log of the dialed server",
+  why: "",
+};
+
+export class Gateways implements GatewayHost {
+  readonly remotes: GatewayRemotes;
+  readonly inbounds = new Set<GatewayInbound>();
+  /** Outbound connections whose handshake is done, nearest first. */
+  readonly outbounds: GatewayOutbound[] = [];
+  readonly regions: ReachedRegions;
+  readonly #stateLog: RegionStateLog;
+  readonly #limits: RegionLimits;
+  readonly startWriter: CommandWriter;
+  readonly completeWriter: CommandWriter;
+  /** Up to date after `countUsage`. */
+  readonly usage: WireUsage;
+  /** The last INFO lines, with the options and routes that they show. Those are replaced, never changed. */
+  #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
+
+  constructor(
+    private readonly core: Core,
+    public options: GatewayOptions,
+  ) {
+    this.startWriter = new CommandWriter(options.identity.gateway, 2);
+    this.completeWriter = new CommandWriter(options.identity.gateway, 3);
+    this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
+    this.#limits = new RegionLimits(this, core.world.log);
+    const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
+    this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
+    this.regions = new ReachedRegions(core, this);
+    this.#stateLog = new RegionStateLog(core);
+  }
+
+  // ---- called by the network driver, through the core ----
+
+  accept(socket: OpenSocket): GatewayInbound {
+    const { core, options } = this;
+    const session = new GatewayInbound(core.connection(socket, options.pendingMax), options, core, this);
+    this.inbounds.add(session);
+    return session;
+  }
+
+  /** The connection is open, TLS handshake included. */
+  dialed({ remote: name, url }: DialRequest, socket: OpenSocket): GatewayOutbound {
+    const { core, options, remotes } = this;
+    const connection = core.connection(socket, options.pendingMax, optionsOf(options.links, name), true);
+    const session = new GatewayOutbound(connection, name, url, options, core, this);
+    const known = remotes.all.get(name);
+    if (known?.state === "dialing" && known.next === null && known.uses(url)) remotes.opened(known, session);
+    else session.close("Duplicate Remote Gateway");
+    // The bridge began to wait during the dial.
+    if (core.routes.bridge?.isActive === false) session.close("Bridge Waits");
+    return session;
+  }
+
+  /** `why` is a readable reason. */
+  dialFailed(request: DialRequest, why: string, now: Millis): void {
+    this.core.world.log.debug(`Error trying to connect to gateway "${request.remote}": ${why}`);
+    const remote = this.remotes.all.get(request.remote);
+    if (remote !== undefined) this.remotes.dialFailed(remote, why, now);
+  }
+
+  reconfigure(options: GatewayOptions, now: Millis): void {
+    const before = this.options;
+    this.options = options;
+    reviewGateways(this.core, this.remotes, { before, after: options }, now);
+    this.core.sidecar.regionsChanged();
+  }
+
+  /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
+  countUsage(): void {
+    for (const session of [...this.outbounds, ...this.inbounds]) this.usage.count(session);
+    const date = dateOf(this.core.world.clock);
+    if (this.usage.isOver(date)) this.usage.begin(date);
+  }
+
+  /** Call it at each tick of the core. */
+  tick(): void {
+    this.#stateLog.tick(this.core.now());
+    this.regions.doubtReplaced();
+    if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
+    this.core.forwarder.flushCounters();
+    this.countUsage();
+  }
+
+  /** Called for a new local account: sends all of its interest to remotes that received "no interest" for
+   *  it, and that of the regions to the cluster beside a bridge. */
+  accountAdded(account: number): void {
+    if (this.core.routes.bridge !== null) {
+      for (const session of this.outbounds) session.askForInterest(account);
+      for (const route of this.core.routes.ready) route.accountAdded(account);
+    }
+    for (const session of this.inbounds) session.switchAccount(account, "account-added");
+  }
+
+  // ---- called by routes ----
+
+  /** Tells another server of this cluster all known regions. Source: route.md §5. */
+  routeJoined(session: RouteSession): void {
+    for (const { serverId, name, urls } of this.gossip(null)) this.#tellRoute(session, serverId, name, urls);
+    this.regions.tell(session);
+  }
+
+  /** The prefix keeps servers from taking the line for one about another server. */
+  #tellRoute({ egress }: RouteSession, serverId: string, name: string, urls: readonly string[]): void {
+    egress.text(gossipLine(`GW${serverId}`, name, urls));
+  }
+
+  /** Another server of this cluster announced a region. A nats-server passes on what any region has said. */
+  toldByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
+    if (isIsthmus) this.remotes.learn(name, urls, now);
+    else this.remotes.learnFromRegion(name, urls, now);
+    this.remotes.tick(now);
+  }
+
+  /** Tells the regions the URLs of this cluster, which have changed. */
+  announceUrls(): void {
+    for (const session of this.inbounds) session.announceUrls();
+  }
+
+  // ---- called by sessions ----
+
+  get info(): OwnInfo {
+    const { options } = this;
+    const routes = this.core.routes.ready;
+    if (this.#info?.options !== options || this.#info.routes !== routes) {
+      const all = [options.identity.url, ...routes.map(({ addresses }) => addresses.gateway)];
+      const urls = [...new Set(all)].filter((url) => url !== "");
+      const line = (offers: boolean) => bytesOf(infoLine(options.identity, offers, urls));
+      this.#info = { options, routes, greeting: line(offersStreams(options.streams)), plain: line(false) };
+    }
+    return this.#info;
+  }
+
+  accountsToAskFor(): Iterable<number> {
+    if (this.core.routes.bridge !== null) return this.core.ownAccounts;
+    return this.core.leafs?.accountsInUse() ?? [];
+  }
+
+  streamOptions(cluster: string): StreamOptions {
+    // The end of a partner's connection must be noticed, and old beats must not be sent again.
+    if (isOwnRegion(this.options.identity.gateway, cluster)) return NO_STREAM;
+    return optionsOf(this.options.streams, cluster);
+  }
+
+  beatReceived(session: GatewayInbound | GatewayOutbound, beat: unknown, now: Millis): void {
+    this.core.region?.onBeat(session, beat, now);
+  }
+
+  get systemAccount(): string {
+    return this.core.options.accounts.systemAccount;
+  }
+
+  takesResponses(account: number): boolean {
+    const { region } = this.core;
+    return region === null || carries(region.election.role) || this.core.isSystem(account);
+  }
+
+  get mayBeReplaced(): boolean {
+    return this.core.region?.mayBeReplaced ?? false;
+  }
+
+  refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
+    const refusal = refusalOf(this.options, login, this.core.passwords.checkFor(from));
+    if (refusal !== null) return refusal;
+    if (this.core.routes.bridge?.isActive === false) return BRIDGE_WAITS;
+    const isAdmitted =
+      from.login !== null || this.#limits.admitsConnection(login.asked.gateway, this.core.now());
+    return isAdmitted ? null : OVER_LIMIT;
+  }
+
+  inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
+    closeOlderInbounds(session, this.inbounds);
+    this.core.region?.linked(session);
+    this.remotes.learn(info.gateway, info.urls, now, "region");
+    this.remotes.prompted(info.gateway, now);
+    this.regions.changed();
+    this.core.leafs?.gatewayJoined(session.gateway);
+  }
+
+  inboundResumed({ gateway }: GatewayInbound, now: Millis): void {
+    this.remotes.prompted(gateway, now);
+  }
+
+  /** `to` is null for another server of this cluster. */
+  gossip(to: string | null): { serverId: string; name: string; urls: readonly string[] }[] {
+    const out: { serverId: string; name: string; urls: readonly string[] }[] = [];
+    for (const remote of this.remotes.all.values()) {
+      if (to !== null && (remote.name === to || !mayGossip(this.options, to, remote.name))) continue;
+      const urls = remote.urls.all.map(urlKey);
+      if (urls.length === 0 || this.remotes.isUnnamed(remote)) continue;
+      out.push({ serverId: this.options.identity.serverId, name: remote.name, urls });
+    }
+    return out;
+  }
+
+  quotaOf(gateway: string): RegionQuota | undefined {
+    const dialed = [...this.remotes.all.values()].flatMap(({ session }) => session ?? []);
+    return [...this.outbounds, ...dialed].find((one) => regionOf(one.gateway) === regionOf(gateway))?.quota;
+  }
+
+  outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean {
+    const remote = this.remotes.all.get(session.gateway);
+    if (remote === undefined || remote.session !== session) return false;
+    this.outbounds.unshift(session); // Nearest until it is measured (gateway.md §5.6).
+    this.core.generations.moved();
+    this.remotes.announced(session, info.urls);
+    this.core.leafs?.gatewayJoined(session.gateway);
+    const urls = remote.urls.all.map(urlKey);
+    const { serverId } = this.options.identity;
+    // Servers without gateways log an error.
+    const routes = this.core.routes.bridge !== null ? [] : this.core.routes.servers;
+    for (const route of routes) this.#tellRoute(route, serverId, session.gateway, urls);
+    return true;
+  }
+
+  outboundConfirmed(session: GatewayOutbound, now: Millis): void {
+    session.confirmed = true;
+    this.core.region?.linked(session);
+    this.remotes.ready(session, now);
+    this.core.world.log.info(
+      `${session.name} - Outbound gateway connection to "${session.gateway}" (${session.serverId}) registered`,
+      { ...session.fields, peer: session.gateway },
+    );
+  }
+
+  urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void {
+    if (gateway === session.gateway) this.remotes.announced(session, urls);
+    else this.remotes.learnFromRegion(gateway, urls, now);
+    this.remotes.tick(now);
+  }
+
+  outboundPaused(session: GatewayOutbound, why: string, now: Millis): void {
+    this.remotes.paused(session, why, now);
+  }
+
+  outboundResumed(session: GatewayOutbound, now: Millis): void {
+    this.remotes.resumed(session, now);
+    // Leaf nodes that connected meanwhile have not received the region's loop detection subjects.
+    for (const leaf of this.core.leafs?.all ?? [])
+      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.awaySince) leaf.sendLoopSubjectsAgain();
+  }
+
+  reachabilityChanged(): void {
+    this.distanceMeasured();
+    this.core.generations.moved();
+  }
+
+  distanceMeasured(): void {
+    const before = this.outbounds.map(({ id }) => id).join();
+    this.outbounds.sort((a, b) => distanceOf(a) - distanceOf(b));
+    if (before !== this.outbounds.map(({ id }) => id).join()) this.core.generations.moved();
+  }
+
+  inboundPinged(session: GatewayInbound, now: Millis): void {
+    const { region, world } = this.core;
+    const delay = region?.pongDelayOf(session, now) ?? 0;
+    if (delay === 0) return session.egress.text("PONG\r\n");
+    session.heartbeat.answerAt(now + delay);
+    world.wakeIn?.(delay);
+  }
+
+  inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void {
+    this.inbounds.delete(session);
+    if (session.isReplaced) return void this.core.sessions.delete(session.id);
+    if (session.ready) this.regions.changed();
+    this.#ended(session, reason, now);
+  }
+
+  outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void {
+    if (session.isReplaced) return void this.core.sessions.delete(session.id);
+    const at = this.outbounds.indexOf(session);
+    if (at >= 0) {
+      this.outbounds.splice(at, 1);
+      this.core.generations.moved();
+    }
+    this.core.forwarder.flushCounters();
+    this.core.cleanup.removeGateway(session.id, session.accounts.keys(), (account) =>
+      this.core.accounts.release(account),
+    );
+    this.remotes.ended(session, reason, now);
+    this.#ended(session, reason, now);
+  }
+
+  #ended(session: GatewayInbound | GatewayOutbound, reason: CloseReason, now: Millis): void {
+    const { gateway, name } = session;
+    const peer = gateway === "" ? (session.fields.peer ?? "") : gateway;
+    const fields = { ...session.fields, peer, reason };
+    const level = reason === OVER_LIMIT.reason ? "debug" : "info";
+    this.core.world.log[level](
+      `${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`,
+      fields,
+    );
+    this.core.region?.unlinked(session);
+    this.usage.count(session);
+    this.core.ended("gateways", session, reason, now);
+    if (session.ready) this.core.sidecar.regionsChanged();
+    // Cache entries still refer to the session for a while.
+    session.accounts.clear();
+  }
+
+  /** The account has leaf nodes now: sends its whole interest to all gateways, and asks for theirs. Source:
+   *  leafnode.md §18. */
+  leafJoined(account: number): void {
+    for (const session of this.inbounds) session.switchAccount(account, "leaf-joined");
+    for (const session of this.outbounds) session.askForInterest(account);
+  }
+}
+
+/** Queue groups are served by the nearest cluster, and by a silent one only if there is no other. */
+function distanceOf({ heartbeat, isUnreachable, isOverdue, isDoubted }: GatewayOutbound): Millis {
+  return isUnreachable || isOverdue || isDoubted ? UNREACHABLE_DISTANCE : heartbeat.distanceMillis;
+}

@@ -1,0 +1,156 @@
+// Which regions exchange messages with this cluster, and through which of their servers. A server of another
+// region opens one connection to this cluster, at any of its servers, so those share their lists.
+
+import type { Millis } from "../../lib/clock.ts";
+import { hash6 } from "../../lib/digest.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
+import type { Reach } from "../../region/beat.ts";
+import { RETURN_MILLIS } from "../../region/times.ts";
+import { UNREACHABLE_MILLIS } from "../../sessions/common/stream.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { GatewayOptions } from "../../sessions/gateway/options.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
+import { rulesOf } from "../../sessions/gateway/rules.ts";
+import type { RouteSession } from "../../sessions/route/session.ts";
+import type { Core } from "../core.ts";
+
+/** A mark must fit into a protocol line. */
+const MARKED_REGIONS_MAX = 128;
+
+interface Owner {
+  readonly options: GatewayOptions;
+  readonly remotes: GatewayRemotes;
+  readonly inbounds: ReadonlySet<GatewayInbound>;
+  readonly outbounds: readonly GatewayOutbound[];
+}
+
+export class ReachedRegions {
+  #doubted: readonly string[] = [];
+  /** The regions that this server has lacked within RETURN_MILLIS, and when. */
+  readonly #lackedAt = new Map<string, Millis>();
+  /** The servers of other regions that wanted messages at the last tick. */
+  #carrying: readonly GatewayOutbound[] = [];
+
+  constructor(
+    private readonly core: Core,
+    private readonly gateways: Owner,
+  ) {}
+
+  /** Whether any message of the account can cross between this cluster and the other one, in either
+   *  direction. */
+  reaches(cluster: string, account: number): boolean {
+    const rules = rulesOf(this.gateways.options, cluster, this.core);
+    const isDialed = this.#dialed.includes(cluster);
+    if (isDialed && !rules.out(account).isClosed) return true;
+    return !rules.in(account).isClosed && this.connectsHere(cluster);
+  }
+
+  /** Whether a server of this region has a connection to one of ours. */
+  connectsHere(cluster: string): boolean {
+    return this.#accepted.includes(cluster);
+  }
+
+  /** For marks: our region, and those that may exchange messages of the account with it, configured or
+   *  connected. Empty if there are none, and this server is alone in its region. */
+  hashesOf(account: number): readonly string[] {
+    const { options } = this.gateways;
+    const own = options.identity.gateway;
+    const connected = [...this.#dialed, ...this.#accepted];
+    const open = [...new Set([...options.remotes.map(({ name }) => name), ...connected])].filter((name) => {
+      const rules = rulesOf(options, name, this.core);
+      return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
+    });
+    if (open.length === 0 && !namesServer(own)) return [];
+    return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, MARKED_REGIONS_MAX).map(hash6);
+  }
+
+  /** Call it at each step. `doubted`: for a standby, the regions that the active server lacks. A link without
+   *  traffic looks whole although it is cut, so the standby must get an answer before it claims one. */
+  review(doubted: readonly string[], now: Millis): void {
+    for (const [region, at] of this.#lackedAt) if (now - at >= RETURN_MILLIS) this.#lackedAt.delete(region);
+    for (const region of this.configured.lacks) this.#lackedAt.set(region, now);
+    const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
+    for (const one of this.gateways.outbounds) if (isNew(regionOf(one.gateway))) one.sync();
+    this.#doubted = doubted;
+  }
+
+  /** Call it at each tick. A server of another region that begins to carry may have replaced a silent one,
+   *  which a link without traffic does not show. That one must answer before it gets queue groups again. */
+  doubtReplaced(): void {
+    const before = this.#carrying;
+    this.#carrying = this.gateways.outbounds.filter(
+      (one) => namesServer(one.gateway) && this.#wantsMessages(one),
+    );
+    const changed = this.#carrying.filter((one) => !before.includes(one)).map((one) => regionOf(one.gateway));
+    for (const one of this.#carrying)
+      if (changed.includes(regionOf(one.gateway)) && before.includes(one)) one.doubt();
+  }
+
+  /** The other configured regions. A connected one that the active server lacks is in neither list until it
+   *  has answered, and has been back for RETURN_MILLIS. */
+  get configured(): Pick<Reach, "reaches" | "lacks"> {
+    const { options, outbounds, inbounds } = this.gateways;
+    const since = this.core.now() - UNREACHABLE_MILLIS;
+    const accepted = [...inbounds].filter(({ ready, awaySince }) => ready && awaySince > since);
+    const connected = outbounds.filter(
+      (one) => one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway),
+    );
+    const reached = this.#reachedBy(connected);
+    const answered =
+      this.#doubted.length === 0 ? [] : this.#reachedBy(connected.filter((one) => one.isSynced));
+    const isSure = (name: string): boolean =>
+      !this.#doubted.includes(name) || (answered.includes(name) && !this.#lackedAt.has(name));
+    const regions = new Set(options.remotes.map(({ name }) => regionOf(name)));
+    regions.delete(regionOf(options.identity.gateway));
+    return {
+      reaches: [...regions].filter((name) => reached.includes(name) && isSure(name)),
+      lacks: [...regions].filter((name) => !reached.includes(name)),
+    };
+  }
+
+  /** A region is reached if all its gateways are connected, or at least one that wants messages: a connection
+   *  to its standby is not enough. */
+  #reachedBy(connected: readonly GatewayOutbound[]): readonly string[] {
+    const names = [...this.gateways.remotes.all.keys()];
+    const incomplete = new Set(
+      names.filter((name) => connected.every((one) => one.gateway !== name)).map(regionOf),
+    );
+    return connected
+      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.#wantsMessages(one))
+      .map(({ gateway }) => regionOf(gateway));
+  }
+
+  /** A standby of that region has sent interest only in the system account. */
+  #wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
+    const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.users.system) ?? {};
+    return interestCount > plainRows + queueRows;
+  }
+
+  /** Each server of this cluster dials every region. */
+  get #dialed(): string[] {
+    return this.gateways.outbounds.map(({ gateway }) => gateway);
+  }
+
+  get #accepted(): string[] {
+    return [...this.#acceptedHere, ...this.core.routes.servers.flatMap(({ regionServers }) => regionServers)];
+  }
+
+  /** By name, which belongs to the login. A server id could be that of another region's server. */
+  get #acceptedHere(): string[] {
+    const ready = [...this.gateways.inbounds].filter((session) => session.ready);
+    return [...new Set(ready.map(({ gateway }) => gateway))];
+  }
+
+  /** A server of a region connected here, or disconnected. */
+  changed(): void {
+    // The other servers have no part in the gateway of a bridge.
+    if (this.core.routes.bridge !== null) return;
+    for (const route of this.core.routes.servers) this.tell(route);
+  }
+
+  /** Tells another server of this cluster which gateways are connected here. */
+  tell(route: RouteSession): void {
+    route.tellRegionServers(this.#acceptedHere);
+  }
+}

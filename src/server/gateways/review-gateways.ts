@@ -1,0 +1,81 @@
+// What a reload does to open gateway connections: they get the new limits, and close or log in again if the
+// new options require it.
+
+import { isDeepStrictEqual } from "node:util";
+import { loginFor } from "../../accounts/passwords.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
+import { refusalOf } from "../../sessions/gateway/admission.ts";
+import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { type GatewayOptions, isRemoved, optionsOf, urlKey } from "../../sessions/gateway/options.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { GatewayRemote, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
+import { rulesFor } from "../../sessions/gateway/rules.ts";
+import { withLogin } from "../../sessions/gateway/trust.ts";
+import type { Core } from "../core.ts";
+
+interface OptionsChange {
+  readonly before: GatewayOptions;
+  readonly after: GatewayOptions;
+}
+
+/** Closes connections to removed regions, those whose login is now refused, and those whose subject rules
+ *  have changed: only a new connection gets all interest again. */
+export function reviewGateways(
+  core: Core,
+  remotes: GatewayRemotes,
+  change: OptionsChange,
+  now: Millis,
+): void {
+  const { before, after } = change;
+  remotes.reconfigure(after);
+  for (const session of core.sessions.values()) {
+    if (session instanceof GatewayInbound) reviewLogin(core, session, before);
+    else if (!(session instanceof GatewayOutbound)) continue;
+    session.setLimits(after.pendingMax, after.pingMillis, after.pingMax, now);
+    session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
+    const isForgotten = session instanceof GatewayOutbound && remotes.remoteOf(session) === undefined;
+    if (isForgotten || isRemoved(before, after, session.gateway) || reconnects(session, change))
+      session.close("Configuration Changed");
+  }
+  // Without a new login, the region would close the stream as soon as it drops our old password.
+  for (const remote of remotes.all.values()) {
+    if (remote.state === "connected" && hasNewLogin(remote, change)) remotes.renew(remote, now);
+  }
+}
+
+/** Closes the connection if the current options refuse its login. `before`: the options that accepted it. */
+function reviewLogin(core: Core, session: GatewayInbound, before: GatewayOptions): void {
+  const { login, gateway } = session;
+  if (login === null) return;
+  const { password } = configuredFor(before.logins, gateway) ?? before;
+  const known = before.verifyAndMap ? null : password;
+  core.passwords.repeat(session, (check) => {
+    const { options } = core.gateways!;
+    const refusal = refusalOf(options, login, (given, wanted) => wanted === known || check(given, wanted));
+    if (refusal === null || refusal === "waits") return;
+    session.refuse(refusal.reason, `Closed after the reload: ${refusal.why}`, refusal.answer);
+  });
+}
+
+/** Whether the connection's region stays, with other rules for this direction. */
+export function reconnects(
+  session: GatewayInbound | GatewayOutbound,
+  { before, after }: OptionsChange,
+): boolean {
+  const { gateway } = session;
+  if (isRemoved(before, after, gateway)) return false;
+  // A connection that has not sent its name yet could belong to any region.
+  if (gateway === "") return !isDeepStrictEqual(before.rules, after.rules);
+  // No messages cross between the servers of one region.
+  if (isOwnRegion(after.identity.gateway, gateway)) return false;
+  const way = session instanceof GatewayInbound ? "in" : "out";
+  return !isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(after.rules, gateway, way));
+}
+
+/** Only a stream can log in again without losing messages. */
+function hasNewLogin({ name, session, urls }: GatewayRemote, { before, after }: OptionsChange): boolean {
+  if (session === null || session.stream === null || session.closing !== null) return false;
+  const url = urls.all.find((each) => urlKey(each) === urlKey(session.url)) ?? session.url;
+  return !isDeepStrictEqual(loginFor(session.url, before), loginFor(withLogin(after, name, url), after));
+}

@@ -1,0 +1,40 @@
+// The leaf node connections of one account whose handshake is done. There may be thousands, so what happens
+// to one of them must not look at all others.
+
+import { type Holders, hasHolder, RECEIVERS } from "../../sessions/common/receivers.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+
+const PASS_ISOLATION: Holders = RECEIVERS.isolatedSpoke.interest | RECEIVERS.isolatedHub.interest;
+
+export class AccountLeafs {
+  readonly all = new Set<LeafSession>();
+  /** Those whose stream has no connection. */
+  readonly away = new Set<LeafSession>();
+  readonly #unisolated = new Set<LeafSession>();
+  /** Only the accepted ones. The lists are replaced, because one may be iterated when its member closes. */
+  readonly #byName = new Map<string, readonly LeafSession[]>();
+
+  add(session: LeafSession): void {
+    const { isolated, solicited, remoteName } = session;
+    this.all.add(session);
+    if (!isolated) this.#unisolated.add(session);
+    if (!solicited) this.#byName.set(remoteName, [...this.named(remoteName), session]);
+  }
+
+  remove(session: LeafSession): void {
+    for (const set of [this.all, this.away, this.#unisolated]) set.delete(session);
+    const namesakes = this.named(session.remoteName).filter((other) => other !== session);
+    if (namesakes.length === 0) this.#byName.delete(session.remoteName);
+    else this.#byName.set(session.remoteName, namesakes);
+  }
+
+  /** The accepted connections with this server name. */
+  named(name: string): readonly LeafSession[] {
+    return this.#byName.get(name) ?? [];
+  }
+
+  /** The connections that may get the interest of this holder. */
+  interestedIn(holder: number): ReadonlySet<LeafSession> {
+    return hasHolder(PASS_ISOLATION, holder) ? this.all : this.#unisolated;
+  }
+}

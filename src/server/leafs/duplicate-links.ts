@@ -1,0 +1,142 @@
+// Notices clusters with two leaf node connections where one is enough: their messages arrive twice. Both may
+// be connections of this server, or one belongs to an Isthmus server of another region.
+
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { digest } from "../../lib/digest.ts";
+import { InterestKind } from "../../sessions/common/kind.ts";
+import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import type { Core } from "../core.ts";
+
+/** Interval between checks of the interest of other regions. */
+const CHECK_MILLIS = 1_000;
+/** Maximum number of connections in one check, which then takes less than a millisecond. */
+const CHECKED_MAX = 100;
+
+interface Advertisement {
+  /** Digest of the account and the cluster. */
+  readonly name: string;
+  /** The interest row by which other regions see the connection. */
+  readonly row: number;
+}
+
+/** The subject in which a server has interest while a leaf node of the cluster is connected to it. It is in
+ *  the system account, where clients and leaf nodes of other accounts have no interest. Because of the server
+ *  id, interest that comes back through a third server does not count. */
+function subjectOf(serverId: string, name: string): string {
+  return `$SYS.ISTHMUS.LEAFNODE.${serverId}.${name}`;
+}
+
+export class DuplicateLinks {
+  /** Leaf nodes whose cluster has a connection to another region too, with the name of that region. */
+  readonly regions = new Map<LeafSession, string>();
+  /** All connected leaf nodes that other regions can see. */
+  readonly #advertised = new Map<LeafSession, Advertisement>();
+  /** The next connections to look at. */
+  #round = this.#advertised.entries();
+  #lookAt: Millis = 0;
+
+  constructor(
+    private readonly core: Core,
+    private readonly remotes: LeafRemotes,
+  ) {}
+
+  joined(session: LeafSession): void {
+    this.#warnOfDuplicate(session);
+    const { core } = this;
+    const { account, cluster, isHub } = session;
+    // Two hubs with one name are usually two clusters. If they are one, the marks in the cluster reveal it
+    // (strangers.ts).
+    if (cluster === "" || !isHub || !core.hasGateways || core.system.events === null) return;
+    const name = digest(core.accounts.text(account), cluster);
+    const row = core.system.advertise(subjectOf(core.options.client.serverId, name));
+    this.#advertised.set(session, { name, row });
+  }
+
+  left(session: LeafSession): void {
+    const entry = this.#advertised.get(session);
+    if (entry === undefined) return;
+    this.core.interest.remove(entry.row);
+    this.#advertised.delete(session);
+    this.regions.delete(session);
+  }
+
+  /** Looks for some of the connections whether other regions have one to the same cluster. */
+  tick(now: Millis): void {
+    if (now < this.#lookAt) return;
+    this.#lookAt = now + CHECK_MILLIS;
+    for (let i = 0; i < CHECKED_MAX; i++) {
+      const { done, value } = this.#round.next();
+      if (done === true) {
+        this.#round = this.#advertised.entries();
+        return;
+      }
+      this.#look(value[0], this.#regionWith(value[0].account, value[1].name));
+    }
+  }
+
+  #look(session: LeafSession, region: string | undefined): void {
+    if (region === this.regions.get(session)) return;
+    if (region === undefined) {
+      this.regions.delete(session);
+      return;
+    }
+    this.regions.set(session, region);
+    this.#warn(
+      session,
+      `Account "${this.core.accounts.text(session.account)}" has links to one cluster, "${session.cluster}", ` +
+        `here and in region "${region}": its messages arrive twice. Connect all servers of the cluster to one ` +
+        "region, or rename one cluster if there are two",
+    );
+  }
+
+  /** The region that exchanges messages of the account with us and has a leaf node of the same cluster. */
+  #regionWith(account: number, name: string): string | undefined {
+    const { store, users, gateways, outbounds } = this.core;
+    return outbounds.find(({ id, gateway, serverId }) => {
+      const buf = bytesOf(subjectOf(serverId, name));
+      const pattern = { account: users.system, buf, from: 0, to: buf.length };
+      const row = store.find({ ...pattern, queue: 0, holder: InterestKind.Gateway, owner: id });
+      return row !== 0 && gateways?.regions.reaches(gateway, account) === true;
+    })?.gateway;
+  }
+
+  /** Finds another connection to the hub's cluster that receives the same messages: both have the same
+   *  account, or one account imports a stream from the other. */
+  find({ account, cluster, isHub, id }: LeafSession): LeafSession | undefined {
+    if (cluster === "" || isHub) return undefined;
+    for (const { session: link } of this.remotes.all) {
+      if (link?.ready !== true || link.closing !== null || link.id === id) continue;
+      if (link.isHub || link.cluster !== cluster) continue;
+      if (link.account === account || this.#imports(account, link.account)) return link;
+      if (this.#imports(link.account, account)) return link;
+    }
+    return undefined;
+  }
+
+  #imports(importer: number, exporter: number): boolean {
+    return this.core.traffic.streamsOf(importer)?.some((stream) => stream.exporter === exporter) ?? false;
+  }
+
+  #warnOfDuplicate(session: LeafSession): void {
+    const duplicate = this.find(session);
+    if (duplicate === undefined) return;
+    const { account, cluster, remoteName } = session;
+    const { accounts } = this.core;
+    const [own, other] = [accounts.text(account), accounts.text(duplicate.account)];
+    this.#warn(
+      session,
+      account === duplicate.account
+        ? `Account "${own}" has links to "${duplicate.remoteName}" and "${remoteName}" of one cluster, ` +
+            `"${cluster}": its messages arrive twice. Write both URLs into one remote`
+        : `Accounts "${other}" and "${own}" have links to one cluster, "${cluster}", and one imports from the ` +
+            "other: imported messages arrive twice if the cluster has this import too. Remove the import or a link",
+    );
+  }
+
+  #warn(session: LeafSession, text: string): void {
+    const fields = { ...session.fields, peer: session.remoteName };
+    this.core.world.log.warn(`${session.name} - ${text}`, fields);
+  }
+}

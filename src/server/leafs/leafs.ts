@@ -1,0 +1,311 @@
+// The leaf node connections of the server, by account, and the calls that their sessions make.
+
+import { isDeepStrictEqual } from "node:util";
+import { readClaims } from "../../accounts/jwt/claims.ts";
+import { isRefusal } from "../../accounts/jwt/refusal.ts";
+import type { Credentials, LoginAnswer } from "../../accounts/login.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { base62 } from "../../lib/random.ts";
+import type { LeafConnect } from "../../protocol/leaf-documents.ts";
+import { gatewayOf } from "../../region/mark.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import { isPlain, type StreamOptions } from "../../sessions/common/stream.ts";
+import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
+import type { LeafHost } from "../../sessions/leaf/host.ts";
+import { InspectSession } from "../../sessions/leaf/inspect-session.ts";
+import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../../sessions/leaf/options.ts";
+import { RefusedSizes } from "../../sessions/leaf/payload-bound.ts";
+import { type LeafDialRequest, LeafRemotes } from "../../sessions/leaf/remotes.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import type { ConnectingPeer } from "../auth/configured-users.ts";
+import { admitted, boundsOf } from "../auth/logins.ts";
+import type { AskPassword } from "../auth/password-checks.ts";
+import { closeOlderLeafs, peerOf } from "../common/returning-peers.ts";
+import type { Core, OpenSocket } from "../core.ts";
+import type { Sidecar } from "../sidecar.ts";
+import { AccountLeafs } from "./account-leafs.ts";
+import { DuplicateLinks } from "./duplicate-links.ts";
+
+/** Characters after `$LDS.`. */
+const LOOP_CHARACTERS = 22;
+
+/** With more leaf nodes, new connections are plain: each stream can take 2 MB for its compression. */
+const STREAM_LEAFS_MAX = 500;
+
+export class Leafs implements LeafHost {
+  readonly all = new Set<LeafSession>();
+  readonly remotes: LeafRemotes;
+  readonly sidecar: Sidecar;
+  readonly duplicates: DuplicateLinks;
+  /** Connections by id, until their last interest row is removed. */
+  readonly #byId = new Map<number, LeafSession>();
+  readonly #ready = new Map<number, AccountLeafs>();
+  readonly #none: ReadonlySet<LeafSession> = new Set();
+  readonly #refusedSizes = new RefusedSizes();
+  /** This server's loop detection subject in each account. Source: leafnode.md §6. */
+  readonly #loopSubjects = new Map<number, Uint8Array>();
+
+  constructor(
+    private readonly core: Core,
+    private options: LeafOptions,
+  ) {
+    this.remotes = new LeafRemotes(core.world, options.remotes, core.region !== null);
+    this.sidecar = core.sidecar;
+    this.duplicates = new DuplicateLinks(core, this.remotes);
+  }
+
+  get streamOptions(): StreamOptions {
+    return this.options.stream;
+  }
+
+  get offersStream(): boolean {
+    if (isPlain(this.streamOptions)) return false;
+    let count = 0;
+    for (const { all } of this.#ready.values()) count += all.size;
+    return count <= STREAM_LEAFS_MAX;
+  }
+
+  // ---- called by the network driver, through the core ----
+
+  accept(socket: OpenSocket): LeafAccepted {
+    const { core } = this;
+    const { identity, limits } = this.options;
+    const connection = core.connection(socket, limits.pendingMax, limits.link);
+    const session = this.#open(
+      new LeafAccepted(connection, { core, host: this, identity, limits }, this.#listen!),
+    );
+    core.region?.admit(session);
+    return session;
+  }
+
+  dialed(request: LeafDialRequest, socket: OpenSocket): LeafSolicited {
+    const { core } = this;
+    const { limits } = this.options;
+    const { remote: to, fence = null } = request;
+    const instead = fence === null ? {} : { serverName: fence.seat.name, loginCluster: fence.seat.cluster };
+    const identity = { ...this.options.identity, ...instead };
+    const connection = core.connection(socket, limits.pendingMax, limits.link);
+    const Session = to.options.inspect === true ? InspectSession : LeafSolicited;
+    const session = new Session(connection, { core, host: this, identity, limits }, request);
+    if (fence !== null) return this.#open(session);
+    if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
+    else session.close("Configuration Changed");
+    return this.#open(session);
+  }
+
+  /** Closes the connections to all hubs. */
+  closeHubs(now: Millis): void {
+    this.reconfigure({ ...this.options, remotes: [] }, now);
+  }
+
+  /** Applies new options, and closes connections to hubs that are no longer configured. */
+  reconfigure(options: LeafOptions, now: Millis): void {
+    const listen = this.#listen;
+    this.options = options;
+    for (const { session, next } of this.remotes.reconfigure(options.remotes, isSameRemote, now)) {
+      for (const each of [session, next]) each?.close("Configuration Changed");
+    }
+    const { pendingMax, pingMillis, pingMax, link } = options.limits;
+    for (const session of this.all) {
+      session.setLimits(pendingMax, pingMillis, pingMax, now);
+      session.egress.lanes?.configure(link);
+      this.limitPayload(session);
+      if (session instanceof LeafAccepted) this.#sendUrls(session, listen, this.#listen);
+    }
+  }
+
+  /** The options of the listener, with the URLs of the whole cluster. */
+  get #listen(): LeafListenOptions | null {
+    const { listen } = this.options;
+    const others = this.core.routes.ready.flatMap(({ addresses }) => addresses.leafs);
+    return listen === null || others.length === 0
+      ? listen
+      : { ...listen, urls: [...new Set([...listen.urls, ...others])] };
+  }
+
+  /** Tells accepted leaf nodes the URLs of this cluster, which have changed. */
+  announceUrls(): void {
+    const listen = this.#listen;
+    if (listen === null) return;
+    for (const session of this.all) if (session instanceof LeafAccepted) session.announceUrls(listen);
+  }
+
+  /** Sends the leaf node the new URLs at which this cluster accepts leaf nodes, if they changed. */
+  #sendUrls(session: LeafAccepted, before: LeafListenOptions | null, after: LeafListenOptions | null): void {
+    const same = isDeepStrictEqual(
+      [before?.urls, before?.webSocketUrls],
+      [after?.urls, after?.webSocketUrls],
+    );
+    if (after !== null && !same) session.announceUrls(after);
+  }
+
+  #open<S extends LeafSession>(session: S): S {
+    this.all.add(session);
+    this.#byId.set(session.id, session);
+    return session;
+  }
+
+  // ---- called by forward ----
+
+  leafsOf(account: number): ReadonlySet<LeafSession> {
+    return this.#ready.get(account)?.all ?? this.#none;
+  }
+
+  leafsFor(account: number, holder: number): ReadonlySet<LeafSession> {
+    return this.#ready.get(account)?.interestedIn(holder) ?? this.#none;
+  }
+
+  /** The number of an account's leaf nodes, without those that are away. */
+  linkedCount(account: number): number {
+    const leafs = this.#ready.get(account);
+    return leafs === undefined ? 0 : leafs.all.size - leafs.away.size;
+  }
+
+  accountsInUse(): number[] {
+    return [...this.#ready].filter(([, { all }]) => all.size > 0).map(([account]) => account);
+  }
+
+  leaf(id: number): LeafSession | undefined {
+    return this.#byId.get(id);
+  }
+
+  // ---- called by sessions ----
+
+  loopSubject(account: number): Uint8Array {
+    let subject = this.#loopSubjects.get(account);
+    if (subject === undefined) {
+      subject = bytesOf(`$LDS.${base62(this.core.random, LOOP_CHARACTERS)}`);
+      this.#loopSubjects.set(account, subject);
+    }
+    return subject;
+  }
+
+  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer {
+    const { operator } = this.core;
+    if (operator !== null) return operator.login(asked, from);
+    return admitted(this.core, from, asked, (matches) => this.login(asked, from, matches));
+  }
+
+  /** For configured accounts: the login for a leaf node's credentials; null if they are refused. */
+  login(said: Credentials, from: ConnectingPeer, matches: AskPassword): LoginAnswer {
+    const { authorization = null, verifyAndMap = false } = this.options.listen ?? {};
+    return this.core.users.leafLogin(authorization, said, from, verifyAndMap, matches);
+  }
+
+  replaceDuplicate(session: LeafAccepted): void {
+    const namesakes = this.#ready.get(session.account)?.named(session.remoteName) ?? [];
+    closeOlderLeafs(session, namesakes, this.core.world.log);
+  }
+
+  leafReady(session: LeafSession, now: Millis): void {
+    const { account } = session;
+    if (this.#closesLoop(session)) return session.closeForLoop();
+    this.#refusedSizes.apply(peerOf(session), session, now);
+    this.limitPayload(session);
+    if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
+    this.#ready.get(account)!.add(session);
+    this.remotes.ready(session, now);
+    const role = session.isHub ? "hub" : "spoke";
+    this.core.world.log.info(
+      `${session.name} - Leafnode connection ${session.solicited ? "created" : "accepted"} for account ` +
+        `"${this.core.accounts.text(account)}" with "${session.remoteName}", as ${role}`,
+      { ...session.fields, peer: session.remoteName, account: this.core.accounts.text(account) },
+    );
+    this.duplicates.joined(session);
+    this.core.gateways?.leafJoined(account);
+    this.core.system.loggingIn(session);
+  }
+
+  /** nats-server announces neither the max_payload of an account nor that of a user. So what we send to a hub
+   *  keeps to that of our own account, of our credentials, and of the account's JWT in the cluster. */
+  limitPayload(session: LeafSession): void {
+    if (!(session instanceof LeafSolicited)) return;
+    const { core } = this;
+    const { payload } = boundsOf(core.options.accounts, core.accounts.text(session.account));
+    const user = readClaims(session.options.credentials?.jwt ?? "", "user");
+    const ofUser = isRefusal(user) ? -1 : user.claims.rights.payload;
+    const ofCluster = this.sidecar.inspector.detailsOf(session)?.payloadMax ?? -1;
+    if (session.payload.configure(payload, ofUser, ofCluster)) core.stale(session.account);
+  }
+
+  /** A leaf node whose cluster is also reached by a gateway closes a loop: `$LDS` interest does not cross
+   *  gateways. */
+  gatewayJoined(cluster: string): void {
+    this.sidecar.regionsChanged();
+    for (const link of this.all) {
+      const isRing =
+        link.ready &&
+        gatewayOf(link.cluster) === cluster &&
+        this.core.gateways?.regions.reaches(cluster, link.account);
+      if (isRing === true && link.closing === null) link.closeForLoop();
+    }
+  }
+
+  /** Whether this hub closes a loop that `$LDS` interest cannot detect. Either its cluster is also a spoke of
+   *  this server, and interest is not sent back to the cluster that it came from (source: leafnode.md §6). Or
+   *  a gateway reaches it, and `$LDS` interest does not cross gateways. */
+  #closesLoop({ solicited, cluster, account }: LeafSession): boolean {
+    if (cluster === "") return false;
+    if (this.core.gateways?.regions.reaches(gatewayOf(cluster), account) === true) return true;
+    if (!solicited) return false;
+    return [...this.leafsOf(account)].some(
+      (link) => !link.solicited && link.isHub && link.cluster === cluster,
+    );
+  }
+
+  leafPaused(session: LeafSession, why: string, now: Millis): void {
+    this.#ready.get(session.account)?.away.add(session);
+    this.duplicates.left(session);
+    this.remotes.paused(session, why, now);
+  }
+
+  leafResumed(session: LeafSession, now: Millis): void {
+    this.#ready.get(session.account)?.away.delete(session);
+    this.duplicates.joined(session);
+    this.remotes.resumed(session, now);
+  }
+
+  payloadRefused(session: LeafSession): void {
+    this.#refusedSizes.add(peerOf(session), session.payload, this.core.now());
+  }
+
+  inSlices(change: () => boolean): void {
+    this.core.cleanup.inSlices(change);
+  }
+
+  scheduleRemoval(session: LeafSession): void {
+    this.#ready.get(session.account)?.remove(session);
+    this.core.stale(session.account);
+    this.core.cleanup.removeRows(
+      () => session.rows.pop(),
+      () => this.#byId.delete(session.id),
+    );
+  }
+
+  leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void {
+    this.all.delete(session);
+    this.duplicates.left(session);
+    if (session instanceof LeafAccepted) this.core.connections.remove(session);
+    if (session instanceof LeafSolicited) this.remotes.logins?.end(session.request);
+    const isFence = session instanceof LeafSolicited && session.fence !== null;
+    if (session.isReplaced || isFence) return void this.core.sessions.delete(session.id);
+    if (session instanceof LeafSolicited) {
+      this.remotes.ended(session, reason, now);
+      this.remotes.tick(now);
+    }
+    const account = session.account === 0 ? "" : this.core.accounts.text(session.account);
+    const said = account === "" ? "" : ` - Account: "${account}"`;
+    const peer = session.remoteName === "" ? (session.fields.peer ?? "") : session.remoteName;
+    const fields = { ...session.fields, peer, account, reason };
+    this.core.world.log.info(`${session.name} - Leafnode connection closed: ${reason}${said}`, fields);
+    this.core.ended("leafs", session, reason, now);
+    this.core.cleanup.continueTurn();
+  }
+}
+
+/** Whether a connection with one of these options can stay open with the other ones. */
+export function isSameRemote(one: LeafRemoteOptions, other: LeafRemoteOptions): boolean {
+  return isDeepStrictEqual({ ...one, index: 0 }, { ...other, index: 0 });
+}

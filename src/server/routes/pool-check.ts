@@ -1,0 +1,72 @@
+// Warns if a nats-server has other `cluster.accounts` than this server. Only the server that dials opens the
+// routes of single accounts, so the handshake cannot show that the dialed one expects more. That one then
+// sends no interest in those accounts. Source: route.md §2.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { listedRoutes } from "../../protocol/route-documents.ts";
+import type { RouteSession } from "../../sessions/route/session.ts";
+import type { Core } from "../core.ts";
+
+/** Time for the rest of a pool to follow its first connection. */
+const SETTLE_MILLIS: Millis = 5_000;
+
+export class PoolCheck {
+  /** The first connections of new pools, and when to check each; the earliest comes first. */
+  readonly #due = new Map<RouteSession, Millis>();
+  /** The first connections to servers whose answer is outstanding. */
+  readonly #asked = new WeakSet<RouteSession>();
+  /** null until the first request. */
+  #inbox: string | null = null;
+
+  constructor(private readonly core: Core) {}
+
+  routeReady(route: RouteSession, now: Millis): void {
+    if (route.share.size > 0 && route.share.slot === 0) this.#due.set(route, now + SETTLE_MILLIS);
+  }
+
+  /** When to call tick() next. */
+  get deadline(): Millis {
+    return this.#due.values().next().value ?? NEVER;
+  }
+
+  tick(now: Millis): void {
+    for (const [route, dueAt] of this.#due) {
+      if (now < dueAt) return;
+      this.#due.delete(route);
+      if (route.closing !== null) continue;
+      if (route.solicited === null) this.#compare(route, route.options.dedicated);
+      else this.#ask(route);
+    }
+  }
+
+  /** The routes of a server to the rest of the cluster show its accounts. */
+  #ask(route: RouteSession): void {
+    this.#inbox ??= this.#subscribe();
+    this.#asked.add(route);
+    this.core.system.publish(`$SYS.REQ.SERVER.${route.serverId}.ROUTEZ`, "", `${this.#inbox}.${route.id}`);
+  }
+
+  #subscribe(): string {
+    const { options, routes, system } = this.core;
+    const inbox = `$SYS._INBOX.${options.client.serverId}.pool`;
+    system.subscribe(`${inbox}.*`, ({ subject, payload }) => {
+      const route = routes.ready.find(({ id }) => subject === `${inbox}.${id}`);
+      if (route !== undefined && this.#asked.delete(route))
+        this.#compare(route, new Set(listedRoutes(payload, "account")));
+    });
+    return inbox;
+  }
+
+  /** Logs each of the `expected` accounts that exists here and has no route of its own to that server. */
+  #compare({ serverId, serverName, fields }: RouteSession, expected: ReadonlySet<string>): void {
+    const { accounts, ownAccounts, routes, world } = this.core;
+    const slots = routes.ready.filter((route) => route.serverId === serverId).map(({ share }) => share.slot);
+    for (const id of ownAccounts) {
+      const account = accounts.text(id);
+      if (!expected.has(account) || slots.includes(account)) continue;
+      const text = `Messages of account "${account}" are lost, because its route to "${serverName}" is missing`;
+      const fix = "write the same cluster.accounts and system_account in both";
+      world.log.error(`${text}: ${fix}`, { ...fields, peer: serverName, account });
+    }
+  }
+}

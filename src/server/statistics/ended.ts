@@ -1,0 +1,92 @@
+// What monitoring keeps of a closed connection: copied values only, so that the session's memory is released.
+
+import type { Identity } from "../../accounts/login.ts";
+import { keptText } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { LogFields } from "../../lib/log.ts";
+import { ClientSession } from "../../sessions/client/session.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import type { Kind } from "../../sessions/common/kind.ts";
+import type { Address, Session } from "../../sessions/common/session.ts";
+import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
+import { LeafSession } from "../../sessions/leaf/session.ts";
+
+/** A closed connection, as monitoring shows it. */
+export interface Closed {
+  readonly session: EndedSession;
+  readonly reason: CloseReason;
+  readonly at: Millis;
+}
+
+/** Has the fields of the session that monitoring reads. */
+export class EndedSession {
+  readonly id: number;
+  readonly kind: Kind;
+  readonly name: string;
+  readonly fields: LogFields;
+  readonly remote: Address;
+  readonly startedAt: Millis;
+  readonly lastActivity: Millis;
+  readonly counters: readonly number[];
+  readonly heartbeat: { readonly rttMillis: Millis };
+  readonly egress = NOTHING_WAITS;
+  readonly lastError: string;
+  /** 0: it never logged in, or was a gateway. */
+  readonly account: number = 0;
+  readonly webSocket: boolean = false;
+  /** A client, or a leaf node whose handshake was done. */
+  readonly isListed: boolean = false;
+  readonly user: string = "";
+  /** For a leaf node: the name of its server. */
+  readonly clientName: string = "";
+  readonly lang: string = "";
+  readonly version: string = "";
+  /** Without the JWT. */
+  readonly identity: ShownIdentity | null = null;
+
+  constructor(session: Session) {
+    const { id, kind, name, fields, remote, startedAt, lastActivity, counters, heartbeat } = session;
+    this.id = id;
+    this.kind = kind;
+    this.name = name;
+    this.fields = fields;
+    this.remote = { ip: remote.ip, port: remote.port };
+    this.startedAt = startedAt;
+    this.lastActivity = lastActivity;
+    this.counters = [...counters];
+    this.heartbeat = { rttMillis: heartbeat.rttMillis };
+    this.lastError = keptText(session.lastError);
+    if (session instanceof ClientSession) {
+      this.account = session.account;
+      this.webSocket = session.webSocket;
+      this.isListed = true;
+      this.user = keptText(session.user);
+      this.clientName = keptText(session.clientName);
+      this.lang = keptText(session.lang);
+      this.version = keptText(session.version);
+      this.identity = shown(session.identity);
+    } else if (session instanceof LeafSession) {
+      this.account = session.account;
+      this.isListed = session.ready;
+      this.clientName = keptText(session.remoteName);
+      this.version = keptText(session.remoteVersion);
+      if (!(session instanceof LeafAccepted)) return;
+      this.user = keptText(session.user);
+      this.identity = shown(session.identity);
+    }
+  }
+}
+
+const NOTHING_WAITS = { pendingBytes: 0 } as const;
+
+/** The part of a JWT user's identity that connection lists show. */
+export interface ShownIdentity {
+  readonly user: Pick<Identity["user"], "bearer" | "issuer" | "tags">;
+  readonly jwt: string;
+}
+
+function shown(identity: Identity | null): ShownIdentity | null {
+  if (identity === null) return null;
+  const { bearer, issuer, tags } = identity.user;
+  return { user: { bearer, issuer, tags }, jwt: "" };
+}

@@ -1,0 +1,206 @@
+// Sums of the counters of connections, open and closed: by kind, by link, and by account on a gateway link.
+// Closed connections stay counted, so that totals continue after a reconnect.
+
+import type { Millis } from "../../lib/clock.ts";
+import { CompressibleSession } from "../../sessions/common/compressible-session.ts";
+import { addCounters, makeCounters } from "../../sessions/common/counters.ts";
+import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
+import { Losses } from "../../sessions/common/lanes/losses.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
+import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
+import { LeafSession } from "../../sessions/leaf/session.ts";
+import { RouteSession } from "../../sessions/route/session.ts";
+import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
+
+/** Counters by kind of connection, and of all kinds. */
+export type Totals = Readonly<Record<CountedKind | "all", Float64Array>>;
+
+function countedKind({ kind }: Session): CountedKind {
+  if (kind === Kind.Leaf) return "leafs";
+  if (kind === Kind.Route) return "routes";
+  return kind === Kind.Client ? "clients" : "gateways";
+}
+
+/** The counters of closed and open connections together. */
+export function totalsOf(past: Readonly<Record<CountedKind, Float64Array>>, open: Iterable<Session>): Totals {
+  const totals = {
+    clients: past.clients.slice(),
+    gateways: past.gateways.slice(),
+    leafs: past.leafs.slice(),
+    routes: past.routes.slice(),
+    all: makeCounters(),
+  };
+  for (const session of open) addCounters(totals[countedKind(session)], session.counters);
+  for (const kind of ["clients", "gateways", "leafs", "routes"] as const)
+    addCounters(totals.all, totals[kind]);
+  return totals;
+}
+
+/** Maximum number of remembered links, and of accounts on links. Any further ones are counted only while they
+ *  are open. */
+const LINKS_MAX = 4_096;
+const ACCOUNTS_MAX = 65_536;
+/** In characters. Bounded because peers choose their names. */
+const KEY_LENGTH_MAX = 512;
+
+export interface AccountTotals {
+  messages: number;
+  bytes: number;
+  wireBytes: number;
+  suppressed: number;
+  /** Messages by rule name. */
+  readonly refused: Map<string, number>;
+  refusedInterest: number;
+  readonly transitions: Map<TransitionCause, number>;
+  transitionMillis: Millis;
+}
+
+/** The sum over the connections of one link: to a region in one direction, a leaf node or another server. */
+export class LinkTotals {
+  readonly counters = makeCounters();
+  /** What was dropped while it waited for the link. */
+  readonly losses = new Losses();
+  /** Bytes that were written to sockets. */
+  wireBytes = 0;
+  /** Bytes before and after S2; 0 without it. */
+  readonly s2 = { plainIn: 0, wireIn: 0, plainOut: 0, wireOut: 0 };
+  /** Closed connections by reason. */
+  readonly closed = new Map<string, number>();
+
+  /** Starts with the totals of closed connections, and adds open ones. */
+  constructor(past?: LinkTotals, open: Iterable<Session> = []) {
+    if (past !== undefined) {
+      this.counters.set(past.counters);
+      this.losses.addAll(past.losses);
+      this.wireBytes = past.wireBytes;
+      this.s2 = { ...past.s2 };
+      this.closed = new Map(past.closed);
+    }
+    for (const session of open) this.add(session);
+  }
+
+  add(session: Session): void {
+    const { counters, egress } = session;
+    addCounters(this.counters, counters);
+    this.wireBytes += egress.wireBytes;
+    if (egress.lanes !== null) this.losses.addAll(egress.lanes.losses);
+    if (!(session instanceof CompressibleSession)) return;
+    const { encoder, decoder } = session;
+    this.s2.plainOut += encoder?.inBytes ?? 0;
+    this.s2.wireOut += encoder?.outBytes ?? 0;
+    this.s2.plainIn += decoder?.outBytes ?? 0;
+    this.s2.wireIn += decoder?.inBytes ?? 0;
+  }
+}
+
+export type GatewaySession = GatewayInbound | GatewayOutbound;
+export type Direction = "outbound" | "inbound";
+
+function directionOf(session: GatewaySession): Direction {
+  return session instanceof GatewayOutbound ? "outbound" : "inbound";
+}
+
+/** Joins names that peers chose with a character that no name contains. */
+export function keyOf(...parts: readonly (string | number)[]): string {
+  return parts.join("\n");
+}
+
+export function gatewayKey(name: string, direction: Direction): string {
+  return keyOf(direction, name);
+}
+
+export function leafKey({ account, remoteName, isHub }: LeafSession): string {
+  return keyOf(isHub ? "hub" : "spoke", account, remoteName);
+}
+
+export class PastTraffic {
+  readonly gateways = new Map<string, LinkTotals>();
+  readonly accounts = new Map<string, AccountTotals>();
+  readonly leafs = new Map<string, LinkTotals>();
+  /** By name of the other server. */
+  readonly routes = new Map<string, LinkTotals>();
+  /** Closed connections by kind and reason, as `kind\nreason`. */
+  readonly closed = new Map<string, number>();
+  readonly counters = {
+    clients: makeCounters(),
+    gateways: makeCounters(),
+    leafs: makeCounters(),
+    routes: makeCounters(),
+  };
+  /** Includes open routes, which have no counters of their own for each account. */
+  readonly volumes = new AccountVolumes();
+
+  /** Adds the counters of a closed connection. `own`: the local accounts. */
+  add(kind: CountedKind, session: Session, reason: string, own: Iterable<number>): void {
+    addCounters(this.counters[kind], session.counters);
+    this.volumes.add(session);
+    add(this.closed, keyOf(KIND_WORDS[session.kind], reason), 1);
+    if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
+      if (session.ready) this.#addGateway(session, reason, own);
+    } else if (session instanceof LeafSession && session.ready) {
+      addClosed(this.leafs, leafKey(session), session, reason);
+    } else if (session instanceof RouteSession && session.ready) {
+      addClosed(this.routes, session.serverName, session, reason);
+    }
+  }
+
+  /** Counts local accounts only: nothing crosses for accounts that only the remote has. */
+  #addGateway(session: GatewaySession, reason: string, own: Iterable<number>): void {
+    const direction = directionOf(session);
+    if (!addClosed(this.gateways, gatewayKey(session.gateway, direction), session, reason)) return;
+    for (const account of own) {
+      const state = session.accounts.get(account);
+      if (state === undefined) continue;
+      const key = keyOf(direction, account, session.gateway);
+      let totals = this.accounts.get(key);
+      if (totals === undefined) {
+        if (this.accounts.size >= ACCOUNTS_MAX) continue;
+        totals = emptyAccountTotals();
+        this.accounts.set(key, totals);
+      }
+      addAccount(totals, state);
+    }
+  }
+}
+
+export function emptyAccountTotals(): AccountTotals {
+  const plain = { messages: 0, bytes: 0, wireBytes: 0, suppressed: 0, refusedInterest: 0 };
+  return { ...plain, refused: new Map(), transitions: new Map(), transitionMillis: 0 };
+}
+
+/** Adds what one connection counted for an account. */
+export function addAccount(to: AccountTotals, state: GatewayAccount): void {
+  to.messages += state.messages;
+  to.bytes += state.bytes;
+  to.suppressed += "suppressed" in state ? state.suppressed : state.undelivered;
+  to.wireBytes += state.wireBytes;
+  for (const [rule, messages] of state.ruleHits.byRule()) add(to.refused, rule, messages);
+  to.refusedInterest += "deniedInterest" in state ? state.deniedInterest : 0;
+  for (const [cause, times] of state.transitions.byCause) add(to.transitions, cause, times);
+  to.transitionMillis += state.transitions.totalMillis;
+}
+
+/** A copy with its own maps. */
+export function copyOf(totals: AccountTotals): AccountTotals {
+  return { ...totals, refused: new Map(totals.refused), transitions: new Map(totals.transitions) };
+}
+
+export type GatewayAccount = InboundAccount | OutboundAccount;
+
+/** Returns false if too many links are remembered already, or the name is too long. */
+function addClosed(links: Map<string, LinkTotals>, key: string, session: Session, reason: string): boolean {
+  if (!links.has(key) && (links.size >= LINKS_MAX || key.length > KEY_LENGTH_MAX)) return false;
+  const link = links.get(key) ?? new LinkTotals();
+  links.set(key, link);
+  link.add(session);
+  add(link.closed, reason, 1);
+  return true;
+}
+
+function add<K>(counts: Map<K, number>, name: K, more: number): void {
+  counts.set(name, (counts.get(name) ?? 0) + more);
+}

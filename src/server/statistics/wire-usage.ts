@@ -1,0 +1,166 @@
+// Bytes that were sent to each remote cluster, by account, day and month, as a provider bills them: as they
+// were on the wire, and before compression.
+
+import { dayText, type Millis } from "../../lib/clock.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { GatewaySession } from "./totals.ts";
+
+/** Remembered days and months, including the current ones. */
+const DAYS_MAX = 31;
+const MONTHS_MAX = 13;
+/** Maximum number of remote clusters in a period, and of accounts of all clusters together. The bytes of
+ *  further accounts are only part of their cluster's sum. */
+const CLUSTERS_MAX = 1_024;
+const ACCOUNTS_MAX = 10_000;
+
+const DAY_MILLIS: Millis = 86_400_000;
+
+export interface Usage {
+  /** After compression, before TLS. */
+  wireBytes: number;
+  plainBytes: number;
+}
+
+export interface ClusterUsage {
+  /** Includes interest, heartbeats and other protocol lines. */
+  readonly all: Usage;
+  /** Messages with their protocol lines, by account name. */
+  readonly accounts: Map<string, Usage>;
+}
+
+/** The remote clusters by name. */
+export class Period {
+  readonly clusters = new Map<string, ClusterUsage>();
+  #accounts = 0;
+
+  /** `name`: a date in UTC, such as 2026-12-31 or 2026-12. */
+  constructor(readonly name: string) {}
+
+  /** `account`: "" for the sum of the cluster. */
+  add(cluster: string, account: string, wireBytes: number, plainBytes: number): void {
+    const usage = this.#usage(cluster, account);
+    if (usage === null) return;
+    usage.wireBytes += wireBytes;
+    usage.plainBytes += plainBytes;
+  }
+
+  #usage(name: string, account: string): Usage | null {
+    let cluster = this.clusters.get(name);
+    if (cluster === undefined) {
+      if (this.clusters.size >= CLUSTERS_MAX) return null;
+      cluster = { all: { wireBytes: 0, plainBytes: 0 }, accounts: new Map() };
+      this.clusters.set(name, cluster);
+    }
+    if (account === "") return cluster.all;
+    let usage = cluster.accounts.get(account);
+    if (usage === undefined) {
+      if (this.#accounts >= ACCOUNTS_MAX) return null;
+      this.#accounts++;
+      usage = { wireBytes: 0, plainBytes: 0 };
+      cluster.accounts.set(account, usage);
+    }
+    return usage;
+  }
+}
+
+/** What is counted of a connection already. */
+interface Counted {
+  plainBytes: number;
+  wireBytes: number;
+  /** Plain bytes by account id. */
+  readonly accounts: Map<number, number>;
+}
+
+export class WireUsage {
+  /** Since the start of the process. */
+  readonly total = new Period("");
+  /** Oldest first. */
+  readonly days: Period[] = [];
+  readonly months: Period[] = [];
+  readonly #counted = new WeakMap<GatewaySession, Counted>();
+  #day = 0;
+
+  /** `accountName` returns the name of an account id. `date` is in milliseconds since 1970. */
+  constructor(
+    private readonly accountName: (account: number) => string,
+    date: Millis,
+  ) {
+    this.begin(date);
+  }
+
+  /** Whether `begin` must be called. */
+  isOver(date: Millis): boolean {
+    return Math.floor(date / DAY_MILLIS) !== this.#day;
+  }
+
+  /** Begins a new day, and a new month when it is time. Everything sent before must be counted already. */
+  begin(date: Millis): void {
+    this.#day = Math.floor(date / DAY_MILLIS);
+    const day = dayText(date);
+    beginPeriod(this.days, day, DAYS_MAX);
+    beginPeriod(this.months, day.slice(0, "2026-12".length), MONTHS_MAX);
+  }
+
+  /** Counts what the connection sent since the last call. Each account gets the part of the wire bytes that
+   *  it has in the plain bytes. What was written and not sent yet is counted later. */
+  count(session: GatewaySession): void {
+    const { egress, gateway } = session;
+    const counted = this.#countedOf(session);
+    const plainBytes = egress.sentBytes - counted.plainBytes;
+    const wireBytes = egress.wireBytes - counted.wireBytes;
+    if (plainBytes === 0 || gateway === "") return;
+    const written = egress.position - counted.plainBytes;
+    counted.plainBytes += plainBytes;
+    counted.wireBytes += wireBytes;
+    this.#add(gateway, "", wireBytes, plainBytes);
+    if (!(session instanceof GatewayOutbound)) return;
+    const lost = lostBytes(session);
+    const open: [account: number, bytes: number][] = [];
+    for (const { account, wireBytes: bytes } of session.accounts.kept.values()) {
+      const more = bytes - (counted.accounts.get(account) ?? 0) - (lost.get(this.accountName(account)) ?? 0);
+      if (more > 0) open.push([account, more]);
+    }
+    // Of very many accounts, not all lost bytes are known.
+    const all = Math.max(
+      written,
+      open.reduce((sum, [, bytes]) => sum + bytes, 0),
+    );
+    for (const [account, bytes] of open) {
+      const part = bytes / all;
+      counted.accounts.set(account, (counted.accounts.get(account) ?? 0) + part * plainBytes);
+      this.#add(gateway, this.accountName(account), part * wireBytes, part * plainBytes);
+    }
+  }
+
+  #add(cluster: string, account: string, wireBytes: number, plainBytes: number): void {
+    for (const period of [this.total, this.days.at(-1), this.months.at(-1)]) {
+      period?.add(cluster, account, wireBytes, plainBytes);
+    }
+  }
+
+  #countedOf(session: GatewaySession): Counted {
+    let counted = this.#counted.get(session);
+    if (counted === undefined) {
+      counted = { plainBytes: 0, wireBytes: 0, accounts: new Map() };
+      this.#counted.set(session, counted);
+    }
+    return counted;
+  }
+}
+
+/** Bytes that were written and never sent, by account name. */
+function lostBytes({ egress }: GatewaySession): Map<string, number> {
+  const lost = new Map<string, number>();
+  for (const { account, bytes } of egress.lanes?.losses.counts() ?? []) {
+    lost.set(account, (lost.get(account) ?? 0) + bytes);
+  }
+  return lost;
+}
+
+/** A clock that was set back goes on with the period that it finds. */
+function beginPeriod(periods: Period[], name: string, most: number): void {
+  if (periods.at(-1)?.name === name) return;
+  const known = periods.findIndex((period) => period.name === name);
+  periods.push(known < 0 ? new Period(name) : periods.splice(known, 1)[0]!);
+  if (periods.length > most) periods.shift();
+}
