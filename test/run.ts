@@ -9,12 +9,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { CACHE_DIR } from "./lab/tools/nats-server.ts";
 import { compileForTests } from "./runner/executable.ts";
 import { type Job, type JobResult, runJob } from "./runner/job.ts";
 import { type Part, partOf } from "./runner/parts.ts";
 import { afterSecondRun } from "./runner/second-run.ts";
 import { resultLine, summaryLines } from "./runner/summary.ts";
-import { CACHE_DIR } from "./support/nats-server.ts";
 
 /** Jobs that run at once, on two cores. A unit job keeps a core busy. A job with real peers waits for their
  *  timers most of the time, and needs a free core when they fire. */
@@ -22,7 +22,7 @@ const UNIT_LANES = 2;
 const REAL_LANES = 4;
 
 /** These load both cores and compare round trips meanwhile, so no other job runs beside them. */
-const ALONE = ["test/interop/exhaustion.test.ts"];
+const ALONE = ["test/interop/attacks/exhaustion.test.ts"];
 
 /** Up to this many failed files run again, alone. More failures are no matter of timing. */
 const AGAIN_MAX = 5;
@@ -72,7 +72,7 @@ async function inLanes(
 }
 
 async function fetchTools(tools: readonly string[]): Promise<void> {
-  const command = [process.execPath, "test/support/fetch.ts", ...tools];
+  const command = [process.execPath, "test/lab/tools/fetch.ts", ...tools];
   await Bun.spawn(command, { stdout: "inherit", stderr: "inherit" }).exited;
 }
 

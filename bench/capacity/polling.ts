@@ -1,12 +1,12 @@
 // What does it cost a sidecar to poll the imports of 1,000 accounts? Two idle sidecars run at the same time,
 // each beside a nats-server of its own. Only one has a remote with `inspect`.
 
-import { withRemotes } from "../../examples/pair/layout.ts";
-import { Regions } from "../../test/interop/cluster-imports/regions.ts";
-import { SHAPES } from "../../test/interop/cluster-imports/shapes.ts";
-import { problemsAt } from "../../test/support/gatewayz.ts";
-import type { JsonObject } from "../../test/support/member.ts";
-import { until } from "../../test/support/wait.ts";
+import { Regions } from "../../test/interop/sidecar/imports/regions.ts";
+import { SHAPES } from "../../test/interop/sidecar/imports/shapes.ts";
+import type { JsonObject } from "../../test/lab/member.ts";
+import { problemsAt } from "../../test/lab/monitoring/gatewayz.ts";
+import { withRemotes } from "../../test/lab/scenarios/pair/layout.ts";
+import { until } from "../../test/lab/wait.ts";
 import { machineNotes, machineText } from "../lib/machine.ts";
 import { cpuMicros } from "../lib/process.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";

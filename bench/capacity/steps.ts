@@ -4,11 +4,11 @@
 //   near ── EAST ── east/1, east/2 ══ WEST, … ── far      take over
 
 import { join } from "node:path";
-import { SMALLEST } from "../../examples/pair/layout.ts";
-import { Pair } from "../../examples/pair/pair.ts";
-import { type LeafClusterSpec, LeafWorld } from "../../test/support/leaf-world.ts";
-import type { Kind, Member } from "../../test/support/member.ts";
-import { loginOf } from "../../test/support/world.ts";
+import type { Kind, Member } from "../../test/lab/member.ts";
+import { SMALLEST } from "../../test/lab/scenarios/pair/layout.ts";
+import { Pair } from "../../test/lab/scenarios/pair/pair.ts";
+import { type LeafClusterSpec, LeafWorld } from "../../test/lab/topology/leaf-world.ts";
+import { loginOf } from "../../test/lab/topology/world.ts";
 import { accountName } from "../lib/far-region.ts";
 import { now } from "../lib/probe.ts";
 import { memoryOf, quiet, resetPeak } from "../lib/proc.ts";

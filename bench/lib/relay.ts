@@ -2,7 +2,7 @@
 // needs the minimum CPU time for a hop.
 
 import { join } from "node:path";
-import { freePort } from "../../test/support/ports.ts";
+import { freePort } from "../../test/lab/ports.ts";
 import { compiled } from "./compiled.ts";
 import type { LoadSpec } from "./frames.ts";
 import type { Candidate } from "./measure.ts";

@@ -3,8 +3,8 @@
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cachedNatsServer, findNatsServer, NATS_LINES, versionOf } from "../../test/support/nats-server.ts";
-import { freePort } from "../../test/support/ports.ts";
+import { freePort } from "../../test/lab/ports.ts";
+import { cachedNatsServer, findNatsServer, NATS_LINES, versionOf } from "../../test/lab/tools/nats-server.ts";
 import type { Compression } from "./frames.ts";
 import { type Child, scratchDir, start, until } from "./process.ts";
 import type { Tls } from "./raw-end.ts";
@@ -142,7 +142,7 @@ export async function startSystem(
 /** Downloads it in a separate process whose output is shown, because the first download can take minutes. */
 function fetched(): { path: string; version: string } | undefined {
   console.error(`no nats-server ${NATS_LINE} here, fetching it (once)`);
-  Bun.spawnSync([process.execPath, "test/support/fetch.ts", NATS_LINE], {
+  Bun.spawnSync([process.execPath, "test/lab/tools/fetch.ts", NATS_LINE], {
     cwd: ROOT,
     stdout: process.stderr.fd,
     stderr: "inherit",

@@ -1,6 +1,6 @@
 // One certificate for both ends of every TLS case, created for each run by the authority of the tests.
 
-import { Authority, whyNoCertificates } from "../../test/support/certificates.ts";
+import { Authority, whyNoCertificates } from "../../test/lab/certificates.ts";
 import { scratchDir } from "./process.ts";
 import type { Tls } from "./raw-end.ts";
 

@@ -1,11 +1,11 @@
 // Cost of sending many subscriptions to another region: when the regions connect, and again after a
 // cut.
 
-import { ACCOUNTS, LinkWorld } from "../../test/support/link-world.ts";
-import type { Kind } from "../../test/support/member.ts";
-import { reaches } from "../../test/support/messages.ts";
-import { connectRaw } from "../../test/support/raw-client.ts";
-import { loginOf } from "../../test/support/world.ts";
+import type { Kind } from "../../test/lab/member.ts";
+import { connectRaw } from "../../test/lab/raw/raw-client.ts";
+import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
+import { loginOf } from "../../test/lab/topology/world.ts";
+import { reaches } from "../../test/lab/traffic/messages.ts";
 import type { Measured } from "./situations.ts";
 
 const SUBSCRIPTIONS = 50_000;

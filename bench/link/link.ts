@@ -1,8 +1,8 @@
 // What a slow, metered or interrupted link between two regions does to messages. Both ends run the same
 // program: two nats-servers, and beside them two Isthmus servers, each pair with a link of its own.
 
-import { DELAY_MILLIS, NATS } from "../../test/support/link-world.ts";
-import { describeKind, type Kind } from "../../test/support/member.ts";
+import { describeKind, type Kind } from "../../test/lab/member.ts";
+import { DELAY_MILLIS, NATS } from "../../test/lab/topology/link-world.ts";
 import { machineNotes, machineText } from "../lib/machine.ts";
 import { figureText, type Ratio, ratioOf, type Series } from "../lib/ratios.ts";
 import { isWanted, type Report, type SuiteOptions } from "../lib/report.ts";

@@ -1,9 +1,9 @@
 // The situations in which a link between regions is slow, shared, metered or interrupted, and the figures of
 // one system in each.
 
-import { type Flow, Load, type Sent } from "../../test/support/flows.ts";
-import { ACCOUNTS, LinkWorld } from "../../test/support/link-world.ts";
-import type { JsonObject, Kind } from "../../test/support/member.ts";
+import type { JsonObject, Kind } from "../../test/lab/member.ts";
+import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
+import { type Flow, Load, type Sent } from "../../test/lab/traffic/flows.ts";
 import { cpuNanos } from "../lib/proc.ts";
 import { interest } from "./interest.ts";
 

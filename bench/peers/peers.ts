@@ -2,7 +2,7 @@
 // another account waits meanwhile. An idle server beside it shows the waits that the machine causes.
 
 import { join } from "node:path";
-import { freePort } from "../../test/support/ports.ts";
+import { freePort } from "../../test/lab/ports.ts";
 import { machineNotes, machineText } from "../lib/machine.ts";
 import { now } from "../lib/probe.ts";
 import { memoryOf, quiet, resetPeak } from "../lib/proc.ts";

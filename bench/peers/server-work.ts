@@ -1,6 +1,6 @@
 // The work that gateways and routes can choose.
 
-import { freePort } from "../../test/support/ports.ts";
+import { freePort } from "../../test/lab/ports.ts";
 import { FarRegion } from "../lib/far-region.ts";
 import { gatewayCommand, gatewayInfo, LOAD_GATEWAY } from "../lib/handshakes.ts";
 import { burst, INPUT, linesOf, OUTPUT, type PeerWork, subscriptions, times } from "./loads.ts";

@@ -2,8 +2,8 @@
 // machine itself does to them. Latency counts from the write of a message: the load never waits for the
 // server, so a pause of the server counts for every message, and a pause of the load does not.
 
-import { Authority } from "../../test/support/certificates.ts";
-import { freePort } from "../../test/support/ports.ts";
+import { Authority } from "../../test/lab/certificates.ts";
+import { freePort } from "../../test/lab/ports.ts";
 import { compiled } from "../lib/compiled.ts";
 import { accountName } from "../lib/far-region.ts";
 import { LOAD_GATEWAY } from "../lib/handshakes.ts";

@@ -5,10 +5,10 @@
 import { parseArgs } from "node:util";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { table } from "../../src/cli/output.ts";
-import { describeKind, type Kind, type Member } from "../../test/support/member.ts";
-import { findNatsServer } from "../../test/support/nats-server.ts";
-import { SuperCluster } from "../../test/support/peers.ts";
-import { until } from "../../test/support/wait.ts";
+import { describeKind, type Kind, type Member } from "../../test/lab/member.ts";
+import { findNatsServer } from "../../test/lab/tools/nats-server.ts";
+import { SuperCluster } from "../../test/lab/topology/peers.ts";
+import { until } from "../../test/lab/wait.ts";
 import { bold, dim, green, red, Steps } from "../terminal.ts";
 import { showSlowLink } from "./slow-link.ts";
 import { interestAt, linked, type Sent, sentBy } from "./traffic.ts";

@@ -2,9 +2,9 @@
 // while.
 
 import { table } from "../../src/cli/output.ts";
-import { type Flow, Load, type Sent } from "../../test/support/flows.ts";
-import { LinkWorld } from "../../test/support/link-world.ts";
-import { until } from "../../test/support/wait.ts";
+import { LinkWorld } from "../../test/lab/topology/link-world.ts";
+import { type Flow, Load, type Sent } from "../../test/lab/traffic/flows.ts";
+import { until } from "../../test/lab/wait.ts";
 import type { Steps } from "../terminal.ts";
 
 /** 1 Mbit/s. */

@@ -1,8 +1,8 @@
 // What the regions of the demo send to each other, read from /gatewayz.
 
-import { gatewayz } from "../../test/support/gatewayz.ts";
-import type { Member } from "../../test/support/member.ts";
-import { until } from "../../test/support/wait.ts";
+import type { Member } from "../../test/lab/member.ts";
+import { gatewayz } from "../../test/lab/monitoring/gatewayz.ts";
+import { until } from "../../test/lab/wait.ts";
 
 /** What a region has sent to another one. */
 export interface Sent {

@@ -8,8 +8,8 @@ import { CertificateWatch } from "../../src/appliance/certificate-watch.ts";
 import { TlsContexts } from "../../src/appliance/tls-contexts.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";
-import { Authority, whyNoCertificates } from "../support/certificates.ts";
-import type { JsonObject } from "../support/member.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import type { JsonObject } from "../lab/member.ts";
 
 const why = whyNoCertificates();
 if (why !== undefined) console.error(`SKIPPED certificates on disk: ${why}`);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Control } from "../../src/appliance/control.ts";
 import type { Loaded } from "../../src/config/read/read.ts";
 import { Log } from "../../src/lib/log.ts";
-import { until } from "../support/wait.ts";
+import { until } from "../lab/wait.ts";
 
 let dir: string;
 beforeEach(() => {

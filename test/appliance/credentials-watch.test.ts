@@ -10,7 +10,7 @@ import { CredentialsWatch } from "../../src/appliance/credentials-watch.ts";
 import { Log } from "../../src/lib/log.ts";
 import type { Core } from "../../src/server/core.ts";
 import { configuration } from "../config/support.ts";
-import { until } from "../support/wait.ts";
+import { until } from "../lab/wait.ts";
 
 test("a new file among 3,000 is found long before all of them are due", async () => {
   const dir = join(mkdtempSync(join(tmpdir(), "isthmus-watch-")), "/");

@@ -11,7 +11,7 @@ import { type CredentialsSet, readCredentials } from "../../src/appliance/creden
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { credentialsProblems } from "../../src/server/auth/credentials-problems.ts";
 import { configuration } from "../config/support.ts";
-import { type AccountKeys, Operator, type UserOptions } from "../support/operator.ts";
+import { type AccountKeys, Operator, type UserOptions } from "../lab/operator.ts";
 
 let dir: string;
 let operator: Operator;

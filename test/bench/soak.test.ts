@@ -1,10 +1,10 @@
 // The verdicts of the soak on messages, and its plans.
 
 import { expect, test } from "bun:test";
-import { FAULTS } from "../../bench/soak/faults.ts";
-import type { Fate } from "../../bench/soak/flow.ts";
-import { hasTls, planOf } from "../../bench/soak/plan.ts";
-import { type Circumstances, type Effect, type Event, judge } from "../../bench/soak/promises.ts";
+import { FAULTS } from "../lab/scenarios/soak/faults.ts";
+import type { Fate } from "../lab/scenarios/soak/flow.ts";
+import { hasTls, planOf } from "../lab/scenarios/soak/plan.ts";
+import { type Circumstances, type Effect, type Event, judge } from "../lab/scenarios/soak/promises.ts";
 
 const LOST = { arrivedAt: Number.POSITIVE_INFINITY, copies: 0 };
 

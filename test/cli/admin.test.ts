@@ -5,11 +5,11 @@ import { copyFileSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
-import { IsthmusProcess, isthmus } from "../support/admin.ts";
-import { Authority } from "../support/certificates.ts";
+import { IsthmusProcess, isthmus } from "../lab/admin.ts";
+import { Authority } from "../lab/certificates.ts";
+import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { until } from "../lab/wait.ts";
 import { commandLine } from "../support/command-line.ts";
-import { guardProcesses, ServerProcess } from "../support/process.ts";
-import { until } from "../support/wait.ts";
 
 setDefaultTimeout(20_000);
 guardProcesses();

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Authority, whyNoCertificates } from "../support/certificates.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { Operator } from "../lab/operator.ts";
 import { commandLine } from "../support/command-line.ts";
-import { Operator } from "../support/operator.ts";
 
 let folder = "";
 beforeAll(() => {

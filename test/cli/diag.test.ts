@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
 import { connect } from "@nats-io/transport-node";
-import { IsthmusProcess, isthmus } from "../support/admin.ts";
-import { guardProcesses } from "../support/process.ts";
+import { IsthmusProcess, isthmus } from "../lab/admin.ts";
+import { guardProcesses } from "../lab/process.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();

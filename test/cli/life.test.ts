@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { connect } from "@nats-io/transport-node";
-import { Operator } from "../support/operator.ts";
-import { guardProcesses, ServerProcess } from "../support/process.ts";
-import { until } from "../support/wait.ts";
+import { Operator } from "../lab/operator.ts";
+import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(20_000);
 guardProcesses();

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freePort } from "../support/ports.ts";
+import { freePort } from "../lab/ports.ts";
 
 const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;
 const TEST_MILLIS = 20_000;

@@ -5,10 +5,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
-import { isthmus } from "../support/admin.ts";
-import { freePort } from "../support/ports.ts";
-import { guardProcesses, ServerProcess } from "../support/process.ts";
-import { until } from "../support/wait.ts";
+import { isthmus } from "../lab/admin.ts";
+import { freePort } from "../lab/ports.ts";
+import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { ServerClient } from "../../src/cli/server-client.ts";
-import { IsthmusProcess, isthmus } from "../support/admin.ts";
-import { freePort } from "../support/ports.ts";
-import { guardProcesses } from "../support/process.ts";
+import { IsthmusProcess, isthmus } from "../lab/admin.ts";
+import { freePort } from "../lab/ports.ts";
+import { guardProcesses } from "../lab/process.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { MonitorServer } from "../../src/monitoring/server.ts";
+import { isthmus } from "../lab/admin.ts";
 import { MonitoredInstance } from "../monitoring/support.ts";
-import { isthmus } from "../support/admin.ts";
 
 test("round trips of regions, leaf nodes and clients have three digits, and a link that is down has none", async () => {
   const server = new MonitoredInstance();

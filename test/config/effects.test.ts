@@ -12,8 +12,8 @@ import { TlsContexts } from "../../src/appliance/tls-contexts.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
 import { formatFinding } from "../../src/config/schema/finding.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
-import { Authority, whyNoCertificates } from "../support/certificates.ts";
-import type { JsonObject } from "../support/member.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import type { JsonObject } from "../lab/member.ts";
 import { changes, type KeyChange, leafKeys, NAMED_FILES } from "./reload-changes.ts";
 import { allFindings, read } from "./support.ts";
 
@@ -25,9 +25,9 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
     "test/config/client-tls.test.ts",
     "insecure cipher suites are accepted with allow_insecure_cipher_suites",
   ],
-  [/^server_(tags|metadata)$/, "test/interop/system-requests.test.ts", "tags and metadata"],
+  [/^server_(tags|metadata)$/, "test/interop/monitoring/system-requests.test.ts", "tags and metadata"],
   [/^http$|^http_port$/, "test/cli/process.test.ts", "prints its listen addresses"],
-  [/^https$|^https_port$/, "test/interop/client-tls.test.ts", "https monitoring uses the same certificate"],
+  [/^https$|^https_port$/, "test/interop/tls/clients.test.ts", "https monitoring uses the same certificate"],
   [/^http_base_path$/, "test/monitoring/server.test.ts", "http_base_path is the prefix of all endpoints"],
   [
     /^debug$|^trace$|^trace_verbose$|^log_file$/,

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { FILE_BYTES_MAX, loadConfiguration } from "../../src/config/load.ts";
 import { planOf } from "../../src/config/plan.ts";
 import { ConfigurationError, formatFinding } from "../../src/config/schema/finding.ts";
-import { Operator } from "../support/operator.ts";
+import { Operator } from "../lab/operator.ts";
 
 let folder = "";
 beforeAll(() => {

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadText } from "../../src/config/load.ts";
-import { Authority, whyNoCertificates } from "../support/certificates.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 
 describe.skipIf(whyNoCertificates() !== undefined)("a server named east/*", () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-own-server-"));

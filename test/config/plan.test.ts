@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { planLine, planOf } from "../../src/config/plan.ts";
-import { Operator } from "../support/operator.ts";
+import { Operator } from "../lab/operator.ts";
 import { read } from "./support.ts";
 
 const BASE = {

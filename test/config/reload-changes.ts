@@ -4,8 +4,8 @@
 import { createUser } from "@nats-io/nkeys";
 import { SETTINGS } from "../../src/config/blocks/config.ts";
 import { alternative, type BlockKind, type Key, type ValueKind } from "../../src/config/schema/schema.ts";
-import type { Json, JsonObject } from "../support/member.ts";
-import { Operator } from "../support/operator.ts";
+import type { Json, JsonObject } from "../lab/member.ts";
+import { Operator } from "../lab/operator.ts";
 
 type Value = Json;
 type Block = JsonObject;

@@ -5,8 +5,8 @@ import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from 
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import type { Gatewayz } from "../../src/documents/shapes/gatewayz.ts";
 import { MonitorServer } from "../../src/monitoring/server.ts";
+import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
 import { MonitoredInstance } from "../monitoring/support.ts";
-import { describeInBrowser, launchBrowser, openPage, type Watched } from "../support/browser.ts";
 
 setDefaultTimeout(60_000);
 

@@ -2,10 +2,10 @@
 // below it, and clients that exchange messages.
 
 import type { NatsConnection } from "@nats-io/transport-node";
-import { leafsLinked } from "../support/leafz.ts";
-import { Member } from "../support/member.ts";
-import { type ClusterSpec, SuperCluster } from "../support/peers.ts";
-import { freePort } from "../support/ports.ts";
+import { Member } from "../lab/member.ts";
+import { leafsLinked } from "../lab/monitoring/leafz.ts";
+import { freePort } from "../lab/ports.ts";
+import { type ClusterSpec, SuperCluster } from "../lab/topology/peers.ts";
 
 const HOME = "frankfurt";
 const ACCOUNTS = ["ORDERS", "SENSORS", "BILLING"] as const;

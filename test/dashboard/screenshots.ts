@@ -3,8 +3,8 @@
 
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
-import { findChromium, launchBrowser, openPage } from "../support/browser.ts";
-import { REPO_ROOT } from "../support/nats-server.ts";
+import { findChromium, launchBrowser, openPage } from "../lab/tools/browser.ts";
+import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { Regions, type Spoke } from "./regions.ts";
 import { type Scene, sidecarsUp } from "./sidecars.ts";
 
@@ -76,7 +76,7 @@ async function regionsUp(): Promise<Scene> {
 }
 
 async function main(only = ""): Promise<void> {
-  if (findChromium() === undefined) throw new Error("there is no Chromium; run: bun test/support/fetch.ts");
+  if (findChromium() === undefined) throw new Error("there is no Chromium; run: bun test/lab/tools/fetch.ts");
   await takeAll(SHOTS, only, regionsUp);
   await takeAll(SIDECAR_SHOTS, only, sidecarsUp);
 }

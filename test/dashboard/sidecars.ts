@@ -1,9 +1,9 @@
 // Two regions with two sidecars each, and a region of nats-servers; for screenshots.
 
 import { regionOf } from "../../src/lib/region-name.ts";
-import { LeafWorld } from "../support/leaf-world.ts";
-import { reaches } from "../support/messages.ts";
-import { SteadyTraffic } from "../support/steady-traffic.ts";
+import { LeafWorld } from "../lab/topology/leaf-world.ts";
+import { reaches } from "../lab/traffic/messages.ts";
+import { SteadyTraffic } from "../lab/traffic/steady-traffic.ts";
 
 const ACCOUNTS = ["ORDERS", "SYS"];
 const SERVERS = ["frankfurt/1", "frankfurt/2", "singapore/1", "singapore/2"];

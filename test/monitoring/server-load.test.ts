@@ -4,8 +4,8 @@
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import { MonitorServer } from "../../src/monitoring/server.ts";
+import { until } from "../lab/wait.ts";
 import { processorMillis } from "../support/processor-time.ts";
-import { until } from "../support/wait.ts";
 import { MonitoredInstance } from "./support.ts";
 
 setDefaultTimeout(120_000);

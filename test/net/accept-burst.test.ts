@@ -3,8 +3,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { connect } from "node:net";
 import { Driver } from "../../src/net/driver.ts";
+import { until } from "../lab/wait.ts";
 import { TestServer } from "../support/test-server.ts";
-import { until } from "../support/wait.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 
 const CLIENTS = 40;

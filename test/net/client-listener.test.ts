@@ -9,8 +9,8 @@ import type { Socket, TLSOptions } from "bun";
 import { TlsContext } from "../../src/net/tls/context.ts";
 import type { TlsOptions } from "../../src/net/tls/options.ts";
 import type { ListenerTls } from "../../src/net/tls/settings.ts";
-import { Authority, whyNoCertificates } from "../support/certificates.ts";
-import { until } from "../support/wait.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { until } from "../lab/wait.ts";
 import { type FakeSession, Rig } from "./fake-core.ts";
 import { tlsOf } from "./scripts.ts";
 

@@ -4,8 +4,8 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { Driver } from "../../src/net/driver.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
 import { TlsContext } from "../../src/net/tls/context.ts";
+import { until } from "../lab/wait.ts";
 import { TestServer } from "../support/test-server.ts";
-import { until } from "../support/wait.ts";
 import { ALL_CLEAR, Rig } from "./fake-core.ts";
 import { dialOf } from "./scripts.ts";
 

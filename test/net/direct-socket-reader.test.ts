@@ -7,9 +7,9 @@ import { SystemClock } from "../../src/lib/clock.ts";
 import { Driver } from "../../src/net/driver.ts";
 import type { Link } from "../../src/net/link.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
-import { freePort } from "../support/ports.ts";
+import { freePort } from "../lab/ports.ts";
+import { until } from "../lab/wait.ts";
 import { complete, infoOf, start, TestServer } from "../support/test-server.ts";
-import { until } from "../support/wait.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 
 const drivers: Driver[] = [];

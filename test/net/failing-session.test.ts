@@ -4,7 +4,7 @@ import { afterAll, expect, test } from "bun:test";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { UnexpectedErrors } from "../../src/lib/unexpected.ts";
 import { Driver } from "../../src/net/driver.ts";
-import { connectRaw } from "../support/raw-client.ts";
+import { connectRaw } from "../lab/raw/raw-client.ts";
 import { TestServer } from "../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 

@@ -17,7 +17,7 @@ import { type Address, type Connection, Session } from "../../src/sessions/commo
 import type { CertificateNames, SessionTransport } from "../../src/sessions/common/transport.ts";
 import { CLEAR } from "../../src/sessions/common/transport.ts";
 import type { RouteRemote } from "../../src/sessions/route/remotes.ts";
-import { until } from "../support/wait.ts";
+import { until } from "../lab/wait.ts";
 
 const PENDING_MAX = 64 * 1024 * 1024;
 

@@ -18,9 +18,9 @@ import type { WebSocketOptions } from "../../src/net/websocket/listener.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
 import { Count } from "../../src/sessions/common/counters.ts";
-import { Authority, whyNoCertificates } from "../support/certificates.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { until } from "../lab/wait.ts";
 import { connectOf, infoOf, leafInfoOf, TestServer } from "../support/test-server.ts";
-import { until } from "../support/wait.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 import { dialOf, tlsOf } from "./scripts.ts";
 

@@ -3,7 +3,7 @@
 
 import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { until, within } from "../support/wait.ts";
+import { until, within } from "../lab/wait.ts";
 import type { FakeSession, Rig } from "./fake-core.ts";
 
 const COUNT = 40;

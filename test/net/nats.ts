@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import type { JsonObject } from "../support/member.ts";
-import { findNatsServer, whyMissing } from "../support/nats-server.ts";
-import { freePort } from "../support/ports.ts";
-import { ServerProcess } from "../support/process.ts";
+import type { JsonObject } from "../lab/member.ts";
+import { freePort } from "../lab/ports.ts";
+import { ServerProcess } from "../lab/process.ts";
+import { findNatsServer, whyMissing } from "../lab/tools/nats-server.ts";
 
 /** Why these tests can't run; undefined if they can. */
 export const whyNoNats = (): string | undefined => whyMissing("2.15");

@@ -8,8 +8,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Socket, TLSOptions } from "bun";
-import { Authority, whyNoCertificates } from "../support/certificates.ts";
-import { until } from "../support/wait.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { until } from "../lab/wait.ts";
 import { tlsOf } from "./scripts.ts";
 
 const noCertificates = whyNoCertificates();

@@ -1,10 +1,10 @@
-// Which alerts each failure fires, as Prometheus evaluates the rules. interop/region-monitoring.test.ts gives
+// Which alerts each failure fires, as Prometheus evaluates the rules. interop/failover/monitoring.test.ts gives
 // them the metrics of real servers.
 
 import { describe, expect, test } from "bun:test";
 import { regionOf } from "../../src/lib/region-name.ts";
-import { readPage } from "../support/page.ts";
-import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../support/promtool.ts";
+import { readPage } from "../lab/page.ts";
+import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../lab/tools/promtool.ts";
 
 interface Situation {
   readonly servers?: readonly string[];

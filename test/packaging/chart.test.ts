@@ -12,10 +12,10 @@ import { formatFinding } from "../../src/config/schema/finding.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { ROOT } from "../architecture/sources.ts";
-import { Deployment, whyNoDeployment } from "../support/deployment.ts";
-import { findHelm } from "../support/helm.ts";
-import { reaches } from "../support/messages.ts";
-import { guardProcesses } from "../support/process.ts";
+import { guardProcesses } from "../lab/process.ts";
+import { findHelm } from "../lab/tools/helm.ts";
+import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
+import { reaches } from "../lab/traffic/messages.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -81,7 +81,7 @@ const configurationsOf = (text: string): Readonly<Record<string, string>> =>
   find(manifestsOf(text), "ConfigMap").data;
 
 if (helm === undefined)
-  console.error("SKIPPED the chart: there is no helm; run: bun test/support/fetch.ts helm");
+  console.error("SKIPPED the chart: there is no helm; run: bun test/lab/tools/fetch.ts helm");
 describe.skipIf(helm === undefined)("the chart", () => {
   test("has no error for helm lint, and the version of the product", () => {
     expect(runHelm("lint", "--strict", CHART, "-f", EXAMPLE)).toMatchObject({ code: 0, err: "" });

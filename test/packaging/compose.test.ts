@@ -9,10 +9,10 @@ import { parseDocument } from "yaml";
 import { loadConfiguration } from "../../src/config/load.ts";
 import { formatFinding } from "../../src/config/schema/finding.ts";
 import { ROOT } from "../architecture/sources.ts";
-import { Deployment, whyNoDeployment } from "../support/deployment.ts";
-import { collect, reaches } from "../support/messages.ts";
-import { guardProcesses, type ServerProcess } from "../support/process.ts";
-import { until } from "../support/wait.ts";
+import { guardProcesses, type ServerProcess } from "../lab/process.ts";
+import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
+import { collect, reaches } from "../lab/traffic/messages.ts";
+import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();

@@ -12,7 +12,7 @@ import { formatFinding } from "../../src/config/schema/finding.ts";
 import * as limits from "../../src/lib/limits.ts";
 import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
-import { blocksOf, readPage as read } from "../support/page.ts";
+import { blocksOf, readPage as read } from "../lab/page.ts";
 
 const PAGES = ["README.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
 const SECRETS = {

@@ -9,7 +9,7 @@ import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { parseArguments } from "../../src/cli/flags.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
-import { whyNoCertificates } from "../support/certificates.ts";
+import { whyNoCertificates } from "../lab/certificates.ts";
 
 setDefaultTimeout(20_000);
 

@@ -1,11 +1,11 @@
-// Follows the pages for operators with real servers, as ../support/page.ts describes.
+// Follows the pages for operators with real servers, as ../lab/page.ts describes.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findNsc } from "../support/nsc.ts";
-import { blocksOf, readPage, Stage, whyNoPages } from "../support/page.ts";
-import { guardProcesses } from "../support/process.ts";
+import { blocksOf, readPage, Stage, whyNoPages } from "../lab/page.ts";
+import { guardProcesses } from "../lab/process.ts";
+import { findNsc } from "../lab/tools/nsc.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();

@@ -17,12 +17,12 @@ import { join, relative } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { buildDashboard } from "../../src/monitoring/ui-build.ts";
-import { findHelm } from "../support/helm.ts";
-import { collect, reaches, unique } from "../support/messages.ts";
-import { findNatsServer, REPO_ROOT, whyMissing } from "../support/nats-server.ts";
-import { freePort } from "../support/ports.ts";
-import { guardProcesses, ServerProcess } from "../support/process.ts";
-import { until } from "../support/wait.ts";
+import { freePort } from "../lab/ports.ts";
+import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { findHelm } from "../lab/tools/helm.ts";
+import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
+import { collect, reaches, unique } from "../lab/traffic/messages.ts";
+import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();

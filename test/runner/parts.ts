@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { Glob } from "bun";
-import { OLD_MARK } from "../support/nats-server.ts";
+import { OLD_MARK } from "../lab/tools/nats-server.ts";
 import type { Job } from "./job.ts";
 
 export interface Part {
@@ -10,7 +10,7 @@ export interface Part {
   readonly unit: readonly Job[];
   /** Jobs with real processes or real time. */
   readonly real: readonly Job[];
-  /** Arguments of support/fetch.ts; none fetches all tools. */
+  /** Arguments of lab/tools/fetch.ts; none fetches all tools. */
   readonly tools: readonly string[];
 }
 
@@ -28,24 +28,24 @@ const SLOWEST = [
   "test/config/",
   "test/monitoring/",
   "test/sessions/",
-  "test/interop/delivery.test.ts",
-  "test/interop/region-hand-over.test.ts",
-  "test/interop/password-change.test.ts",
-  "test/interop/last-release.test.ts",
-  "test/interop/failure-tour.test.ts",
-  "test/interop/slow-link.test.ts",
-  "test/interop/region-failures.test.ts",
+  "test/interop/delivery/delivery.test.ts",
+  "test/interop/failover/switchover.test.ts",
+  "test/interop/reload/password-change.test.ts",
+  "test/interop/delivery/last-release.test.ts",
+  "test/interop/scenarios/failures.test.ts",
+  "test/interop/link/slow.test.ts",
+  "test/interop/failover/failures.test.ts",
   "test/packaging/pages.test.ts",
-  "test/interop/demo.test.ts",
-  "test/interop/leaf-compression.test.ts",
-  "test/interop/processes-streams.test.ts",
-  "test/interop/bench.test.ts",
-  "test/interop/jetstream-region.test.ts",
+  "test/interop/examples/demo.test.ts",
+  "test/interop/leaf/compression.test.ts",
+  "test/interop/link/processes-streams.test.ts",
+  "test/interop/scenarios/bench.test.ts",
+  "test/interop/gateway/jetstream.test.ts",
   "test/packaging/compiled-code.test.ts",
 ];
 
 /** Tests are too short for the engine's last optimizer to pay: without it they take a third less processor
- *  time. The servers that they start keep it, see support/process.ts. */
+ *  time. The servers that they start keep it, see lab/process.ts. */
 const ENGINE = { BUN_JSC_useFTLJIT: "0" };
 
 const UNIT_ENGINE = {
@@ -60,7 +60,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
   quick: () => ({
     unit: unitJobs(),
     real: [
-      testJob("test/interop/delivery.test.ts", "--test-name-pattern=^(gateway|leaf node):"),
+      testJob("test/interop/delivery/delivery.test.ts", "--test-name-pattern=^(gateway|leaf node):"),
       testJob("test/dashboard/live.test.ts"),
     ],
     tools: ["2.15", "chromium"],

@@ -1,5 +1,5 @@
 // A sidecar with an `inspect` remote, in virtual time. The test plays a cluster that is slow, refuses, or
-// responds with nonsense. test/interop/cluster-imports.test.ts has real ones.
+// responds with nonsense. test/interop/sidecar/imports.test.ts has real ones.
 
 import { expect, test } from "bun:test";
 import { problemsOf, problemsOfAccount } from "../../src/monitoring/problems/problems.ts";

@@ -81,7 +81,7 @@ function meddled(meddle: (world: PlannedWorld) => void): string {
 
 const outboundOf = (world: PlannedWorld): Session => world.appliances.get("a")!.core.outbounds[0]!;
 
-test("a simulation without planted faults has no findings", () => {
+test("a simulation without mutations has no findings", () => {
   expect(meddled(() => {})).toBe("");
 });
 

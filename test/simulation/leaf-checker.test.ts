@@ -28,7 +28,7 @@ function linkOf(world: PlannedWorld, place: string): LeafSession {
   return [...core.leafsOf(core.accounts.idOf("ONE"))][0]!;
 }
 
-test("a simulation with leaf nodes and without planted faults has no findings", () => {
+test("a simulation with leaf nodes and without mutations has no findings", () => {
   expect(meddled(() => {})).toBe("");
 });
 

@@ -2,9 +2,9 @@
 
 import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { groupsOf, messagesOn, replyOf } from "../../support/gateway-frames.ts";
-import { leafGroups, leafInterest, leafMessages, leafReply } from "../../support/leaf-frames.ts";
-import type { ServerWorld } from "../../support/world.ts";
+import { groupsOf, messagesOn, replyOf } from "../../lab/raw/gateway-frames.ts";
+import { leafGroups, leafInterest, leafMessages, leafReply } from "../../lab/raw/leaf-frames.ts";
+import type { ServerWorld } from "../../lab/topology/world.ts";
 import { ROUTED, type TestedLink } from "./links.ts";
 
 interface MessageLine {

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../support/messages.ts";
-import { until } from "../../support/wait.ts";
+import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 import type { Crossing } from "./crossing.ts";
 
 export function interest(way: Crossing): void {

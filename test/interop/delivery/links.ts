@@ -1,8 +1,11 @@
 // The links that must keep the contract of delivery. A new kind of connection gets an entry here.
 
 import { expect } from "bun:test";
-import type { Frame } from "../../support/gateway-frames.ts";
-import { gatewayz } from "../../support/gatewayz.ts";
+import type { LinkTap } from "../../lab/faults/link-tap.ts";
+import { describeKind, HAS_STAND_IN, type Kind } from "../../lab/member.ts";
+import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
+import { leafs } from "../../lab/monitoring/leafz.ts";
+import type { Frame } from "../../lab/raw/gateway-frames.ts";
 import {
   armFrames,
   HUB_PATHS,
@@ -11,15 +14,12 @@ import {
   PLACES,
   SIDECAR_PATHS,
   startPath,
-} from "../../support/leaf-paths.ts";
-import { LEAF_PAIRS, type LeafPair, newest, startPair, titleOfPair } from "../../support/leaf-sides.ts";
-import { leafs } from "../../support/leafz.ts";
-import type { LinkTap } from "../../support/link-tap.ts";
-import { describeKind, HAS_STAND_IN, type Kind } from "../../support/member.ts";
-import { SuperCluster } from "../../support/peers.ts";
-import { PEERS, type PeerSpec, peer } from "../../support/sides.ts";
-import { until } from "../../support/wait.ts";
-import type { ServerWorld } from "../../support/world.ts";
+} from "../../lab/topology/leaf-paths.ts";
+import { LEAF_PAIRS, type LeafPair, newest, startPair, titleOfPair } from "../../lab/topology/leaf-sides.ts";
+import { SuperCluster } from "../../lab/topology/peers.ts";
+import { PEERS, type PeerSpec, peer } from "../../lab/topology/sides.ts";
+import type { ServerWorld } from "../../lab/topology/world.ts";
+import { until } from "../../lab/wait.ts";
 
 export interface TestedLink {
   readonly title: string;

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { headers } from "@nats-io/transport-node";
-import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../support/messages.ts";
+import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import type { Crossing } from "./crossing.ts";
 
 const MANY = 10_000;

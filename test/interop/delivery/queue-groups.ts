@@ -10,7 +10,7 @@ import {
   reaches,
   sortedNumbers,
   unique,
-} from "../../support/messages.ts";
+} from "../../lab/traffic/messages.ts";
 import type { Crossing } from "./crossing.ts";
 
 const COUNT = 200;

@@ -11,7 +11,7 @@ import {
   reaches,
   serve,
   unique,
-} from "../../support/messages.ts";
+} from "../../lab/traffic/messages.ts";
 import type { Crossing } from "./crossing.ts";
 
 /** All regions know a subscription that is older than 2 s, so replies to it need no prefix. Source:

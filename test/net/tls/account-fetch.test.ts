@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fetchAccount } from "../../../src/net/account-fetch.ts";
-import { Authority, whyNoCertificates } from "../../support/certificates.ts";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 
 const why = whyNoCertificates();
 if (why !== undefined) console.error(`SKIPPED the certificate of a resolver: ${why}`);

@@ -12,9 +12,9 @@ import { keyDigestOf } from "../../../src/net/tls/certificate.ts";
 import { TlsContext } from "../../../src/net/tls/context.ts";
 import type { TlsOptions } from "../../../src/net/tls/options.ts";
 import type { ListenerTls } from "../../../src/net/tls/settings.ts";
-import { Authority, whyNoCertificates } from "../../support/certificates.ts";
-import type { JsonObject } from "../../support/member.ts";
-import { acceptsPlainText, acceptsTls, type Call } from "../../support/tls-caller.ts";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import type { JsonObject } from "../../lab/member.ts";
+import { acceptsPlainText, acceptsTls, type Call } from "../../lab/raw/tls-caller.ts";
 import { type FakeSession, Rig } from "../fake-core.ts";
 import { tlsOf } from "../scripts.ts";
 

@@ -1,7 +1,7 @@
 // `bun run sim:region`: the election of a region, and the border between regions, in the simulated world.
 
-import { inCopy, plant } from "../../faults/copy.ts";
-import { RULE_FAULTS } from "../../faults/region-rules.ts";
+import { inCopy, mutate } from "../../mutations/copy.ts";
+import { RULE_MUTATIONS } from "../../mutations/region-rules.ts";
 import { replayBorder, searchBorder } from "../border/search.ts";
 import { describeTrial, holdsRoutes, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
@@ -115,10 +115,10 @@ function firstViolationOf(seed: number): string | undefined {
 
 async function rules(count = 1_000, ...only: number[]): Promise<boolean> {
   let areNoticed = true;
-  for (const [rule, faults] of Map.groupBy(RULE_FAULTS, (fault) => fault.rule)) {
+  for (const [rule, faults] of Map.groupBy(RULE_MUTATIONS, (fault) => fault.rule)) {
     if (only.length > 0 && !only.includes(rule)) continue;
     const verdict = await inCopy(async (cwd) => {
-      for (const fault of faults) await plant(cwd, fault);
+      for (const fault of faults) await mutate(cwd, fault);
       const command = [process.execPath, "test/simulation/region/main.ts", "first", `${count}`];
       const { stdout, stderr } = Bun.spawnSync(command, { cwd });
       return `${stdout}${stderr}`.trim();

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser, type KeyPair } from "@nats-io/nkeys";
-import { findNatsServer } from "../../../support/nats-server.ts";
-import { freePort } from "../../../support/ports.ts";
-import { ServerProcess } from "../../../support/process.ts";
-import { until } from "../../../support/wait.ts";
+import { freePort } from "../../../lab/ports.ts";
+import { ServerProcess } from "../../../lab/process.ts";
+import { findNatsServer } from "../../../lab/tools/nats-server.ts";
+import { until } from "../../../lab/wait.ts";
 
 const LIMITS = {
   ...{ subs: -1, data: -1, payload: -1, imports: -1, exports: -1, wildcards: true, conn: -1, leaf: -1 },

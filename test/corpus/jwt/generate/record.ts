@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { encodeAccount, encodeGeneric, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
 import { connect, createInbox, jwtAuthenticator, type NatsConnection } from "@nats-io/transport-node";
-import { findNatsServer } from "../../../support/nats-server.ts";
-import { freePort } from "../../../support/ports.ts";
-import { ServerProcess } from "../../../support/process.ts";
+import { freePort } from "../../../lab/ports.ts";
+import { ServerProcess } from "../../../lab/process.ts";
+import { findNatsServer } from "../../../lab/tools/nats-server.ts";
 
 const LIMITS = {
   ...{ subs: -1, data: -1, payload: -1, imports: -1, exports: -1, wildcards: true, conn: -1, leaf: -1 },

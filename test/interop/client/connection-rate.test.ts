@@ -1,0 +1,97 @@
+// Listeners with a maximum number of new connections per second. Further ones are refused with an error and
+// counted, and existing ones are not affected. nats-server has no such limit, so it can't run in place of the
+// appliance.
+
+import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { HAS_STAND_IN } from "../../lab/member.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { connectRaw } from "../../lab/raw/raw-client.ts";
+import { RawLink } from "../../lab/raw/raw-link.ts";
+import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(30_000);
+guardProcesses();
+
+let world: LeafWorld | undefined;
+afterEach(async () => {
+  await world?.close();
+  world = undefined;
+});
+
+const RATE = 4;
+const FLOOD = 40;
+
+const refusedAt = async (): Promise<Record<string, number>> => {
+  const answer = await fetch(`${world!.member("ISTHMUS").monitorUrl}/varz`);
+  return (
+    ((await answer.json()) as { refused_connections?: Record<string, number> }).refused_connections ?? {}
+  );
+};
+
+describe.skipIf(HAS_STAND_IN)("Isthmus with connection_rate", () => {
+  const start = async (): Promise<void> => {
+    world = await LeafWorld.start({
+      clusters: [
+        {
+          name: "ISTHMUS",
+          kind: "isthmus",
+          gateways: [],
+          leafnodes: { connection_rate: RATE },
+          websocket: { no_tls: true, connection_rate: RATE },
+          top: { connection_rate: RATE },
+        },
+      ],
+      links: [],
+    });
+  };
+
+  test.each(["client", "leaf"] as const)(
+    "connections over the limit at the %s listener are rejected, logged and counted",
+    async (kind) => {
+      await start();
+      const member = world!.member("ISTHMUS");
+      const port = kind === "client" ? member.ports.client : member.ports.leaf!;
+      const links = await Promise.all(Array.from({ length: FLOOD }, () => RawLink.dial(port)));
+      await until("everybody was told something", () => links.every(({ text }) => text !== ""));
+      const taken = links.filter(({ text }) => text.startsWith("INFO "));
+      const away = links.filter(({ text }) => text.startsWith("-ERR 'Connection throttling is active."));
+      expect(taken.length + away.length).toBe(FLOOD);
+      // The connections may be spread over two seconds.
+      expect(taken.length).toBeGreaterThanOrEqual(RATE);
+      expect(taken.length).toBeLessThanOrEqual(2 * RATE);
+      expect(await refusedAt()).toEqual({ [kind]: away.length });
+      await member.process.logged(new RegExp(`Rejected \\d+ ${kind} connections`), 10_000);
+      await until("who was sent away is cut", () => away.every(({ closed }) => closed));
+      expect(taken.every(({ closed }) => closed)).toBe(false);
+      const metrics = await (await fetch(`${member.monitorUrl}/metrics`)).text();
+      expect(metrics).toContain(`isthmus_connections_refused_total{listener="${kind}"} ${away.length}\n`);
+      for (const link of links) link.close();
+    },
+  );
+
+  test("a WebSocket connection over the limit gets status 429", async () => {
+    await start();
+    const { url } = {
+      url: world!.urlsOf({ from: "ISTHMUS", to: "ISTHMUS", scheme: "ws" })[0]!.replace("ws:", "http:"),
+    };
+    const answers = await Promise.all(Array.from({ length: FLOOD }, () => fetch(url)));
+    const away = answers.filter(({ status }) => status === 429);
+    expect(away.length).toBeGreaterThanOrEqual(FLOOD - 2 * RATE);
+    expect(await refusedAt()).toEqual({ websocket: away.length });
+  });
+
+  test("connected clients are not affected, and a reload without the limit accepts all again", async () => {
+    await start();
+    const member = world!.member("ISTHMUS");
+    const { link } = await connectRaw(member.ports.client);
+    const flood = await Promise.all(Array.from({ length: FLOOD }, () => RawLink.dial(member.ports.client)));
+    await link.barrier();
+    await until("some were sent away", async () => ((await refusedAt())["client"] ?? 0) > 0);
+    await member.reload(({ connection_rate: _, ...config }) => config);
+    const after = await Promise.all(Array.from({ length: FLOOD }, () => connectRaw(member.ports.client)));
+    await link.barrier();
+    for (const { link: each } of after) each.close();
+    for (const each of flood) each.close();
+  });
+});

@@ -1,0 +1,30 @@
+// The contract of delivery between this version and the last release. upgrade.test.ts has both in one
+// region.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { join } from "node:path";
+import { version } from "../../../package.json";
+import { guardProcesses } from "../../lab/process.ts";
+import { LAST_RELEASE } from "../../lab/tools/last-release.ts";
+import { REPO_ROOT, versionOf } from "../../lab/tools/nats-server.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { keepsContract } from "./contract.ts";
+import { LAST_RELEASE_LINKS } from "./links.ts";
+
+setDefaultTimeout(40_000);
+guardProcesses();
+
+test("test/lab/tools/last-release.ts names the release before the version in package.json", async () => {
+  const [major, minor, patch] = LAST_RELEASE.version.split(".").map(Number) as [number, number, number];
+  expect([`${major}.${minor}.${patch + 1}`, `${major}.${minor + 1}.0`, `${major + 1}.0.0`]).toContain(
+    version,
+  );
+  const released = (await Bun.file(join(REPO_ROOT, "CHANGELOG.md")).text()).match(/(?<=^## )[\d.]+/gm);
+  expect(released?.find((each) => each !== version)).toBe(LAST_RELEASE.version);
+});
+
+describeWith("the commit of the last release", ["release"], () => {
+  test("has its version", () => expect(versionOf(LAST_RELEASE.path)).toBe(LAST_RELEASE.version));
+});
+
+for (const link of LAST_RELEASE_LINKS) keepsContract(link);

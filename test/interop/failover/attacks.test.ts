@@ -1,0 +1,168 @@
+// Clients and leaf nodes of the cluster can read marks, or write them. They must learn no secret, move no
+// role, and keep no server from taking over.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import type { Subscription } from "@nats-io/transport-node";
+import { digest } from "../../../src/lib/digest.ts";
+import { BEAT_FIELD, type Beat } from "../../../src/region/beat.ts";
+import { isProved, type Mark, markSubject, readMark } from "../../../src/region/mark.ts";
+import { OLD_MARK_PREFIX } from "../../../src/region/old-mark.ts";
+import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
+import type { JsonObject } from "../../lab/member.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { documentOf } from "../../lab/raw/gateway-frames.ts";
+import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
+import type { RawLink } from "../../lab/raw/raw-link.ts";
+import { direct } from "../../lab/scenarios/pair/cuts.ts";
+import { withUsers } from "../../lab/scenarios/pair/layout.ts";
+import type { Pair } from "../../lab/scenarios/pair/pair.ts";
+import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
+import {
+  FREEZE,
+  inTurn,
+  KILL_WITH_COPIED_MARKS,
+  marksIn,
+  STOP,
+  UNNOTICED,
+  YIELD,
+} from "../../lab/scenarios/pair/steps.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { loginOf } from "../../lab/topology/world.ts";
+import { collect } from "../../lab/traffic/messages.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const GHOSTS = 200;
+const NOTHING = { deny: ">" };
+
+describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
+  const pair = usePair({ cabled: true });
+  const leaf = (login: object = {}): Promise<RawLink> =>
+    dialAsSpoke(pair().world.member("EAST").ports.leaf!, { ...loginOf("APP"), ...login });
+  const addUser = async (user: string, permissions: JsonObject) => {
+    await pair()
+      .world.member("EAST")
+      .reload(withUsers("APP", { user, password: user, permissions }));
+    return { user, pass: user };
+  };
+
+  test("a leaf node without rights reads marks, but they are made with a new random key at each start", async () => {
+    const spy = await leaf(await addUser("spy", { publish: NOTHING, subscribe: NOTHING }));
+    await inTurn(pair(), (server) => server.restart());
+    const beats = direct(pair())
+      .flatMap(([tap, dialer]) => tap.frames("forth", dialer))
+      .filter(({ line }) => line.includes(BEAT_FIELD));
+    const keys = [...new Set(beats.map((frame) => (documentOf(frame)[BEAT_FIELD] as Beat).key))];
+    expect(keys).toHaveLength(4);
+    const marks = marksOn(spy);
+    expect(marks).not.toEqual([]);
+    for (const subject of marks) expect(keys.filter((key) => isProved(subject, key))).toHaveLength(1);
+    for (const secret of [...keys, loginOf("APP").pass, OLD_MARK_PREFIX])
+      expect(spy.text).not.toContain(secret);
+    spy.close();
+  });
+
+  test("a client takes nothing out of a hand-over, not even in the queue groups of earlier ones", async () => {
+    const thief = await pair().world.client("EAST", { more: await addUser("thief", { publish: NOTHING }) });
+    const spy = await leaf();
+    for (const _ of pair().servers) await expectKept(pair(), YIELD);
+    const used = new Set(spy.text.match(/_ISTHMUS_\S+/g));
+    spy.close();
+    expect(used.size).toBe(2);
+    const guessed = pair().servers.map(({ name }) => `_ISTHMUS_${digest(name)}`);
+    for (const group of [...used, ...guessed]) await collect(thief, "steady.>", group);
+    await expectKept(pair(), YIELD);
+    await thief.close();
+  });
+
+  test("a leaf node that answers all questions with forged marks does not keep the standby waiting", async () => {
+    const [forger, real] = [await leaf(), await markIn(pair())];
+    const answered = new Set<string>();
+    const timer = setInterval(() => {
+      for (const { term, nonce } of marksOn(forger).map((subject) => readMark(subject)!)) {
+        if (term !== null || answered.has(nonce)) continue;
+        answered.add(nonce);
+        forger.send(`LS+ ${markSubject({ ...real, term: 1_000, answers: nonce }, "guessed")}\r\n`);
+      }
+    }, 20);
+    try {
+      await expectKept(pair(), FREEZE);
+    } finally {
+      clearInterval(timer);
+      forger.close();
+    }
+    expect(answered.size).toBeGreaterThan(0);
+  });
+
+  test("a leaf node that logs in with the names of the active server interrupts it only for a moment", async () => {
+    const { name, cluster } = await markIn(pair());
+    // The hub closes the older of two connections with these names: first the server's, then this one.
+    await expectKept(pair(), {
+      act: async () => (await leaf({ name, cluster, remote_account: "APP" })).gone(),
+    });
+  });
+});
+
+describeWith("a pair that logs in to its cluster without a password", ["2.15"], () => {
+  const pair = usePair({ accounts: [] });
+  let oldMark: Subscription;
+
+  test("keeps its roles when a client copies a mark and removes it while the direct link works", async () => {
+    const client = await pair().world.client("EAST");
+    const [mark] = await marksIn(pair());
+    const act = async () => (await collect(client, mark!.subject)).unsubscribe();
+    await expectKept(pair(), { ...UNNOTICED, act });
+  });
+
+  test("keeps its roles when a client invents active servers", async () => {
+    const { world, servers } = pair();
+    const client = await world.client("EAST");
+    const first = await markIn(pair());
+    await expectKept(pair(), YIELD);
+    const real = [first, await markIn(pair())];
+    const names = Array.from({ length: GHOSTS }, (_, i) => (i % 2 === 0 ? `east/0${i}` : `ghost-${i}`));
+    const ghosts = [...names, ...servers.map(({ name }) => name)].map((name) => ({
+      ...first,
+      name,
+      cluster: `${name}(a)`,
+    }));
+    await expectKept(pair(), {
+      ...UNNOTICED,
+      async act() {
+        for (const mark of [...ghosts, ...real])
+          client.subscribe(markSubject({ ...mark, term: 1_000, nonce: "a" }, ""));
+        oldMark = client.subscribe(
+          OLD_MARK_PREFIX + Array(8).fill(Buffer.from("WEST").toString("base64url")).join("."),
+        );
+        await Bun.sleep(PATIENCE_MILLIS);
+      },
+    });
+  });
+
+  // The invented marks stay.
+  testSteps(pair, [YIELD, KILL_WITH_COPIED_MARKS, STOP]);
+
+  test("a server that starts alone waits only for an invented mark of version 0.3", async () => {
+    await expectKept(pair(), {
+      changes: 1,
+      async act({ active }) {
+        await active.restart();
+        // Without a password and without a partner, nothing tells this mark from a real one.
+        await active.process.logged(/"WEST" of version 0.3 carries/);
+        oldMark.unsubscribe();
+      },
+    });
+  });
+});
+
+/** The subjects of the marks and questions that a leaf node has got. */
+function marksOn({ frames }: RawLink): string[] {
+  return frames.flatMap(({ verb, args: [subject = ""] }) =>
+    verb === "LS+" && readMark(subject) ? [subject] : [],
+  );
+}
+
+async function markIn(pair: Pair): Promise<Mark> {
+  return readMark((await marksIn(pair))[0]!.subject)!;
+}

@@ -1,0 +1,102 @@
+// Wrong names, wrong clocks, firewalls and unusual clusters: nothing arrives twice, and the log says what is
+// wrong.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { join } from "node:path";
+import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { direct } from "../../lab/scenarios/pair/cuts.ts";
+import { withGateways, withName, withRemotes } from "../../lab/scenarios/pair/layout.ts";
+import { Pair } from "../../lab/scenarios/pair/pair.ts";
+import { expectKept, expectKeptUnsettled } from "../../lab/scenarios/pair/pair-suite.ts";
+import { FREEZE, KILL, RETURN, UNNOTICED, YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { allReach } from "../../lab/traffic/messages.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const DAY_MILLIS = 86_400_000;
+const SECOND_STOPPED = { "east/2": { stopped: true } };
+
+describeWith("two servers beside one cluster", ["2.15"], () => {
+  test.each([
+    ["two names for their region", "orient/2"],
+    ["the same name", "east/1"],
+  ])("with %s: the later one carries nothing, and says what to write", async (_, name) => {
+    await using pair = await Pair.start({ except: SECOND_STOPPED });
+    const { standby: later } = pair;
+    const advice = /so this server carries none: write gateway.name/;
+    const act = async (): Promise<void> => {
+      const entries = withGateways(() => [
+        pair.world.gatewayEntry("WEST"),
+        { ...pair.world.gatewayEntry("east"), name: name.split("/")[0]! },
+      ]);
+      await later.reconfigured((config) => entries(withName(name)(config)));
+      await later.process.logged(advice);
+      await Bun.sleep(PATIENCE_MILLIS);
+    };
+    await expectKeptUnsettled(pair, { ...UNNOTICED, act });
+    expect(await (await fetch(`${later.monitorUrl}/healthz?details=1`)).text()).toMatch(advice);
+  });
+
+  test("that share no region both carry", async () => {
+    await using pair = await Pair.start({
+      east: ["to-west", "to-north"],
+      except: {
+        WEST: { gateways: ["to-west"] },
+        "to-west": { gateways: ["WEST"] },
+        "to-north": { gateways: ["NORTH"] },
+      },
+      others: [{ name: "NORTH", kind: "2.15", gateways: ["to-north"] }],
+    });
+    const client = (cluster: string) => pair.world.client(cluster, { account: "APP" });
+    const act = async () => allReach(await client("EAST"), await client("NORTH"));
+    await expectKeptUnsettled(pair, { ...UNNOTICED, act });
+  });
+
+  test("whose clocks differ by a day, and jump, keep their roles and hand over", async () => {
+    await using pair = await Pair.start({ except: SECOND_STOPPED });
+    const clock = join(pair.world.dir, "clock.js");
+    const ahead = `(Math.floor(now() / 300) % 2 === 0 ? 1 : -1) * ${DAY_MILLIS}`;
+    await Bun.write(clock, `const { now } = Date; Date.now = () => now() + ${ahead};`);
+    pair.standby.command = [process.execPath, "--preload", clock, join(REPO_ROOT, "src", "main.ts")];
+    for (const step of [RETURN, YIELD, KILL]) await expectKept(pair, step);
+  });
+
+  test("with a firewall between them find each other at the cluster, and warn", async () => {
+    await using pair = await Pair.start({ cabled: true, except: SECOND_STOPPED });
+    for (const [tap, dialer] of direct(pair)) tap.sever(dialer);
+    const act = async ({ standby }: Pair): Promise<void> => {
+      await standby.start();
+      await standby.process.logged(/No gateway connection to "east\/1", which is active/);
+    };
+    await expectKeptUnsettled(pair, { ...UNNOTICED, act });
+    await expectKeptUnsettled(pair, FREEZE);
+  });
+
+  test("that hides their marks rely on the direct link and the fence, and warn", async () => {
+    await using pair = await Pair.start({
+      except: { EAST: { leafnodes: { isolate_leafnode_interest: true } } },
+    });
+    await pair.settled();
+    await pair.standby.process.logged(/The cluster does not show the marks of/);
+    for (const step of [YIELD, FREEZE, KILL]) await expectKept(pair, step);
+  });
+});
+
+describeWith("two regions with one name", ["2.15"], () => {
+  test("the server beside the other cluster stands by, and warns", async () => {
+    await using pair = await Pair.start({
+      except: SECOND_STOPPED,
+      others: [{ name: "NORTH", kind: "2.15" }],
+    });
+    const urls = pair.world.urlsOf({ from: "east/2", to: "NORTH", account: "APP" });
+    const act = async ({ standby }: Pair): Promise<void> => {
+      await standby.reconfigured(withRemotes(() => [{ account: "APP", urls }]));
+      await standby.process.logged(/The cluster does not show the marks of "east\/1"/);
+    };
+    await expectKept(pair, { ...UNNOTICED, act });
+  });
+});

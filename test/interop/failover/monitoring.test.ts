@@ -1,0 +1,133 @@
+// What a person sees of two regions with two servers each, while first a standby and then its whole region
+// fails: endpoints, metrics, alerts, commands and the log.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Gatewayz } from "../../../src/documents/shapes/gatewayz.ts";
+import { isthmus } from "../../lab/admin.ts";
+import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
+import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const REGIONS = ["east", "west"];
+const SERVERS = ["east/1", "east/2", "west/1", "west/2"];
+const account = "APP";
+
+if (PROMTOOL === undefined) console.error(`SKIPPED the alerts of real servers: ${NO_PROMTOOL}`);
+
+describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
+  let world: LeafWorld;
+  const phases: Scrapes[] = [];
+
+  const ask = <T = Gatewayz>(name: string, path = "/gatewayz") => monitor<T>(world.member(name), path);
+  const get = (name: string, path: string) => fetch(`${world.member(name).monitorUrl}${path}`);
+  const metricsOf = (name: string) =>
+    get(name, "/metrics?only=isthmus").then(
+      (answer) => answer.text(),
+      () => "",
+    );
+  const shows = (name: string, line: string) =>
+    until(`${name} shows ${line}`, async () => (await metricsOf(name)).includes(`\n${line}\n`), 20_000);
+  const gatewayUp = (name: string) =>
+    `isthmus_gateway_up{gateway="${name}",region="${name.slice(0, 4)}",configured="true"}`;
+  const run = async (...words: string[]) =>
+    (await isthmus(...words, "--url", world.member("east/1").monitorUrl)).out;
+  const problemsOf = async (name: string) =>
+    (await ask<{ problems?: object[] }>(name, "/healthz?details=1")).problems;
+  const scrapeAll = async () =>
+    phases.push(
+      Object.fromEntries(await Promise.all(SERVERS.map(async (name) => [name, await metricsOf(name)]))),
+    );
+
+  beforeAll(async () => {
+    const accounts = [account];
+    world = await LeafWorld.start({
+      clusters: [
+        ...REGIONS.map((name) => ({ name: `${name}-nats`, kind: "2.15", accounts }) as const),
+        ...SERVERS.map(
+          (name) =>
+            ({ name, kind: "isthmus", accounts, gateways: REGIONS, stopped: name.endsWith("2") }) as const,
+        ),
+      ],
+      links: SERVERS.map((from) => ({ from, to: `${from.slice(0, 4)}-nats`, account })),
+    });
+    const [east, west] = await Promise.all(REGIONS.map((name) => world.client(`${name}-nats`, { account })));
+    west!.subscribe("orders.>");
+    await reaches(east!, west!, 20_000);
+    await reaches(west!, east!, 20_000);
+  });
+  afterAll(() => world?.close());
+
+  test("a server that never answered is missing, and its region is reached", async () => {
+    expect((await ask("east/1")).regions).toEqual({
+      west: { state: "up", configured: true, gateways: ["west", "west/1"] },
+    });
+    expect(await problemsOf("east/1")).toMatchObject(
+      REGIONS.map((region) => ({ kind: "server down", about: expect.stringContaining(region) })),
+    );
+  });
+
+  test("each region appears once, and only the active server is ready for clients", async () => {
+    await Promise.all(["east/2", "west/2"].map((name) => world.member(name).start()));
+    for (const name of SERVERS) {
+      for (const other of SERVERS) if (other !== name) await shows(name, `${gatewayUp(other)} 1`);
+      await shows(name, `isthmus_region_standbys{region="${name.slice(0, 4)}"} 1`);
+    }
+    await scrapeAll();
+    const { outbound_gateways } = await ask("east/1", "/gatewayz?gw_name=west");
+    expect(Object.keys(outbound_gateways!)).toEqual(["west/1", "west/2"]);
+    expect(await problemsOf("east/2")).toBeUndefined();
+    expect(await ask<object>("east/2", "/readyz")).toEqual({
+      status: "ok",
+      region: { name: "east", role: "standby", active: "east/1" },
+    });
+    const ready = await Promise.all(SERVERS.map((name) => get(name, "/readyz?active=1")));
+    expect(ready.map(({ status }) => status)).toEqual([200, 503, 200, 503]);
+    expect(await run("explain", account, "orders.eu")).toMatch(
+      /regions \(1\)\n +west +sends .* interest: orders\.>; through west\/1 +\d+ B\n/,
+    );
+  });
+
+  test("a killed standby is a missing server, and no lost region", async () => {
+    await world.member("east/1").process.logged(/Region "west" can be reached/, 20_000);
+    await world.member("west/2").kill();
+    await shows("west/1", 'isthmus_region_standbys{region="west"} 0');
+    for (const name of SERVERS.slice(0, 3)) await shows(name, `${gatewayUp("west/2")} 0`);
+    await scrapeAll();
+    const missing = { kind: "server down", about: "west/2" };
+    expect(await problemsOf("east/1")).toMatchObject([missing]);
+    expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
+    const top = await run("top", "--once", "--interval", "0.1");
+    expect(top).toContain("\nregion east: east/1 active; east/2 standby\n");
+    expect(top.match(/^\S+ +gateway .*/gm)).toEqual([
+      expect.stringMatching(/^west +gateway +connected, 1 of 2 servers /),
+    ]);
+  });
+
+  test("a region without a server cannot be reached", async () => {
+    await world.member("west/1").kill();
+    await world.member("east/1").process.logged(/Region "west" cannot be reached/, 20_000);
+    await shows("east/2", 'isthmus_region_up{region="west",own_region="east"} 0');
+    await scrapeAll();
+    expect((await ask("east/1")).regions).toMatchObject({ west: { state: "down" } });
+    expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down" }, { kind: "region down" }]);
+  });
+
+  test.skipIf(PROMTOOL === undefined)(
+    "the standby was one message by day, and the region pages",
+    async () => {
+      const [well, noStandby, noRegion] = phases as [Scrapes, Scrapes, Scrapes];
+      expect(await firedAlerts(well, noStandby)).toEqual(["warning IsthmusStandbyMissing west"]);
+      expect(await firedAlerts(well, noRegion)).toEqual([
+        "critical IsthmusNoActiveServer west",
+        "critical IsthmusRegionUnreachable west",
+      ]);
+    },
+  );
+});

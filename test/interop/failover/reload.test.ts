@@ -1,0 +1,267 @@
+// Planned changes to a region of two servers, under numbered traffic to and from a region of nats-servers:
+// reloads, a third region that comes and goes, and `isthmus rollout`.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { readState } from "../../../src/cli/rollout-state.ts";
+import { ServerClient } from "../../../src/cli/server-client.ts";
+import { isthmus } from "../../lab/admin.ts";
+import { ISTHMUS_COMMAND, type JsonObject, type Kind, Member } from "../../lab/member.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses, ServerProcess } from "../../lab/process.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { SteadyTraffic } from "../../lab/traffic/steady-traffic.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const dir = mkdtempSync(join(tmpdir(), "isthmus-region-"));
+afterAll(() => rmSync(dir, { recursive: true, force: true }));
+
+const NAMES = ["east/1", "east/2"];
+const ADDRESSES = new Map(
+  [...NAMES, "west", "north", "hub"].map((name) => [name, `127.0.0.1:${freePort()}`]),
+);
+const entry = (name: string, ...servers: string[]) => ({
+  name,
+  urls: (servers.length === 0 ? [name] : servers).map((server) => `nats://${ADDRESSES.get(server)}`),
+});
+const gatewayOf = (name: string, ...gateways: JsonObject[]) => ({
+  gateway: { name, listen: ADDRESSES.get(name)!, reject_unknown: true, gateways },
+});
+const pathOf = (name: string, ending: string): string => join(dir, name.replace("/", "-") + ending);
+const socketOf = (name: string): string => pathOf(name, ".sock");
+const stateOf = (name: string) => readState(new ServerClient({ admin: socketOf(name) }));
+const members = new Map<string, Member>();
+const clients: NatsConnection[] = [];
+
+async function start(name: string, kind: Kind, settings: JsonObject): Promise<void> {
+  const ports = { client: freePort(), monitor: 0, gateway: 0 };
+  const account = (user: string) => ({ users: [{ user, password: user }] });
+  const accounts = { APP: account("app"), SYS: account("sys") };
+  const config = { listen: `127.0.0.1:${ports.client}`, accounts, system_account: "SYS", ...settings };
+  members.set(name, new Member(name, kind, ports, config, dir));
+  await members.get(name)!.start();
+}
+
+async function clientOf(name: string, user = "app"): Promise<NatsConnection> {
+  clients.push(await connect({ servers: members.get(name)!.clientUrl, user, pass: user }));
+  return clients.at(-1)!;
+}
+
+interface EastSettings {
+  gateway: { gateways: object[] };
+  leafnodes: { remotes: object[] };
+}
+
+/** Changes the file of a server of east. */
+async function edit(name: string, change: (settings: EastSettings) => unknown): Promise<void> {
+  const file = pathOf(name, ".yaml");
+  const settings = (await Bun.file(file).json()) as EastSettings;
+  change(settings);
+  await Bun.write(file, JSON.stringify(settings));
+}
+
+const forWest = (keys: object) => (settings: EastSettings) =>
+  Object.assign(settings.gateway.gateways[1]!, keys);
+
+async function reload(name: string): Promise<number> {
+  return (await new ServerClient({ admin: socketOf(name) }).request("/-/reload", { method: "POST" })).status;
+}
+
+/** Waits until both servers agree that they lack nothing. */
+function roles(): Promise<{ active: string; standby: string }> {
+  return until("east has an active server and a standby", async () => {
+    const states = await Promise.all(NAMES.map(stateOf));
+    const isWell = states.every(({ gateways, accountsDown, region }) => {
+      const seen = region.servers.flatMap(({ role, lacks }) => [role, ...lacks]);
+      return gateways.includes("west") && [...seen, ...accountsDown].sort().join() === "active,standby";
+    });
+    const { active } = states[0]!.region;
+    return isWell && { active, standby: NAMES.find((name) => name !== active)! };
+  });
+}
+
+const roleChanges = (): number => members.get("east/1")!.log.split("is active, no longer").length - 1;
+const rollout = (...flags: string[]) => isthmus("rollout", ...NAMES.map(socketOf), ...flags);
+
+describeWith("a region of two servers", ["isthmus", "2.15"], () => {
+  let east: NatsConnection;
+  let west: NatsConnection;
+
+  beforeAll(async () => {
+    await start("hub", "2.15", { leafnodes: { listen: ADDRESSES.get("hub")! } });
+    const leafnodes = { remotes: [{ account: "APP", url: `nats://app:app@${ADDRESSES.get("hub")}` }] };
+    const regions = [entry("east", ...NAMES), entry("west")];
+    await Promise.all([
+      ...NAMES.map((name) =>
+        start(name, "isthmus", { ...gatewayOf(name, ...regions), leafnodes, admin: socketOf(name) }),
+      ),
+      start("west", "2.15", gatewayOf("west", ...NAMES.map((name) => entry(name)))),
+    ]);
+    [east, west] = [await clientOf("hub"), await clientOf("west")];
+  });
+  afterAll(async () => {
+    await Promise.all(clients.map((client) => client.close()));
+    await Promise.all([...members.values()].map((member) => member.kill()));
+  });
+
+  /** Expects that each message arrives once in both directions while `change` runs. */
+  async function losesNothing(change: () => Promise<unknown>): Promise<void> {
+    const flows = [new SteadyTraffic(east, west), new SteadyTraffic(west, east)];
+    try {
+      await until("messages cross", () => flows.every(({ count }) => count > 10));
+      await change();
+      await roles();
+      const whole = { lost: 0, doubled: 0 };
+      expect(await Promise.all(flows.map((flow) => flow.stop()))).toMatchObject([whole, whole]);
+    } finally {
+      for (const flow of flows) flow.stopPublishing();
+    }
+  }
+
+  async function bySignal(name: string): Promise<void> {
+    const { process, log } = members.get(name)!;
+    process.signal("SIGHUP");
+    await process.logged(/Reloaded/, 10_000, log.length);
+  }
+
+  async function bySystemAccount(name: string): Promise<void> {
+    const subject = `$SYS.REQ.SERVER.${(await stateOf(name)).id}.RELOAD`;
+    const answer = await (await clientOf("west", "sys")).request(subject, "", { timeout: 10_000 });
+    expect(answer.json<object>()).not.toHaveProperty("error");
+  }
+
+  async function byCommand(name: string): Promise<void> {
+    const { out } = await isthmus("reload", "--admin", socketOf(name));
+    expect(out).toContain(`Handed over to "${NAMES.find((other) => other !== name)}": the changes have no`);
+  }
+
+  const forHub = ({ leafnodes }: EastSettings) => Object.assign(leafnodes.remotes[0]!, { deny_exports: "b" });
+
+  test.each([
+    ["a rule, by a signal", forWest({ deny: "a" }), bySignal],
+    ["the hub, by the admin socket", forHub, byCommand],
+    ["a rule, by the system account", forWest({ import: { deny: "c" } }), bySystemAccount],
+  ])("hands over before a reload of %s", async (_, change, ask) => {
+    const { active, standby } = await roles();
+    await edit(active, change);
+    await losesNothing(() => ask(active));
+    expect(members.get(active)!.log).toContain(`[WRN] Handed over to "${standby}"`);
+    expect((await stateOf(standby)).region).toMatchObject({
+      active: standby,
+      reason: "it reloads its configuration",
+    });
+  });
+
+  test("waits for a standby that was reloaded just before", async () => {
+    const { active, standby } = await roles();
+    for (const name of NAMES) await edit(name, forWest({ deny: "h" }));
+    await losesNothing(async () => expect([await reload(standby), await reload(active)]).toEqual([200, 200]));
+  });
+
+  test("does not hand over for a reload that fails", async () => {
+    const { active } = await roles();
+    await edit(active, forWest({ deny: "d", tls: { ca_file: pathOf(active, ".yaml") } }));
+    expect(await reload(active)).toBe(409);
+    expect(await roles()).toMatchObject({ active });
+    await edit(active, forWest({ tls: undefined }));
+  });
+
+  test("rollout reloads the standby, and then the active server", async () => {
+    const { active, standby } = await roles();
+    for (const name of NAMES) await edit(name, forWest({ deny: "e" }));
+    await losesNothing(async () => {
+      const { code, out, err } = await rollout();
+      expect([code, err]).toEqual([0, ""]);
+      expect(out.match(/.*healthy.*/g)).toEqual([
+        `${standby}: healthy; ${active} is active`,
+        `${active}: healthy; ${standby} is active`,
+      ]);
+    });
+  });
+
+  test("rollout warns if only one file has changed", async () => {
+    const { active, standby } = await roles();
+    const warningOf = async (name: string) => {
+      await edit(name, (config) => Object.assign(config, { ping_max: 3 }));
+      return (await rollout()).out.match(/^warning: the file of (\S+) has no changes/)?.[1];
+    };
+    expect([await warningOf(standby), await warningOf(active)]).toEqual([active, standby]);
+  });
+
+  test("keeps its roles when a region with one entry for both is added and removed", async () => {
+    const { active, standby } = await roles();
+    const before = roleChanges();
+    await start("north", "isthmus", gatewayOf("north", { ...entry("east", ...NAMES), deny: "secret" }));
+    const north = await clientOf("north");
+    await losesNothing(async () => {
+      // Twice, only the standby has the region. If the active server lacked it, it would leave after 1 s.
+      for (const name of NAMES)
+        await edit(name, ({ gateway }) => gateway.gateways.push({ ...entry("north"), deny: "f" }));
+      await reload(standby);
+      await until("it has north", async () => (await stateOf(standby)).gateways.includes("north"));
+      await Bun.sleep(1_500);
+      await reload(active);
+      const secrets = await collect(north, "secret");
+      await reaches(east, north);
+      east.publish("secret");
+      await reaches(east, north);
+      await reaches(north, east);
+      expect(secrets.count).toBe(0);
+      for (const name of NAMES) await edit(name, ({ gateway }) => gateway.gateways.pop());
+      await reload(active);
+      await Bun.sleep(1_500);
+      expect(await rollout()).toMatchObject({ code: 0, err: "" });
+    });
+    expect([roleChanges(), (await stateOf(standby)).gateways.toSorted()]).toEqual([before, [active, "west"]]);
+  });
+
+  test("rollout removes a region that is down for all servers", async () => {
+    await members.get("north")?.kill();
+    for (const name of NAMES) {
+      await edit(name, ({ gateway }) => gateway.gateways.push(entry("north")));
+      await reload(name);
+      await edit(name, ({ gateway }) => gateway.gateways.pop());
+    }
+    const servers = async () => (await stateOf("east/1")).region.servers;
+    await until("both lack it", async () => (await servers()).every(({ lacks }) => lacks.join() === "north"));
+    expect(await rollout()).toMatchObject({ code: 0, err: "" });
+  });
+
+  test("rollout refuses a missing server or a bad file, and stops at a broken standby", async () => {
+    const { active, standby } = await roles();
+    expect((await isthmus("rollout", socketOf(active))).err).toContain(`${standby} is in this region too`);
+    for (const name of NAMES) await edit(name, forWest({ authorization: { user: "u", password: "wrong" } }));
+    await edit(active, forWest({ denny: "g" }));
+    expect((await rollout()).err).toMatch(/nothing was changed: east.*unknown key/);
+    await edit(active, forWest({ denny: undefined }));
+    const { code, err } = await rollout("--timeout", "0.5");
+    expect(code).toBe(1);
+    expect(err).toContain(`${standby} is not connected to west in both directions. Not changed: ${active}.`);
+    await reaches(west, east);
+    for (const name of NAMES) await edit(name, forWest({ authorization: undefined }));
+    await reload(standby);
+  });
+
+  test("rollout --restart asks for one restart after the other", async () => {
+    const { active, standby } = await roles();
+    const command = [...ISTHMUS_COMMAND, "rollout", "--restart", ...NAMES.map(socketOf)];
+    await losesNothing(async () => {
+      const tool = await ServerProcess.start({ name: "rollout", command, cwd: dir, ready: /restart it now/ });
+      for (const name of [standby, active]) {
+        await tool.logged(new RegExp(`${name}: restart it now\n$`));
+        // A stop would hand over by itself.
+        await members.get(name)!.kill();
+        await members.get(name)!.start();
+      }
+      await until("the rollout ends", () => !tool.running);
+      expect(tool.exitCode).toBe(0);
+    });
+  });
+});

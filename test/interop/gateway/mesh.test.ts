@@ -1,0 +1,177 @@
+// Three regions. They learn of each other by gossip, no message passes through a third one, and the nearest
+// one serves a queue group.
+
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import type { Kind } from "../../lab/member.ts";
+import { inbound, outbound, rttMillis } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { SuperCluster } from "../../lab/topology/peers.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(40_000);
+guardProcesses();
+
+const NAMES = ["A", "B", "C"] as const;
+const COUNT = 200;
+const NUMBERS = numbers(COUNT);
+
+describe("gossip", () => {
+  let world: SuperCluster | undefined;
+  afterEach(async () => {
+    await world?.close();
+    world = undefined;
+  });
+
+  const cases: readonly (readonly [string, Kind, Kind, Kind])[] = [
+    ["a third that knows only Isthmus is told of the other", "isthmus", "2.15", "2.15"],
+    ["a third that knows only a nats-server finds Isthmus", "2.15", "isthmus", "2.15"],
+    ["Isthmus that knows only a nats-server finds the other nats-server", "2.15", "2.15", "isthmus"],
+    ["Isthmus that knows only Isthmus finds the nats-server", "isthmus", "2.15", "isthmus"],
+    ["an old third that knows only Isthmus is told of the other", "isthmus", "2.10", "2.8"],
+  ];
+  for (const [title, first, second, third] of cases) {
+    describeWith(title, [first, second, third], () => {
+      test("and all three become a full mesh", async () => {
+        world = await SuperCluster.start(
+          { name: "A", kind: first, knows: ["B"] },
+          { name: "B", kind: second, knows: ["A"] },
+          { name: "C", kind: third, knows: ["A"] },
+        );
+        await world.meshed();
+        const clients = await Promise.all(NAMES.map((name) => world!.client(name)));
+        await allReach(...clients);
+        const found = await outbound(world.member("C"), "B");
+        expect(found).toBeDefined();
+      });
+    });
+  }
+
+  describeWith("Isthmus without configured gateways", ["isthmus", "2.15"], () => {
+    test("is dialed back when it dials", async () => {
+      world = await SuperCluster.start(
+        { name: "A", kind: "isthmus", knows: ["B"] },
+        { name: "B", kind: "2.15", knows: [] },
+      );
+      await world.meshed();
+      const [a, b] = [await world.client("A"), await world.client("B")];
+      await allReach(a, b);
+      await world.member("A").restart();
+      await world.meshed();
+      await allReach(await world.client("A"), b);
+    });
+    test("dials the gateways that connect to it", async () => {
+      world = await SuperCluster.start(
+        { name: "A", kind: "isthmus", knows: [] },
+        { name: "B", kind: "2.15", knows: ["A"], servers: 3 },
+      );
+      await world.meshed();
+      for (const index of [0, 1, 2])
+        await allReach(await world.client("A"), await world.client("B", { index }));
+      await world.member("A").restart();
+      await world.meshed();
+      for (const index of [0, 1, 2])
+        await allReach(await world.client("A"), await world.client("B", { index }));
+    });
+  });
+});
+
+// With reject_unknown at both ends the two outer regions can't connect, so only Isthmus could join them.
+describeWith("two regions that are connected only to Isthmus", ["isthmus", "2.15"], () => {
+  let world: SuperCluster;
+  beforeAll(async () => {
+    const strict = { reject_unknown: true };
+    world = await SuperCluster.start(
+      { name: "LEFT", kind: "2.15", knows: ["ISTHMUS"], gateway: strict },
+      { name: "ISTHMUS", kind: "isthmus", knows: ["LEFT", "RIGHT"] },
+      { name: "RIGHT", kind: "2.15", knows: ["ISTHMUS"], gateway: strict },
+    );
+    await world.meshed("LEFT", "ISTHMUS");
+    await world.meshed("RIGHT", "ISTHMUS");
+  });
+  afterEach(() => world?.closeClients());
+  afterAll(() => world?.close());
+
+  test("receive messages from Isthmus, but not from each other through it", async () => {
+    const [left, isthmus, right] = [
+      await world.client("LEFT"),
+      await world.client("ISTHMUS"),
+      await world.client("RIGHT"),
+    ];
+    const subject = unique("transit");
+    const [atIsthmus, atRight] = [await collect(isthmus, subject), await collect(right, subject)];
+    await reaches(left, isthmus);
+    await reaches(isthmus, right);
+    await publishNumbers(left, subject, 100);
+    await atIsthmus.has(100);
+    await reaches(left, isthmus);
+    await reaches(isthmus, right);
+    expect([atIsthmus.count, atRight.count]).toEqual([100, 0]);
+    expect(await outbound(world.member("LEFT"), "RIGHT")).toBeUndefined();
+    expect(await inbound(world.member("RIGHT"), "LEFT")).toEqual([]);
+  });
+});
+
+// The publisher's own server chooses the nearest region, so Isthmus publishes here.
+describeWith("three regions", ["isthmus", "2.15"], () => {
+  let world: SuperCluster;
+  beforeAll(async () => {
+    world = await SuperCluster.start(
+      { name: "ISTHMUS", kind: "isthmus" },
+      { name: "NEAR", kind: "2.15", tapped: true },
+      { name: "FAR", kind: "2.15", tapped: { delayMillis: 150, bytesPerSecond: Number.POSITIVE_INFINITY } },
+    );
+    await world.meshed();
+    await until("the round-trip times are known", async () => {
+      const [near, far] = [
+        await outbound(world.member("ISTHMUS"), "NEAR"),
+        await outbound(world.member("ISTHMUS"), "FAR"),
+      ];
+      const [nearMillis, farMillis] = [rttMillis(near?.rtt), rttMillis(far?.rtt)];
+      return nearMillis !== undefined && farMillis !== undefined && farMillis > 150 && nearMillis < farMillis;
+    });
+  });
+  afterEach(() => world?.closeClients());
+  afterAll(() => world?.close());
+
+  test("a queue group in two regions is served by the nearer region, and by the other one if that fails", async () => {
+    const [publisher, near, far] = [
+      await world.client("ISTHMUS"),
+      await world.client("NEAR"),
+      await world.client("FAR"),
+    ];
+    const subject = unique("near");
+    const atNear = await collect(near, subject, "crew");
+    const atFar = await collect(far, subject, "crew");
+    await allReach(publisher, near, far);
+    await publishNumbers(publisher, subject, COUNT);
+    await atNear.has(COUNT);
+    await reaches(publisher, far);
+    expect([atNear.count, atFar.count]).toEqual([COUNT, 0]);
+
+    atNear.unsubscribe();
+    await near.flush();
+    await reaches(publisher, near);
+    await publishNumbers(publisher, subject, COUNT);
+    await atFar.has(COUNT);
+    expect([atNear.count, atFar.count]).toEqual([COUNT, COUNT]);
+  });
+
+  test("two queue groups in different regions both receive the message", async () => {
+    const [publisher, near, far] = [
+      await world.client("ISTHMUS"),
+      await world.client("NEAR"),
+      await world.client("FAR"),
+    ];
+    const subject = unique("two");
+    const atNear = await collect(near, subject, "red");
+    const atFar = await collect(far, subject, "blue");
+    await allReach(publisher, near, far);
+    await publishNumbers(publisher, subject, COUNT);
+    await atNear.has(COUNT);
+    await atFar.has(COUNT);
+    await allReach(publisher, near, far);
+    expect([atNear.texts, atFar.texts]).toEqual([NUMBERS, NUMBERS]);
+  });
+});

@@ -1,0 +1,202 @@
+// A hub is killed while messages flow: the spoke connects to the next configured or discovered hub and
+// continues. Messages may be lost at the interruption, but none is duplicated or out of order.
+
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { Kind, Member } from "../../lab/member.ts";
+import { leafs, leafsTo } from "../../lab/monitoring/leafz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { allReach, type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(40_000);
+guardProcesses();
+
+/** Number of messages that each publisher sends at once, and the interval. */
+const BATCH = 10;
+const BATCH_MILLIS = 10;
+
+let world: LeafWorld | undefined;
+afterEach(async () => {
+  await world?.close();
+  world = undefined;
+});
+
+for (const kind of ["2.15", "2.10", "2.9"] as const) {
+  describeWith(`Isthmus as spoke of a cluster of three ${kind}`, ["isthmus", kind], () => {
+    if (kind === "2.15")
+      test("connects to another configured hub when its hub is killed", async () => {
+        world = await LeafWorld.up({
+          clusters: [
+            { name: "HUB", kind, servers: 3 },
+            { name: "SPOKE", kind: "isthmus" },
+          ],
+          links: [{ from: "SPOKE", to: "HUB" }],
+        });
+        await survivesKill(world, "HUB");
+      });
+
+    test("connects to another announced hub when its hub is killed", async () => {
+      world = await LeafWorld.up({
+        clusters: [
+          { name: "HUB", kind, servers: 3 },
+          { name: "SPOKE", kind: "isthmus" },
+        ],
+        links: [{ from: "SPOKE", to: "HUB", firstOnly: true }],
+      });
+      await survivesKill(world, "HUB");
+    });
+  });
+}
+
+for (const kind of ["2.15", "2.9"] as const) {
+  describeWith(
+    `a ${kind} as spoke of two Isthmus servers that are joined by gateways`,
+    ["isthmus", kind],
+    () => {
+      test("connects to the other server when its hub is killed, and its messages reach both regions", async () => {
+        world = await regions(kind);
+        await survivesKill(world, "EAST", "WEST");
+      });
+    },
+  );
+}
+
+describeWith("Isthmus as spoke of two nats-servers that are joined by gateways", ["isthmus", "2.15"], () => {
+  test("connects to the other server when its hub is killed, and its messages reach both regions", async () => {
+    world = await regions("isthmus", "2.15");
+    await survivesKill(world, "EAST", "WEST");
+  });
+});
+
+describeWith("Isthmus whose only hub is killed again and again", ["isthmus", "2.15"], () => {
+  test("sends its current interest to the hub after each reconnect", async () => {
+    world = await LeafWorld.up({
+      clusters: [
+        { name: "HUB", kind: "2.15" },
+        { name: "SPOKE", kind: "isthmus" },
+      ],
+      links: [{ from: "SPOKE", to: "HUB" }],
+    });
+    const spoke = await world.client("SPOKE");
+    const stem = unique("kept");
+    const kept = await collect(spoke, `${stem}.kept`);
+    for (let round = 1; round <= 2; round++) {
+      const dropped = await collect(spoke, `${stem}.dropped`);
+      await world.member("HUB").kill();
+      await until("the spoke knows", async () => (await leafs(world!.member("SPOKE"))).length === 0);
+      dropped.unsubscribe();
+      const added = await collect(spoke, `${stem}.added${round}`);
+      await world.member("HUB").start();
+      await world.linked();
+      const hub = await world.client("HUB");
+      await allReach(hub, spoke);
+      for (const tail of ["kept", "dropped", `added${round}`]) hub.publish(`${stem}.${tail}`, `${round}`);
+      await kept.has(round);
+      await reaches(hub, spoke);
+      expect([kept.count, added.count, dropped.count]).toEqual([round, 1, 0]);
+      const wanted = await leafs(world.member("HUB"), "?subs=1");
+      expect(wanted[0]!.subscriptions_list).not.toContain(`${stem}.dropped`);
+    }
+  });
+});
+
+function regions(spoke: Kind, hub: Kind = "isthmus"): Promise<LeafWorld> {
+  return LeafWorld.up({
+    clusters: [
+      { name: "EAST", kind: hub, gateways: ["WEST"] },
+      { name: "WEST", kind: hub, gateways: ["EAST"] },
+      { name: "SPOKE", kind: spoke },
+    ],
+    links: [{ from: "SPOKE", to: "EAST", or: "WEST" }],
+  });
+}
+
+/** Kills the hub to which the spoke is connected, with load in both directions between the spoke and a hub
+ *  that keeps running. */
+async function survivesKill(joined: LeafWorld, ...clusters: readonly string[]): Promise<void> {
+  const spoke = joined.member("SPOKE");
+  const hubs = clusters.flatMap((name) => joined.members(name));
+  const victim = await linkedTo(spoke, hubs);
+  const stays = hubs.find((hub) => hub !== victim)!;
+  const far = await clientOf(joined, clusters, stays);
+  const near = await joined.client("SPOKE");
+  const stem = unique("load");
+  const [up, down] = [await collect(far, `${stem}.up`), await collect(near, `${stem}.down`)];
+  await allReach(near, far);
+  const loads = [new Load(near, `${stem}.up`), new Load(far, `${stem}.down`)];
+  await up.has(200);
+  await down.has(200);
+
+  await victim.kill();
+  const heir = await until("the spoke has another hub", async () => {
+    const now = await linkedTo(spoke, hubs);
+    return now === victim ? undefined : now;
+  });
+  await allReach(near, far);
+  const resumed = [up.count, down.count];
+  await up.has(resumed[0]! + 200);
+  await down.has(resumed[1]! + 200);
+
+  // The killed hub starts again, which must not affect spokes that are connected to another one.
+  await victim.start();
+  await up.has(resumed[0]! + 500);
+  await down.has(resumed[1]! + 500);
+  const sent = await Promise.all(loads.map((load) => load.stop()));
+  await allReach(near, far);
+  for (const [i, received] of [up, down].entries()) onceAndInOrder(received, sent[i]!);
+  expect((await linkedTo(spoke, hubs)).name).toBe(heir.name);
+}
+
+/** The hub to which a spoke is connected; throws if there is none. */
+async function linkedTo(spoke: Member, hubs: readonly Member[]): Promise<Member> {
+  const [link] = await leafsTo(spoke, hubs);
+  const hub = hubs.find(({ name }) => name === link?.name);
+  if (hub === undefined) throw new Error(`${spoke.name} has no hub`);
+  return hub;
+}
+
+function clientOf(joined: LeafWorld, clusters: readonly string[], at: Member): Promise<NatsConnection> {
+  for (const cluster of clusters) {
+    const index = joined.members(cluster).indexOf(at);
+    if (index >= 0) return joined.client(cluster, { index });
+  }
+  throw new Error(`${at.name} is of none of ${clusters}`);
+}
+
+/** Sends numbered messages at a constant rate until it is stopped. */
+class Load {
+  #sent = 0;
+  readonly #timer: Timer;
+  readonly #client: NatsConnection;
+
+  constructor(client: NatsConnection, subject: string) {
+    this.#client = client;
+    this.#timer = setInterval(() => {
+      for (let i = 0; i < BATCH; i++) client.publish(subject, String(this.#sent++));
+    }, BATCH_MILLIS);
+  }
+
+  /** Returns the total number of messages sent. */
+  async stop(): Promise<number> {
+    clearInterval(this.#timer);
+    await this.#client.flush();
+    return this.#sent;
+  }
+}
+
+/** Checks that there are no duplicates, that the order is correct, and that there is at most one gap, at the
+ *  interruption. */
+function onceAndInOrder(received: Collector, sent: number): void {
+  const numbers = received.texts.map(Number);
+  const gaps: string[] = [];
+  for (const [i, number] of numbers.entries()) {
+    const before = i === 0 ? -1 : numbers[i - 1]!;
+    expect(number).toBeGreaterThan(before);
+    if (number !== before + 1) gaps.push(`${before}..${number}`);
+  }
+  expect(numbers.at(-1)).toBe(sent - 1);
+  expect(gaps.length).toBeLessThanOrEqual(1);
+}

@@ -1,0 +1,85 @@
+// The link between two servers breaks and comes back: clients notice only that messages come later.
+
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import { randomUUID } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import { losesNothing } from "../../lab/faults/cut-link.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { SuperCluster } from "../../lab/topology/peers.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const NAMES = ["EAST", "WEST"] as const;
+
+let regions: SuperCluster | undefined;
+afterEach(async () => {
+  await regions?.close();
+  regions = undefined;
+});
+
+async function linked(
+  gatewayOf: (name: string) => object = () => ({ link: { resume: true } }),
+): Promise<SuperCluster> {
+  regions = await SuperCluster.start(
+    ...NAMES.map(
+      (name) => ({ name, kind: "isthmus", tapped: true, gateway: { ...gatewayOf(name) } }) as const,
+    ),
+  );
+  await regions.meshed();
+  return regions;
+}
+
+async function carriesAll(all: SuperCluster): Promise<void> {
+  const [east, west] = await Promise.all(NAMES.map((name) => all.client(name)));
+  await losesNothing(
+    [east!, west!],
+    NAMES.map((name) => all.tap(name)),
+  );
+}
+
+test("messages in both directions arrive once and in order although all connections are reset and the link is away", async () => {
+  await carriesAll(await linked());
+});
+
+test.skipIf(whyNoCertificates() !== undefined)("the same with TLS and compression", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-away-"));
+  try {
+    const authority = new Authority(dir, "authority");
+    await carriesAll(await linked((name) => ({ tls: authority.tls(name), link: { compression: 3 } })));
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+});
+
+test("almost no interest is sent again after a cut, although the regions have 50,000 subscriptions", async () => {
+  const all = await linked();
+  const [near, far] = await Promise.all(NAMES.map((name) => all.client(name)));
+  for (let i = 0; i < 50_000; i++) far!.subscribe(randomUUID(), { callback: () => {} });
+  await far!.flush();
+  await reaches(near!, far!);
+  const told = all.tap("WEST").bytes("back");
+  expect(told).toBeGreaterThan(500_000);
+  for (const name of NAMES) all.tap(name).sever();
+  await until("the region is away", async () => (await remoteOf(all)).state !== "connected");
+  for (const name of NAMES) all.tap(name).mend();
+  await until("the link is back", async () => (await remoteOf(all)).resumptions === 1);
+  await reaches(near!, far!);
+  expect(all.tap("WEST").bytes("back") - told).toBeLessThan(20_000);
+  const health = await fetch(`http://127.0.0.1:${all.member("EAST").ports.monitor}/healthz?details=1`);
+  const { resumed_lately } = (await health.json()) as { resumed_lately: object[] };
+  expect(resumed_lately).toMatchObject([{ kind: "gateway", peer: "WEST", count: 1 }]);
+});
+
+async function remoteOf(all: SuperCluster): Promise<{ state: string; resumptions?: number }> {
+  const response = await fetch(`http://127.0.0.1:${all.member("EAST").ports.monitor}/gatewayz`);
+  const { outbound_gateways: remotes } = (await response.json()) as {
+    outbound_gateways: Record<string, { state: string; resumptions?: number }>;
+  };
+  return remotes["WEST"]!;
+}

@@ -1,0 +1,87 @@
+// Over a slow link, messages wait for longer than a nats-server waits for PONGs. It must not close the link.
+
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import type { Way } from "../../lab/faults/link-tap.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { SuperCluster } from "../../lab/topology/peers.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import type { ServerWorld } from "../../lab/topology/world.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+/** The messages take 8 s, and the peer closes a link after 6 s without a PONG. */
+const BYTES_PER_SECOND = 4_000_000;
+const MESSAGES = 540;
+const PINGS = { ping_interval: "2s", ping_max: 2 };
+const BODY_BYTES = 60_000;
+/** Random and longer than a compressed block, so that compression does not shorten it. */
+const NOISE = randomBytes(50 * BODY_BYTES);
+
+describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
+  let world: ServerWorld | undefined;
+  afterEach(async () => {
+    await world?.close();
+    world = undefined;
+  });
+
+  /** Sends the messages from ISTHMUS to PEER through the tap of the cluster `tapped`. */
+  async function outlasts(all: ServerWorld, tapped: string, way: Way): Promise<void> {
+    const [near, far] = [await all.client("ISTHMUS"), await all.client("PEER")];
+    let count = 0;
+    far.subscribe("bulk", { callback: () => void count++ });
+    await reaches(near, far);
+    all.tap(tapped).throttle(way, BYTES_PER_SECOND);
+    for (let i = 0; i < MESSAGES; i++) {
+      const from = (i * BODY_BYTES) % NOISE.length;
+      near.publish("bulk", NOISE.subarray(from, from + BODY_BYTES));
+    }
+    const isStale = (): boolean => all.member("PEER").log.includes("Stale");
+    await until("all messages arrive, or the link is closed", () => count === MESSAGES || isStale(), 60_000);
+    expect([count, isStale()]).toEqual([MESSAGES, false]);
+  }
+
+  async function gateways(tls: (name: string) => object): Promise<void> {
+    const regions = await SuperCluster.start(
+      { name: "ISTHMUS", kind: "isthmus", gateway: { ...tls("isthmus") } },
+      { name: "PEER", kind: "2.15", gateway: { ...tls("peer") }, top: PINGS, tapped: true },
+    );
+    world = regions;
+    await regions.meshed();
+    await outlasts(regions, "PEER", "forth");
+  }
+
+  test("a gateway is not stale", () => gateways(() => ({})));
+
+  describe.skipIf(whyNoCertificates() !== undefined)("with TLS", () => {
+    let dir: string;
+    beforeAll(() => {
+      dir = mkdtempSync(join(tmpdir(), "isthmus-slow-"));
+    });
+    afterAll(() => rmSync(dir, { recursive: true, force: true }));
+
+    test("a gateway is not stale", () => {
+      const authority = new Authority(dir, "authority");
+      return gateways((name) => ({ tls: authority.tls(name) }));
+    });
+  });
+
+  test.each(["off", "s2_fast"])("a leaf node with the compression %s is not stale", async (compression) => {
+    world = await LeafWorld.up({
+      clusters: [
+        { name: "ISTHMUS", kind: "isthmus", leafnodes: { compression }, tapped: true },
+        { name: "PEER", kind: "2.15", top: PINGS },
+      ],
+      links: [{ from: "PEER", to: "ISTHMUS", remote: { compression } }],
+    });
+    await outlasts(world, "ISTHMUS", "back");
+  });
+});

@@ -1,0 +1,168 @@
+// The steps of docs/operate/certificates-and-passwords.md: the password between two regions, of a leaf node
+// and of clients is changed in its files. No connection is closed, and at each step a server can restart.
+
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { HAS_STAND_IN, Member, whyAbsent } from "../../lab/member.ts";
+import { readPage } from "../../lab/page.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { SuperCluster } from "../../lab/topology/peers.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+/** The content of the two files in each step, from the table of the page. */
+type Passwords = readonly [password: string, other: string];
+const STEPS = [
+  ...readPage("docs/operate/certificates-and-passwords.md").matchAll(/^\| \d \| `(\w+)` \| `(\w+)` \|/gm),
+].map(([, password, other]): Passwords => [password!, other!]);
+
+const REGIONS = ["EAST", "WEST"] as const;
+type Region = (typeof REGIONS)[number];
+
+describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("a password is changed in its files", () => {
+  let world: SuperCluster;
+  let edge: Member;
+  const clients: NatsConnection[] = [];
+  const leafPort = freePort();
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-passwords-"));
+
+  const write = async (region: Region, password: string, other: string): Promise<void> => {
+    await Bun.write(join(dir, region, "other"), `${other}\n`);
+    await Bun.write(join(dir, region, "password"), `${password}\n`);
+  };
+
+  /** Writes the files, and waits until the region uses them. */
+  async function change(region: Region, password: string, other: string): Promise<void> {
+    const { process } = world.member(region);
+    const from = process.log.length;
+    await write(region, password, other);
+    await process.logged(/Reloaded configuration/, 20_000, from);
+  }
+
+  const login = (region: Region, pass: string): Promise<NatsConnection> =>
+    connect({ servers: world.member(region).clientUrl, user: "app", pass, reconnect: false });
+
+  /** The ids of the connections that these endpoints list. */
+  async function connections(...endpoints: readonly string[]): Promise<string> {
+    const ids = REGIONS.map(async (region) => {
+      const { monitorUrl } = world.member(region);
+      const answers = await Promise.all(endpoints.map((each) => fetch(`${monitorUrl}/${each}`)));
+      return JSON.stringify(await Promise.all(answers.map((answer) => answer.json()))).match(
+        /"(cid|id)":\d+/g,
+      );
+    });
+    return (await Promise.all(ids)).join();
+  }
+
+  beforeAll(async () => {
+    for (const region of REGIONS) mkdirSync(join(dir, region), { recursive: true });
+    await Promise.all(REGIONS.map((region) => write(region, "old", "old")));
+    const secrets = (region: Region) => ({
+      password_file: join(dir, region, "password"),
+      other_password_file: join(dir, region, "other"),
+    });
+    const cluster = (name: Region) => ({
+      name,
+      kind: "isthmus" as const,
+      gateway: { authorization: { user: "gate", ...secrets(name) } },
+      top: {
+        accounts: { APP: { users: [{ user: "app", ...secrets(name) }] } },
+        ...(name === "WEST"
+          ? {}
+          : {
+              leafnodes: {
+                listen: `127.0.0.1:${leafPort}`,
+                authorization: { users: [{ user: "edge", account: "APP", ...secrets(name) }] },
+              },
+            }),
+      },
+    });
+    world = await SuperCluster.start(cluster("EAST"), cluster("WEST"));
+    const ports = { client: freePort(), monitor: freePort(), gateway: freePort() };
+    const leafnodes = { remotes: [{ url: `nats-leaf://edge:old@127.0.0.1:${leafPort}` }] };
+    edge = new Member("EDGE", "2.15", ports, { listen: `127.0.0.1:${ports.client}`, leafnodes }, dir);
+    await edge.start();
+    await world.meshed();
+    clients.push(await login("EAST", "old"), await login("WEST", "old"));
+    clients.push(await connect({ servers: edge.clientUrl }));
+  });
+  afterAll(async () => {
+    await Promise.all(clients.map((client) => client.close()));
+    await edge?.stop();
+    await world?.close();
+    rmSync(dir, { recursive: true, force: true });
+  });
+
+  test("no connection is closed by the steps", async () => {
+    const [first, second, third] = STEPS as [Passwords, Passwords, Passwords];
+    await reaches(clients[1]!, clients[2]!);
+    const before = await connections("gatewayz", "leafz");
+    expect(before.match(/cid/g)!.length).toBeGreaterThanOrEqual(4);
+    for (const region of REGIONS) await change(region, ...first);
+    const froms = REGIONS.map((region) => world.member(region).process.log.length);
+    for (const region of REGIONS) await change(region, ...second);
+    expect(await connections("gatewayz", "leafz")).toBe(before);
+    await reaches(clients[0]!, clients[1]!);
+    await reaches(clients[1]!, clients[2]!);
+    // The regions log in with the new password at once, and so do the clients.
+    for (const [at, region] of REGIONS.entries())
+      await world
+        .member(region)
+        .process.logged(/Connection to gateway .* logged in again/, 20_000, froms[at]);
+    const gateways = await connections("gatewayz");
+    const [east, west] = [await login("EAST", "new"), await login("WEST", "new")];
+    clients.push(east, west);
+    for (const region of REGIONS) await change(region, ...third);
+    expect(await connections("gatewayz")).toBe(gateways);
+    await reaches(east, west);
+    await reaches(west, east);
+  });
+
+  test("a region that restarts between the steps is connected again", async () => {
+    await change("EAST", "new", "next");
+    await change("WEST", "new", "next");
+    await change("EAST", "next", "new");
+    await world.member("WEST").restart();
+    await world.meshed();
+    for (const pass of ["new", "next"]) clients.push(await login("EAST", pass));
+  });
+
+  test("after the last step the old password is rejected", async () => {
+    await change("EAST", "next", "next");
+    await until("it is refused", () =>
+      login("EAST", "new").then(
+        () => false,
+        ({ message }) => /authorization violation/i.test(message),
+      ),
+    );
+    expect(world.member("EAST").log).not.toContain("Reload failed");
+  });
+
+  test("a password that only one region knows yet leaves the connection as it is", async () => {
+    await change("WEST", "next", "next");
+    await world.meshed();
+    const [east, west] = [await login("EAST", "next"), await login("WEST", "next")];
+    clients.push(east, west);
+    await reaches(east, west);
+    const before = await connections("gatewayz");
+    const { process } = world.member("EAST");
+    const from = process.log.length;
+    await change("EAST", "later", "next");
+    await process.logged(/Error connecting to gateway "WEST" .*Authorization Violation/, 20_000, from);
+    expect(await connections("gatewayz")).toBe(before);
+    const health = await fetch(`${world.member("EAST").monitorUrl}/healthz?details=1`);
+    expect(((await health.json()) as { problems?: object[] }).problems ?? []).toEqual([]);
+    await reaches(east, west);
+    await change("WEST", "later", "next");
+    await process.logged(/Connection to gateway "WEST" logged in again/, 20_000, from);
+    expect(await connections("gatewayz")).toBe(before);
+    await reaches(east, west);
+  });
+});

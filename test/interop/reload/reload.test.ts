@@ -1,0 +1,228 @@
+// A running server reloads new regions, rules and users, beside unmodified nats-servers. Connections that
+// the change doesn't concern lose no message under load.
+
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { connect } from "@nats-io/transport-node";
+import { HAS_STAND_IN, type JsonObject, type Member } from "../../lab/member.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { SuperCluster } from "../../lab/topology/peers.ts";
+import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(40_000);
+guardProcesses();
+
+type Gateway = JsonObject & { readonly gateways: readonly JsonObject[] };
+const gatewayOf = (config: JsonObject): Gateway => config["gateway"] as Gateway;
+
+/** The same with other entries in gateway.gateways. */
+function withGateways(
+  config: JsonObject,
+  change: (all: readonly JsonObject[]) => readonly JsonObject[],
+): JsonObject {
+  const gateway = gatewayOf(config);
+  return { ...config, gateway: { ...gateway, gateways: change(gateway.gateways) } };
+}
+
+interface Gatewayz {
+  readonly outbound_gateways: Record<
+    string,
+    { readonly state: string; readonly connection?: { readonly cid: number } }
+  >;
+}
+
+const gatewayz = async (member: Member): Promise<Gatewayz> =>
+  (await fetch(`${member.monitorUrl}/gatewayz?accs=1`)).json() as Promise<Gatewayz>;
+
+// nats-server reloads no gateway settings, so it can't run in place of Isthmus.
+describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
+  let world: SuperCluster;
+  let isthmus: Member;
+  beforeAll(async () => {
+    world = await SuperCluster.start(
+      {
+        name: "A",
+        kind: "isthmus",
+        accounts: ["ONE", "TWO"],
+        knows: ["B"],
+        gateway: { reject_unknown: true },
+      },
+      { name: "B", kind: "2.15", accounts: ["ONE", "TWO"], knows: ["A"] },
+      { name: "C", kind: "2.15", accounts: ["ONE", "TWO"], knows: ["A"] },
+    );
+    isthmus = world.member("A");
+    await world.linked("A", "B");
+    await world.linked("B", "A");
+  });
+  afterEach(() => world?.closeClients());
+  afterAll(() => world?.close());
+
+  test("a reload that adds a region does not affect messages and connections of another region", async () => {
+    const [here, there] = await Promise.all([
+      world.client("A", { account: "ONE" }),
+      world.client("B", { account: "ONE" }),
+    ]);
+    const up = await collect(here, "up.>");
+    const down = await collect(there, "down.>");
+    await reaches(here, there);
+    await reaches(there, here);
+    const before = (await gatewayz(isthmus)).outbound_gateways["B"];
+    let sent = 0;
+    const load = setInterval(() => {
+      for (let i = 0; i < 50; i++, sent++) {
+        here.publish("down.x", String(sent));
+        there.publish("up.x", String(sent));
+      }
+    }, 2);
+    await until("the load runs", () => down.count > 500);
+    const { gateway } = world.member("C").ports;
+    const said = await isthmus.reload((config) =>
+      withGateways(config, (all) => [...all, { name: "C", url: `nats://127.0.0.1:${gateway}` }]),
+    );
+    expect(said).toContain("added   gateway.gateways[C]");
+    expect(said).toContain("Reloaded configuration: 1 change");
+    await world.linked("A", "C");
+    await world.linked("C", "A");
+    const middle = down.count;
+    await until("the load went on", () => down.count > middle + 500);
+    clearInterval(load);
+    await down.has(sent);
+    await up.has(sent);
+    const all = Array.from({ length: sent }, (_, i) => String(i));
+    expect(down.texts).toEqual(all);
+    expect(up.texts).toEqual(all);
+    const after = (await gatewayz(isthmus)).outbound_gateways["B"];
+    expect(after?.connection?.cid).toBe(before!.connection!.cid);
+  });
+
+  test("a reload with new rules immediately stops denied messages", async () => {
+    const [here, there] = await Promise.all([
+      world.client("A", { account: "ONE" }),
+      world.client("B", { account: "ONE" }),
+    ]);
+    const stem = unique("rules");
+    const got = await collect(there, `${stem}.>`);
+    await reaches(here, there);
+    const rule = { export: { allow: [`${stem}.open`] } };
+    await isthmus.reload((config) =>
+      withGateways(config, (all) => all.map((each) => (each["name"] === "B" ? { ...each, ...rule } : each))),
+    );
+    await until("B is linked again, and its interest is known", async () => {
+      here.publish(`${stem}.open`, "open");
+      await here.flush();
+      return got.count > 0;
+    });
+    here.publish(`${stem}.closed`, "closed");
+    here.publish(`${stem}.open`, "last");
+    await until("the last message arrives", () => got.texts.includes("last"));
+    expect(got.texts.filter((text) => text !== "open")).toEqual(["last"]);
+    const text = JSON.stringify(await gatewayz(isthmus));
+    expect(text).toContain('"refused_by":"gateway.gateways[B].export"');
+    await isthmus.reload((config) =>
+      withGateways(config, (all) => all.map(({ export: _, ...rest }) => rest)),
+    );
+    await until("everything leaves again", async () => {
+      here.publish(`${stem}.closed`, "free");
+      await here.flush();
+      return got.texts.includes("free");
+    });
+  });
+
+  test("a reload with new export rules loses no received messages", async () => {
+    const [here, there] = await Promise.all([
+      world.client("A", { account: "ONE" }),
+      world.client("B", { account: "ONE" }),
+    ]);
+    const stem = unique("ways");
+    const up = await collect(here, `${stem}.>`);
+    await reaches(there, here);
+    const before = (await gatewayz(isthmus)).outbound_gateways["B"]!.connection!.cid;
+    let sent = 0;
+    const load = setInterval(() => there.publish(`${stem}.x`, String(sent++)), 2);
+    const rule = { export: { deny: ["secret"] } };
+    await isthmus.reload((config) =>
+      withGateways(config, (all) => all.map((each) => (each["name"] === "B" ? { ...each, ...rule } : each))),
+    );
+    await until("the link for what leaves is another one", async () => {
+      const { state, connection } = (await gatewayz(isthmus)).outbound_gateways["B"]!;
+      return state === "connected" && connection?.cid !== before;
+    });
+    const middle = up.count;
+    await until("the load went on", () => up.count > middle + 100);
+    clearInterval(load);
+    await up.has(sent);
+    expect(up.texts).toEqual(Array.from({ length: sent }, (_, i) => String(i)));
+  });
+
+  test("a reload that removes a region closes its connections and rejects new ones", async () => {
+    const said = await isthmus.reload((config) =>
+      withGateways(config, (all) => all.filter(({ name }) => name !== "C")),
+    );
+    expect(said).toContain("removed gateway.gateways[C]");
+    await until("C is gone", async () => !("C" in (await gatewayz(isthmus)).outbound_gateways));
+    const from = world.member("C").log.length;
+    await world.member("C").process.logged(/Connection to gateway "A" rejected/, 10_000, from);
+    expect(Object.keys((await gatewayz(isthmus)).outbound_gateways)).toEqual(["B"]);
+  });
+
+  test("a reload adds an account with a user, and disconnects a removed user", async () => {
+    await isthmus.reload((config) => ({
+      ...config,
+      accounts: {
+        ...(config["accounts"] as JsonObject),
+        NEW: { users: [{ user: "new", password: "new" }] },
+      },
+    }));
+    const client = await world.client("A", { more: { user: "new", pass: "new" } });
+    expect(client.isClosed()).toBe(false);
+    let closed = false;
+    void client.closed().then(() => {
+      closed = true;
+    });
+    await isthmus.reload((config) => {
+      const { NEW: _, ...accounts } = config["accounts"] as Record<string, JsonObject>;
+      return { ...config, accounts };
+    });
+    await until("the client is cut", () => closed || client.isClosed());
+  });
+
+  test("a reload that changes a listen address keeps connected clients", async () => {
+    const here = await world.client("A", { account: "ONE" });
+    const port = freePort();
+    const said = await isthmus.reload((config) => ({ ...config, listen: `127.0.0.1:${port}` }));
+    expect(said).toContain("changed listen");
+    const there = await world.client("A", { account: "ONE", more: { servers: `127.0.0.1:${port}` } });
+    const got = await collect(there, "moved");
+    here.publish("moved", "yes");
+    await got.has(1);
+    const old = connect({
+      servers: `127.0.0.1:${isthmus.ports.client}`,
+      maxReconnectAttempts: 0,
+      timeout: 1_000,
+    });
+    expect(await old.then(() => "in").catch(() => "refused")).toBe("refused");
+    await isthmus.reload((config) => ({ ...config, listen: `127.0.0.1:${isthmus.ports.client}` }));
+  });
+
+  test("a reload logs the warnings of the file, like a start", async () => {
+    const said = await isthmus.reload((config) => ({ ...config, prof_port: 6060 }));
+    expect(said).toContain("prof_port: without effect");
+    await isthmus.reload(({ prof_port: _, ...config }) => config);
+  });
+
+  test("a reload with an invalid file or a key that requires a restart changes nothing", async () => {
+    const kept = await gatewayz(isthmus);
+    const wrong = await isthmus.reload((config) => ({ ...config, gatewayy: {} }));
+    expect(wrong).toContain("Reload failed, configuration not changed");
+    expect(wrong).toContain("gatewayy");
+    const restart = await isthmus.reload(({ gatewayy: _, ...config }) => ({
+      ...withGateways(config, () => []),
+      server_name: "other",
+    }));
+    expect(restart).toContain("server_name cannot be changed by a reload; restart the server");
+    expect(Object.keys((await gatewayz(isthmus)).outbound_gateways)).toEqual(
+      Object.keys(kept.outbound_gateways),
+    );
+  });
+});

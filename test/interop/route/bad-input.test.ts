@@ -1,0 +1,117 @@
+// A cluster whose server meets everybody that does not belong to its routes: servers of another cluster or
+// with its own name, other ports, clients, itself, and a server that stops reading. The rest of the cluster
+// goes on.
+
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { connect } from "@nats-io/transport-node";
+import type { JsonObject } from "../../lab/member.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { allReach } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(40_000);
+guardProcesses();
+
+const OWN = 0;
+const RIGHT = 1;
+const STRANGER = 2;
+const NAMESAKE = 3;
+/** Connections to one nats-server, with that of the system account. */
+const POOL = 4;
+
+describeWith(
+  "a server with three nats-servers in its list, one of which is right",
+  ["isthmus", "2.15"],
+  () => {
+    let world: RouteWorld;
+    beforeAll(async () => {
+      const cluster = (at: number): JsonObject => {
+        if (at === OWN) return { ping_interval: "300ms", ping_max: 2 };
+        return at === STRANGER ? { name: "other" } : {};
+      };
+      const top = (at: number): JsonObject => (at === NAMESAKE ? { server_name: "M1" } : {});
+      const knows = (at: number): readonly number[] =>
+        at === OWN ? [OWN, RIGHT, STRANGER, NAMESAKE] : [OWN];
+      world = await RouteWorld.start({
+        name: "M",
+        kinds: ["isthmus", "2.15", "2.15", "2.15"],
+        cluster,
+        top,
+        knows,
+      });
+    });
+    afterEach(() => world?.closeClients());
+    afterAll(() => world?.close());
+
+    const rightOnesReach = async (): Promise<void> =>
+      allReach(
+        ...(await Promise.all([OWN, RIGHT].map((index) => world.client("M", { index, account: ACCOUNT })))),
+      );
+    const routez = async () => {
+      const answer = await fetch(`${world.member("M", OWN).monitorUrl}/routez`);
+      return (await answer.json()) as {
+        routes: { remote_name: string }[];
+        remotes: { url: string; state: string }[];
+      };
+    };
+
+    test("another cluster and a second server with its name are refused, with advice", async () => {
+      await rightOnesReach();
+      for (const advice of [
+        "write the same cluster.name in both",
+        "write another server_name in one of them",
+      ])
+        await until(advice, () => world.member("M", OWN).log.includes(advice));
+      await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
+      expect((await routez()).routes.map(({ remote_name }) => remote_name)).toEqual(Array(POOL).fill("M2"));
+    });
+
+    test("it does not connect to itself", async () => {
+      const own = `127.0.0.1:${world.routes.get("M")![OWN]}`;
+      await until("it knows itself", async () =>
+        (await routez()).remotes.some(({ url, state }) => url === own && state === "itself"),
+      );
+    });
+
+    test("it reports a client port in its list, and refuses clients on its route port", async () => {
+      const url = `nats-route://127.0.0.1:${world.member("M", RIGHT).ports.client}`;
+      await world.member("M", OWN).reload((config) => {
+        const cluster = config["cluster"] as JsonObject;
+        return { ...config, cluster: { ...cluster, routes: [...(cluster["routes"] as string[]), url] } };
+      });
+      const advice = "is not a route port: write the other server's cluster.port";
+      await until(advice, () => world.member("M", OWN).log.includes(advice));
+      const servers = `127.0.0.1:${world.routes.get("M")![OWN]}`;
+      expect(connect({ servers, maxReconnectAttempts: 0, timeout: 5_000 })).rejects.toThrow();
+      await until("the log has the client", () =>
+        world.member("M", OWN).log.includes("attempted to connect to route port"),
+      );
+      await rightOnesReach();
+    });
+
+    test("a server that takes its client port for a route port gives up, and disturbs nobody", async () => {
+      const address = `127.0.0.1:${world.member("M", OWN).ports.client}`;
+      await world.member("M", STRANGER).reload((config) => {
+        const routes = [`nats-route://${address}`];
+        return { ...config, cluster: { ...(config["cluster"] as JsonObject), routes } };
+      });
+      const closed = new RegExp(`${address} - rid:.* closed`);
+      await until("the route is closed", () => closed.test(world.member("M", STRANGER).log));
+      await rightOnesReach();
+    });
+
+    test("a server that falls silent is given up, and found again", async () => {
+      const { process } = world.member("M", RIGHT);
+      process.freeze();
+      await until(
+        "the route is closed",
+        () => world.member("M", OWN).log.split("closed: Stale Connection").length > POOL,
+      );
+      expect((await routez()).routes).toEqual([]);
+      process.thaw();
+      await rightOnesReach();
+    });
+  },
+);

@@ -1,0 +1,50 @@
+// How the servers of a cluster find each other, what they tell clients and leaf nodes of it, and what happens
+// when one of them leaves.
+
+import { afterEach, setDefaultTimeout, test } from "bun:test";
+import type { Kind } from "../../lab/member.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { connectRaw } from "../../lab/raw/raw-client.ts";
+import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { allReach } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(40_000);
+guardProcesses();
+
+const LOGIN = { user: `${ACCOUNT}-user`, pass: `${ACCOUNT}-pass` };
+
+/** The addresses of the cluster that a server tells a new client. */
+async function told(world: RouteWorld, index: number): Promise<string[]> {
+  const { link, info } = await connectRaw(world.member("M", index).ports.client, LOGIN);
+  link.close();
+  return ((info["connect_urls"] ?? []) as string[]).toSorted();
+}
+
+const ORDERS: readonly (readonly Kind[])[] = [
+  ["isthmus", "isthmus", "2.15"],
+  ["2.15", "isthmus", "isthmus"],
+];
+
+describeWith("servers that know only the first one", ["isthmus", "2.15"], () => {
+  let world: RouteWorld;
+  afterEach(() => world?.close());
+
+  test.each(ORDERS.map((kinds) => [kinds.join(", "), kinds] as const))("%s", async (_, kinds) => {
+    world = await RouteWorld.start({ name: "M", kinds, knows: (index) => (index === 0 ? [] : [0]) });
+    const clients = await Promise.all(
+      kinds.map((_, index) => world.client("M", { index, account: ACCOUNT })),
+    );
+    await allReach(...clients);
+    const all = world.members("M").map(({ ports }) => `127.0.0.1:${ports.client}`);
+    const says = (index: number, addresses: readonly string[]): Promise<true> =>
+      until(`${index} tells ${addresses}`, async () => {
+        return `${await told(world, index)}` === `${addresses.toSorted()}`;
+      }) as Promise<true>;
+    for (const index of kinds.keys()) await says(index, all);
+    await world.member("M", 0).stop();
+    for (const index of [1, 2]) await says(index, all.slice(1));
+    await allReach(clients[1]!, clients[2]!);
+  });
+});

@@ -1,0 +1,113 @@
+// Two bridges in a cluster of nats-servers, and two other regions, one of them behind a sidecar. One bridge
+// is active and the other one waits. No message arrives twice, and the other regions notice no change.
+
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Member } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { type Delivery, SteadyTraffic } from "../../lab/traffic/steady-traffic.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const BRIDGES = ["bridge-1", "bridge-2"];
+const WITHIN_MILLIS = 30_000;
+
+describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
+  let world: LeafWorld;
+  beforeAll(async () => {
+    const bridge = {
+      kind: "isthmus",
+      gateways: ["west-gw", "SOUTH"],
+      bridgeOf: "HOME",
+      cabled: true,
+    } as const;
+    world = await LeafWorld.start({
+      clusters: [
+        { name: "HOME", kind: "2.15", servers: 2, top: { accounts: { SYS: {} }, system_account: "SYS" } },
+        { name: "WEST", kind: "2.15" },
+        { name: "west-gw", kind: "isthmus", gateways: ["SOUTH", ...BRIDGES] },
+        { name: "SOUTH", kind: "2.15", gateways: ["west-gw", ...BRIDGES] },
+        ...BRIDGES.map((name) => ({ name, ...bridge })),
+      ],
+      links: [{ from: "west-gw", to: "WEST" }],
+    });
+  });
+  afterEach(() => world?.closeClients());
+  afterAll(() => world?.close());
+
+  async function activeBridges(): Promise<Member[]> {
+    const running = BRIDGES.map((name) => world.member(name)).filter(({ running }) => running);
+    const pages = await Promise.all(
+      running.map(async (one) => (await fetch(`${one.monitorUrl}/metrics`)).text()),
+    );
+    const active = running.filter((_, i) => /^isthmus_bridge_active\S* 1$/m.test(pages[i]!));
+    // Alerts ignore a waiting bridge by this metric.
+    const carrying = running.filter((_, i) => /^isthmus_region_active\S* 1$/m.test(pages[i]!));
+    expect(carrying.map(({ name }) => name)).toEqual(active.map(({ name }) => name));
+    return active;
+  }
+
+  /** Runs `act` while messages flow, checks what must always hold, and returns how many the bridges lost. */
+  async function lostDuring(act: (active: Member) => Promise<void>): Promise<number> {
+    const [home, west, south] = await Promise.all([
+      world.client("HOME"),
+      world.client("WEST"),
+      world.client("SOUTH"),
+    ]);
+    const bridged = [new SteadyTraffic(home, west), new SteadyTraffic(south, home)];
+    const all = [...bridged, new SteadyTraffic(west, south), new SteadyTraffic(south, west)];
+    const flows = (): Promise<true> => {
+      const enough = all.map(({ count }) => count + 100);
+      return until("messages flow", () => all.every(({ count }, i) => count >= enough[i]!), WITHIN_MILLIS);
+    };
+    let results: Delivery[];
+    try {
+      await flows();
+      await act((await activeBridges())[0]!);
+      await flows();
+    } finally {
+      results = await Promise.all(all.map((traffic) => traffic.stop()));
+    }
+    expect(results.map(({ doubled }) => doubled)).toEqual([0, 0, 0, 0]);
+    expect(results.slice(bridged.length).map(({ lost }) => lost)).toEqual([0, 0]);
+    expect(
+      world
+        .members()
+        .filter(({ log }) => /loop detected/i.test(log))
+        .map(({ name }) => name),
+    ).toEqual([]);
+    expect(await activeBridges()).toHaveLength(1);
+    return results.reduce((sum, { lost }) => sum + lost, 0);
+  }
+
+  test("only one becomes active, also while the route between the two is cut", async () => {
+    const lost = await lostDuring(async () => {
+      const taps = BRIDGES.map((name) => world.cables(name).routes[0]!);
+      for (const [i, name] of BRIDGES.entries())
+        taps[1 - i]!.sever((await monitor<{ server_id: string }>(world.member(name), "varz")).server_id);
+      // Longer than a bridge waits after the other one has left.
+      await Bun.sleep(4_500);
+      for (const tap of taps) tap.mend();
+    });
+    expect(lost).toBe(0);
+    const logs = BRIDGES.map((name) => world.member(name).log).join("");
+    expect(logs.match(/Bridge is active/g)).toHaveLength(1);
+    expect(logs).toContain("which may be another bridge");
+  });
+
+  test.each(["kill", "stop"] as const)(
+    "%s: the other one takes over, and the first one returns to wait",
+    async (how) => {
+      await lostDuring(async (first) => {
+        await first[how]();
+        await until("the other one is active", async () => (await activeBridges()).length > 0, WITHIN_MILLIS);
+        await first.start();
+        expect(await activeBridges()).not.toContain(first);
+      });
+    },
+  );
+});

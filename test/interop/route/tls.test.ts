@@ -1,0 +1,69 @@
+// TLS on routes, between Isthmus servers and a nats-server.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import type { JsonObject } from "../../lab/member.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { SuperCluster } from "../../lab/topology/peers.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const why = whyNoCertificates();
+if (why !== undefined) console.error(`SKIPPED TLS on routes: ${why}`);
+
+describeWith("routes with TLS", ["isthmus", "2.15"], () => {
+  let dir: string;
+  let authority: Authority;
+  let world: SuperCluster;
+  beforeAll(async () => {
+    if (why !== undefined) return;
+    dir = mkdtempSync(join(tmpdir(), "isthmus-route-tls-"));
+    authority = new Authority(dir, "authority");
+    const cluster = { tls: authority.tls("member") };
+    world = await SuperCluster.start({ name: "M", kind: ["isthmus", "2.15", "isthmus"], cluster });
+  });
+  afterAll(async () => {
+    await world?.close();
+    if (dir !== undefined) rmSync(dir, { recursive: true, force: true });
+  });
+
+  /** The TLS versions of all routes of the first server. It has several to the nats-server. */
+  async function versions(): Promise<string[]> {
+    const routez = await fetch(`${world.member("M", 0).monitorUrl}/routez`);
+    const { routes } = (await routez.json()) as { routes: { tls_version: string }[] };
+    return routes.map(({ tls_version }) => tls_version);
+  }
+
+  test.skipIf(why !== undefined)("carry messages, and are shown with their TLS version", async () => {
+    const clients = await Promise.all([0, 1, 2].map((index) => world.client("M", { index })));
+    await allReach(...clients);
+    const subject = unique("secret");
+    const heard = await Promise.all(clients.map((client) => collect(client, subject)));
+    await allReach(...clients);
+    for (const client of clients) client.publish(subject, "x");
+    for (const one of heard) await one.has(3);
+    expect([...new Set(await versions())]).toEqual(["1.3"]);
+  });
+
+  test.skipIf(why !== undefined)("are closed if a reload trusts another authority", async () => {
+    const other = new Authority(dir, "other");
+    const member = world.member("M", 0);
+    const from = member.log.length;
+    const { length: count } = await versions();
+    expect(count).toBeGreaterThanOrEqual(2);
+    await member.reload((settings) => {
+      const cluster = settings["cluster"] as { tls: JsonObject };
+      return { ...settings, cluster: { ...cluster, tls: { ...cluster.tls, ca_file: other.certificate } } };
+    });
+    await until("all routes are closed", () => {
+      return member.log.slice(from).match(/Closed after the reload: the CA/g)?.length === count;
+    });
+  });
+});

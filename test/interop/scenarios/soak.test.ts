@@ -1,0 +1,31 @@
+// One round of `bun run soak`, so that the command keeps working. docs/develop/soak.md.
+
+import { expect, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { whyNoCertificates } from "../../lab/certificates.ts";
+import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
+import { describeUnless } from "../../lab/topology/sides.ts";
+
+const TIMEOUT_MILLIS = 180_000;
+const whyNot =
+  whyMissing("2.15") ?? whyNoCertificates() ?? (process.platform === "linux" ? undefined : "it needs Linux");
+
+describeUnless(whyNot, "the soak", () => {
+  test(
+    "kills an active server in five regions with TLS, and all promises hold",
+    async () => {
+      const out = mkdtempSync(join(tmpdir(), "soak-"));
+      const options = ["--hours=0", "--seed=7", "--only=kill: the active", `--out=${out}`];
+      const command = [process.execPath, "test/lab/scenarios/soak/main.ts", ...options];
+      const child = Bun.spawn(command, { cwd: REPO_ROOT, timeout: TIMEOUT_MILLIS - 5_000 });
+      const [text, code] = await Promise.all([child.stdout.text(), child.exited]);
+      rmSync(out, { recursive: true });
+      expect(text).toContain("All promises held.");
+      expect(text).toMatch(/^\| kill: the active server \| 0 \| 1 \|/m);
+      expect(code).toBe(0);
+    },
+    TIMEOUT_MILLIS,
+  );
+});

@@ -1,0 +1,131 @@
+// `isthmus import --sidecar`: with the files that it writes, a sidecar logs in to each account of a real
+// nats-server, whose clients and leaf nodes log in as before. ../packaging/pages.test.ts has two regions.
+
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type ConnectionOptions, connect } from "@nats-io/transport-node";
+import { commandFor, HAS_STAND_IN, whyAbsent } from "../../lab/member.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses, ServerProcess } from "../../lab/process.ts";
+import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { until } from "../../lab/wait.ts";
+import { commandLine } from "../../support/command-line.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const APP = { user: "app", pass: "app" };
+const USERS = "users: [ { user: app, password: app } ]";
+const GATEWAY = 'gateway { name: old, listen: "127.0.0.1:-1" }';
+const LISTENER = 'leafnodes { listen: "0.0.0.0:7422" }';
+const ISSUER = "AAXLBUXERZHIECGNHHW2AOH5VP752XL2DUYH2BCYNFFCSBTP2GJZGHPQ";
+const CALLOUT = `auth_callout { issuer: ${ISSUER}, account: A, auth_users: [app] }`;
+
+/** The cluster's file, the login of its clients, and the accounts in which the sidecar must be. */
+const CLUSTERS: [string, ConnectionOptions, string[]][] = [
+  ["", {}, ["$G"]],
+  [LISTENER, {}, ["$G"]],
+  [`${LISTENER}\nauthorization { token: '$app' }`, { token: "$app" }, ["$G"]],
+  [`${GATEWAY}\nauthorization { user: app, password: app }`, APP, ["$G"]],
+  [`authorization { ${USERS} }\naccounts { "TEAM-A" {}, TEAMA {} }`, APP, ["$G", "$SYS", "TEAM-A", "TEAMA"]],
+  ["accounts { S { users: [ { user: s, password: s } ] } }\nsystem_account: S", {}, ["$G"]],
+  [`${LISTENER}\naccounts { A { ${USERS} } }\nno_auth_user: app`, {}, ["$SYS", "A"]],
+  [`${GATEWAY}\naccounts { A { ${USERS}, default_permissions { publish: a } } }`, APP, ["$SYS", "A"]],
+  [`accounts { A { ${USERS} } }\nauthorization { ${CALLOUT} }`, APP, ["$SYS", "A"]],
+  [`accounts { A { ${USERS} }, B {} }\nleaf { authorization { ${USERS} } }`, APP, ["$SYS", "A", "B"]],
+];
+
+async function leafsAt(port: number) {
+  const leafz = await (await fetch(`http://127.0.0.1:${port}/leafz?subs=1`)).json();
+  return (leafz as { leafs: { account: string; subscriptions_list?: string[] }[] }).leafs;
+}
+
+describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import --sidecar", () => {
+  const root = mkdtempSync(join(tmpdir(), "isthmus-sidecar-"));
+  const servers: ServerProcess[] = [];
+  beforeAll(() => void Bun.spawnSync([join(REPO_ROOT, "packaging/certificates.sh"), root, "gw"]));
+  afterEach(() => Promise.all(servers.splice(0).map((server) => server.stop())));
+  afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+  /** A new folder with this nats.conf, and the arguments that import it. */
+  function prepare(conf: string) {
+    const dir = mkdtempSync(join(root, "cluster-"));
+    writeFileSync(join(dir, "nats.conf"), conf);
+    const regions = ["--region", "east", `east=localhost:${freePort()}`, "--servers", "localhost"];
+    return { dir, argv: ["import", "--sidecar", join(dir, "nats.conf"), "-o", dir, ...regions] };
+  }
+
+  /** Starts a server with a file that was written; tests may use only free ports and their own folders. */
+  async function start(kind: "isthmus" | "2.15", file: string, changes: Record<string, string>) {
+    const pairs = Object.entries(changes);
+    writeFileSync(
+      file,
+      pairs.reduce((text, [from, to]) => text.replaceAll(from, to), readFileSync(file, "utf8")),
+    );
+    const command = ["env", "GATEWAY_NAME=east/1", "GATEWAY_HOST=localhost", ...commandFor(kind), "-c", file];
+    const options = { name: kind, command, cwd: join(file, ".."), ready: /Server is ready/ };
+    servers.push(await ServerProcess.start(options));
+  }
+
+  /** A client's user does not get in at the new listener. */
+  async function expectCertificateRequired(dir: string, port: number): Promise<void> {
+    const remote = `url: "tls://app:app@localhost:${port}", tls { ca_file: tls/ca.crt }`;
+    writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { ${remote} } ] }`);
+    await start("2.15", join(dir, "edge.conf"), {});
+    await until("it is refused", () => /didn't provide a certificate/.test(servers[0]!.log));
+  }
+
+  test.each(CLUSTERS)("a cluster with %j", async (conf, login, accounts) => {
+    const [client, http, leaf, monitor] = [freePort(), freePort(), freePort(), freePort()];
+    const { dir, argv } = prepare(`listen: 127.0.0.1:${client}\nhttp: 127.0.0.1:${http}\n${conf}`);
+    expect((await commandLine(argv)).exitCode).toBe(0);
+    cpSync(join(root, "gw"), join(dir, "tls"), { recursive: true });
+    cpSync(join(root, "password"), join(dir, "tls/password"));
+    const here = { "0.0.0.0": "127.0.0.1", ":7422": `:${leaf}`, "/etc/nats/leaf-tls": "tls" };
+    const file = ["nats.conf.new", "nats.conf"].map((name) => join(dir, name)).find(existsSync)!;
+    await start("2.15", file, here);
+    const ports = { ":4221": `:${freePort()}`, ":8221": `:${monitor}`, "/run/isthmus": dir };
+    await start("isthmus", join(dir, "appliance.yaml"), { ...here, ...ports, "disabled: true": "" });
+    const linked = async () => (await leafsAt(http)).map(({ account }) => account).sort();
+    await until("the sidecar is in each account", async () => `${await linked()}` === `${accounts}`);
+    const app = await connect({ servers: `127.0.0.1:${client}`, ...login });
+    app.subscribe("wanted");
+    if (conf.includes(USERS))
+      await expect(app.request("$SYS.REQ.ACCOUNT.PING.CONNZ")).rejects.toThrow(/permissions violation/i);
+    await until("the sidecar may send to a client", async () =>
+      (await leafsAt(monitor)).some((link) => link.subscriptions_list?.includes("wanted")),
+    ).finally(() => app.close());
+    if (!conf.includes(LISTENER)) return await expectCertificateRequired(dir, leaf);
+    const url = `nats-leaf://${login.token === undefined ? "" : `${login.token}@`}127.0.0.1:${leaf}`;
+    writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { url: '${url}' } ] }`);
+    await start("2.15", join(dir, "edge.conf"), {});
+    await until("the leaf node logs in as before", async () => (await linked()).length > accounts.length);
+  });
+
+  test("it writes nothing if one of its files exists, or if a sidecar would do harm", async () => {
+    for (const [conf, reason] of [
+      ["", "nats.conf.new: already exists"],
+      [`${GATEWAY}\njetstream {}`, "keep the gateways"],
+    ] as const) {
+      const { dir, argv } = prepare(conf);
+      writeFileSync(join(dir, "nats.conf.new"), "");
+      const { exitCode, stderr } = await commandLine(argv);
+      expect([exitCode, existsSync(join(dir, "appliance.yaml"))]).toEqual([1, false]);
+      expect(stderr).toContain(reason);
+    }
+  });
+
+  test.each([
+    [["east=a"], "name the region of this cluster"],
+    [["--region", "east", "west=a"], "name the region of this cluster"],
+    [["--region", "east", "east"], '"east" is no region'],
+    [["--region", "east", "east=a", "east=b"], "listed twice"],
+    [["--region", "east", "east=a,"], "region east: "],
+    [["--region", "east", "east=a:1,b:2"], "need the same port"],
+  ])("the regions %j are refused", async (regions, reason) => {
+    const { argv } = prepare("");
+    expect((await commandLine([...argv.slice(0, 5), ...regions])).stderr).toContain(reason);
+  });
+});

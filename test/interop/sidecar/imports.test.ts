@@ -1,0 +1,35 @@
+// Clusters whose accounts import from each other: sidecars deliver what nats-server's own gateways deliver,
+// except in the shapes that docs/guide/sidecar-bridge-or-gateways.md lists.
+
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { expectCounts, type Measured, measure } from "./imports/measure.ts";
+import { type Layout, Regions } from "./imports/regions.ts";
+import { SHAPES } from "./imports/shapes.ts";
+
+const LAYOUTS: Readonly<Record<string, Partial<Layout>>> = {
+  "nats-server's gateways": { sidecars: 0, servers: 2 },
+  "one sidecar in each region": {},
+  "pairs beside two nats-servers": { sidecars: 2, servers: 2 },
+  "three regions with an operator": { regions: ["east", "west", "south"], hasOperator: true },
+  "sidecars beside nats-server 2.10": { kind: "2.10" },
+};
+
+test("at least 31 of the 38 shapes are as with gateways", () => {
+  expect([SHAPES.length, SHAPES.filter(({ sidecars }) => sidecars === undefined).length]).toEqual([38, 31]);
+});
+
+for (const [title, layout] of Object.entries(LAYOUTS)) {
+  describeWith(title, [layout.kind ?? "2.15"], () => {
+    let regions: Regions;
+    let measured: Measured[];
+    beforeAll(async () => {
+      regions = await Regions.start(SHAPES, layout);
+      if (layout.sidecars === 2) await Promise.all(["east", "west"].map((each) => regions.pair(each)));
+      measured = await measure(regions);
+    }, 120_000);
+    afterAll(() => regions?.close());
+
+    for (const [id, { name }] of SHAPES.entries()) test(name, () => expectCounts(measured[id]!));
+  });
+}

@@ -1,0 +1,274 @@
+// JetStream in three regions: equal names lose nothing, different names work across regions, and a push
+// consumer survives a switchover. EAST has a pair, WEST one sidecar, and NORTH has gateways of its own.
+
+import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import {
+  AckPolicy,
+  type ConsumerConfig,
+  jetstream,
+  jetstreamManager,
+  RetentionPolicy,
+} from "@nats-io/jetstream";
+import { type NatsConnection, nanos } from "@nats-io/transport-node";
+import type { Problem } from "../../../src/documents/shapes/servers.ts";
+import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { usePair } from "../../lab/scenarios/pair/pair-suite.ts";
+import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { loginOf } from "../../lab/topology/world.ts";
+import { DistantStream } from "../../lab/traffic/jetstream.ts";
+import { allReach, collect, serve, unique } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const JOBS = 10;
+const REGIONS = ["EAST", "WEST", "NORTH"] as const;
+type Region = (typeof REGIONS)[number];
+
+const domainOf = (region: string) => ({ jetstream: true, domain: region.toLowerCase() });
+
+describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
+  const pair = usePair({
+    west: ["west/1"],
+    except: {
+      EAST: domainOf("EAST"),
+      WEST: domainOf("WEST"),
+      "east/1": { gateways: ["east", "west", "NORTH"] },
+      "east/2": { gateways: ["east", "west", "NORTH"] },
+      "west/1": { gateways: ["east", "NORTH"] },
+    },
+    others: [
+      {
+        name: "NORTH",
+        kind: "2.15",
+        servers: 2,
+        gateways: ["east/1", "east/2", "west/1"],
+        ...domainOf("NORTH"),
+      },
+    ],
+  });
+  const client = (region: Region) => pair().world.client(region, { account: "APP" });
+  beforeAll(() =>
+    until(
+      "NORTH has a leader",
+      async () => jetstreamManager(await client("NORTH"), { timeout: 500 }),
+      30_000,
+    ),
+  );
+  afterEach(() => pair().world.closeClients());
+
+  /** Returns when each region has all interest and messages that the others have sent so far. */
+  async function flushed(): Promise<void> {
+    await allReach(...(await Promise.all(REGIONS.map(client))));
+  }
+
+  /** A work queue with the consumer `worker` and its jobs, on a subject of its own. */
+  async function workQueue(region: Region, name: string, more: Partial<ConsumerConfig> = {}) {
+    const connection = await client(region);
+    const manager = await jetstreamManager(connection);
+    const subject = unique("jobs");
+    await manager.streams.add({ name, subjects: [subject], retention: RetentionPolicy.Workqueue });
+    await manager.consumers.add(name, { durable_name: "worker", ack_policy: AckPolicy.Explicit, ...more });
+    return {
+      connection,
+      manager,
+      add: () => jetstream(connection).publish(subject, region),
+      async fill() {
+        for (let i = 0; i < JOBS; i++) await this.add();
+        return this;
+      },
+      left: async () => (await manager.streams.info(name)).state.messages,
+    };
+  }
+
+  async function fetched(from: NatsConnection, stream: string, count: number, domain?: string) {
+    const consumer = await jetstream(from, domain === undefined ? {} : { domain }).consumers.get(
+      stream,
+      "worker",
+    );
+    return Array.fromAsync(await consumer.fetch({ max_messages: count, expires: 1_000 }));
+  }
+
+  async function problem(about: string): Promise<Problem | undefined> {
+    const { problems = [] } = await monitor<{ problems?: Problem[] }>(pair().active, "healthz?details=1");
+    return problems.find((each) => each.about === about);
+  }
+
+  test.each([
+    ["EAST", "WEST"],
+    ["NORTH", "EAST"],
+    ["EAST", "NORTH"],
+  ] as const)("acknowledgements in %s remove no job of an equal work queue in %s", async (busy, idle) => {
+    const name = `ORDERS_${busy}_${idle}`;
+    const [own, other] = [
+      await (await workQueue(busy, name)).fill(),
+      await (await workQueue(idle, name)).fill(),
+    ];
+    await flushed();
+    expect(await fetched(other.connection, name, 4)).toHaveLength(4);
+    for (const job of await fetched(own.connection, name, JOBS)) await job.ackAck();
+    await flushed();
+    expect([await own.left(), await other.left()]).toEqual([0, JOBS]);
+    expect((await problem(`${name}/worker`))?.reason).toContain(`"east"`);
+  });
+
+  test.each(["EAST", "NORTH"] as const)(
+    "a worker in %s loses no job of two equal work queues",
+    async (at) => {
+      const name = `TASKS_${at}`;
+      const [east, west] = [
+        await (await workQueue("EAST", name)).fill(),
+        await (await workQueue("WEST", name)).fill(),
+      ];
+      await flushed();
+      await fetched(east.connection, name, 4);
+      const worker = await client(at);
+      const inbox = unique("inbox");
+      worker.subscribe(inbox, { callback: (_, job) => void job.respond() });
+      worker.publish(`$JS.west.API.CONSUMER.MSG.NEXT.${name}.worker`, String(JOBS), { reply: inbox });
+      const sent = async () => (await west.manager.consumers.info(name, "worker")).delivered.stream_seq;
+      await until("west has sent its jobs", async () => (await sent()) === JOBS);
+      await flushed();
+      await flushed();
+      expect([await east.left(), await west.left()]).toEqual([JOBS, JOBS]);
+    },
+  );
+
+  test("a consumer with a name of its own works from other regions, whoever subscribes to what", async () => {
+    for (const region of REGIONS) await collect(await client(region), ">");
+    await collect(await client("EAST"), "$JS.ACK.>");
+    await (await DistantStream.create(await client("WEST"), undefined, "ONLY")).publish(JOBS);
+    await flushed();
+    for (const region of ["EAST", "NORTH"] as const) {
+      const stream = await DistantStream.open(await client(region), "west", "ONLY");
+      expect(await stream.pull(region, JOBS)).toHaveLength(JOBS);
+      expect(await stream.owed(region)).toEqual({ unacknowledged: 0, pending: 0 });
+    }
+  });
+
+  test.skipIf(findNatsCli() === undefined)(
+    "objects stay in equal buckets, and reach other ones",
+    async () => {
+      const { user, pass } = loginOf("APP");
+      const object = async (region: Region, ...args: string[]): Promise<string> => {
+        const url = `nats://${user}:${pass}@127.0.0.1:${pair().world.member(region).ports.client}`;
+        const { code, out } = await nats(findNatsCli()!, url, ["object", ...args], 20_000);
+        expect([args, code]).toEqual([args, 0]);
+        return out;
+      };
+      const file = (name: string) => `${pair().world.dir}/${name}`;
+      const put = async (region: Region, bucket: string, text: string, ...more: string[]) => {
+        await Bun.write(file("in"), text);
+        await object(region, "put", bucket, file("in"), "--name=doc", "--force", ...more);
+      };
+      const get = async (region: Region, bucket: string, ...more: string[]) => {
+        await object(region, "get", bucket, "doc", `--output=${file("out")}`, "--force", ...more);
+        return Bun.file(file("out")).text();
+      };
+      for (const region of ["EAST", "WEST"] as const) await object(region, "add", "files");
+      await object("WEST", "add", "far");
+      await flushed();
+      await put("WEST", "files", "of west");
+      await put("EAST", "files", "of east");
+      await flushed();
+      expect([await get("WEST", "files"), await get("EAST", "files")]).toEqual(["of west", "of east"]);
+      expect(await get("EAST", "files", "--js-domain=west")).toBe("of west");
+      expect((await problem("files"))?.reason).toContain(`"east" and "west"`);
+      // Large enough for flow control.
+      const large = "x".repeat(8 << 20);
+      await put("EAST", "far", large, "--js-domain=west");
+      expect((await get("EAST", "far", "--js-domain=west")) === large).toBe(true);
+    },
+  );
+
+  test("a switchover keeps a deliver group of another region, and equal names apart", async () => {
+    const name = "TWINS";
+    const [east, north] = [await workQueue("EAST", name), await (await workQueue("NORTH", name)).fill()];
+    await fetched(north.connection, name, JOBS);
+    const [west, inbox] = [await client("WEST"), unique("push")];
+    const arrivals: number[] = [];
+    const numbers: number[] = [];
+    west.subscribe(inbox, {
+      queue: "workers",
+      callback(_, message) {
+        arrivals.push(performance.now());
+        numbers.push(Number(message.reply!.split(".")[5]));
+        message.respond();
+      },
+    });
+    await serve(west, "service");
+    await flushed();
+    const pushed = await workQueue("EAST", "PUSHED", {
+      deliver_subject: inbox,
+      deliver_group: "workers",
+      inactive_threshold: nanos(3_000),
+    });
+    const far = await workQueue("WEST", "FAR");
+    const jobs = await fetched((await east.fill()).connection, name, JOBS);
+    await far.fill();
+    const farJobs = await fetched(east.connection, "FAR", JOBS, "west");
+    await until("the standby has heard of the clash", async () => {
+      const query = `explainz?acc=APP&subject=$JS.ACK.${name}.worker.1.1.1.1.1`;
+      return JSON.stringify(await monitor(pair().standby, query)).includes("equal-names");
+    });
+    // The leaving server waits 4 s for further responses to a new reply subject.
+    await east.connection.request("service", "", { noMux: true, timeout: 5_000 });
+    let isOver = false;
+    const yielded = pair()
+      .yield()
+      .finally(() => {
+        isOver = true;
+      });
+    let count = 0;
+    for (; !isOver; count++) {
+      await pushed.add();
+      if (count % 5 === 0) for (const job of [jobs.pop(), farJobs.pop()]) job?.ack();
+      await Bun.sleep(50);
+    }
+    await yielded;
+    await until("all jobs are done", async () => (await pushed.left()) === 0, 5_000);
+    expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, i) => i + 1));
+    for (const job of farJobs) job.ack();
+    // As if it had no leader.
+    await east.manager.consumers.delete(name, "worker");
+    await flushed();
+    east.connection.publish(`$JS.ACK.${name}.worker.1.1.1.1.1`);
+    await flushed();
+    expect([await north.left(), await far.left()]).toEqual([JOBS, 0]);
+    const pauses = arrivals.slice(1).map((at, i) => at - arrivals[i]!);
+    expect(Math.max(...pauses)).toBeLessThan((arrivals.at(-1)! - arrivals[0]!) * 0.75);
+  });
+});
+
+describeWith("two domains with js_ack_fc_v2", ["isthmus", "2.15"], () => {
+  const top = { feature_flags: { js_ack_fc_v2: true } };
+  const pair = usePair({
+    east: ["east/1"],
+    west: ["west/1"],
+    except: { EAST: { ...domainOf("EAST"), top }, WEST: { ...domainOf("WEST"), top } },
+  });
+
+  test("use each other's consumers of equal names, and have no problem", async () => {
+    const east = await pair().world.client("EAST", { account: "APP" });
+    const west = await pair().world.client("WEST", { account: "APP" });
+    await allReach(east, west);
+    for (const connection of [east, west]) {
+      const manager = await jetstreamManager(connection);
+      const subject = unique("jobs");
+      await manager.streams.add({ name: "ORDERS", subjects: [subject] });
+      await manager.consumers.add("ORDERS", { durable_name: "worker", ack_policy: AckPolicy.Explicit });
+      await jetstream(connection).publish(subject);
+    }
+    await allReach(east, west);
+    await (await jetstream(east).consumers.get("ORDERS", "worker")).next();
+    const job = await (await jetstream(east, { domain: "west" }).consumers.get("ORDERS", "worker")).next();
+    await job!.ackAck();
+    const owed = async (domain: string) =>
+      (await (await DistantStream.open(east, domain, "ORDERS")).owed("worker")).unacknowledged;
+    expect([await owed("east"), await owed("west")]).toEqual([1, 0]);
+    expect(JSON.stringify(await monitor(pair().active, "healthz?details=1"))).not.toContain("JetStream");
+  });
+});

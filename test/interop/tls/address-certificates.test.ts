@@ -1,0 +1,102 @@
+// A list of URLs has a host name and an IP address. The server at the address may have a certificate for
+// either of them.
+
+import { afterAll, afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import { HAS_STAND_IN, type JsonObject, Member, whyAbsent } from "../../lab/member.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const why = whyNoCertificates() ?? whyAbsent("2.15");
+const at = (port = freePort()): string => `127.0.0.1:${port}`;
+
+describe.skipIf(HAS_STAND_IN || why !== undefined)("a server that is dialed by its address", () => {
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-address-"));
+  const members: Member[] = [];
+  afterEach(() => Promise.all(members.splice(0).map((member) => member.stop())));
+  afterAll(() => rmSync(dir, { recursive: true, force: true }));
+
+  async function start(name: string, config: JsonObject): Promise<Member> {
+    const ports = { client: freePort(), monitor: freePort(), gateway: 0 };
+    const all = { server_name: name, listen: at(ports.client), http: at(ports.monitor), ...config };
+    const member = new Member(name, name.startsWith("dialer") ? "isthmus" : "2.15", ports, all, dir);
+    members.push(member);
+    await member.start();
+    return member;
+  }
+
+  /** Dials nats-servers that have the certificate `tls`: as a region, a route, a hub and a hub behind a
+   *  WebSocket. Nothing listens at the URLs with the host name. Returns a reader of the log. */
+  async function dial(own: JsonObject, tls: JsonObject): Promise<() => string> {
+    const [gateway, route, leaf, web] = [at(), at(), at(), at()];
+    const urls = (scheme: string, address: string) => [
+      `${scheme}://${address}`,
+      `${scheme}://localhost:${freePort()}`,
+    ];
+    await Promise.all([
+      start("region", { gateway: { name: "B", listen: gateway, tls } }),
+      start("member", { cluster: { name: "A", listen: route, tls } }),
+      start("hub", { leafnodes: { listen: leaf, tls } }),
+      start("web", { leafnodes: { listen: at() }, websocket: { listen: web, tls } }),
+    ]);
+    const hubs = [urls("tls", leaf), urls("wss", web)];
+    const dialers = await Promise.all([
+      start("dialer-1", {
+        debug: true,
+        gateway: { name: "A", listen: at(), tls: own, gateways: [{ name: "B", urls: urls("tls", gateway) }] },
+      }),
+      start("dialer-2", {
+        cluster: { name: "A", listen: at(), tls: own, routes: urls("nats-route", route) },
+      }),
+      start("dialer-3", {
+        leafnodes: { remotes: hubs.map((each) => ({ urls: each, tls: own, no_randomize: true })) },
+      }),
+    ]);
+    return () => dialers.map(({ log }) => log).join();
+  }
+
+  const CONNECTED = [
+    'Outbound gateway connection to "B"',
+    'Route to server "member"',
+    'with "hub", as spoke',
+    'with "web", as spoke',
+  ];
+
+  test.each(["IP:127.0.0.1", "DNS:localhost"])("is accepted with a certificate for %s", async (names) => {
+    const authority = new Authority(dir, "authority");
+    const log = await dial(authority.tls("own"), authority.tls("peer", { names }));
+    const missing = () => CONNECTED.filter((line) => !log().includes(line));
+    await until("all are connected", () => missing().length === 0).catch(() => {});
+    expect(missing()).toEqual([]);
+    expect(log()).not.toContain("altnames");
+  });
+
+  test.each([
+    ["is for another address", { names: "IP:127.0.0.2" }, false, "altnames"],
+    [
+      "has the host only as its common name",
+      { subject: "/CN=localhost", names: "URI:urn:a" },
+      false,
+      "altnames",
+    ],
+    ["has expired", { names: "IP:127.0.0.1", days: -1 }, false, "has expired"],
+    ["is from another authority", { names: "IP:127.0.0.1" }, true, "unable to verify"],
+  ])("is refused with a certificate that %s", async (_what, certified, isForeign, error) => {
+    const authority = new Authority(dir, "authority");
+    const issuer = isForeign ? new Authority(dir, "foreign") : authority;
+    const tls = { ...issuer.tls("peer", certified), ca_file: authority.certificate };
+    const log = await dial(authority.tls("own"), tls);
+    for (const dialed of ["to gateway", "to route", "as leafnode.*\\): TLS", "as leafnode.*\\): dial"]) {
+      const line = new RegExp(`connect ${dialed}.*${error}`);
+      await until(line.source, () => line.test(log()));
+    }
+    expect(CONNECTED.filter((line) => log().includes(line))).toEqual([]);
+  });
+});

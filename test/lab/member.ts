@@ -1,0 +1,156 @@
+// One server of a test topology: its configuration, its process, and ports that stay the same after a
+// restart. A nats-server and Isthmus read the same document, because JSON is YAML and Isthmus
+// uses nats-server's keys.
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { ServerProcess } from "./process.ts";
+import { LAST_RELEASE, whyNoLastRelease } from "./tools/last-release.ts";
+import { findNatsServer, type NatsLine, REPO_ROOT, versionOf, whyMissing } from "./tools/nats-server.ts";
+
+export type Json = string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json };
+export type JsonObject = { readonly [key: string]: Json };
+
+/** What runs: a nats-server of a release line, Isthmus, or the last release of Isthmus. */
+export type Kind = NatsLine | "isthmus" | "release";
+
+/** True for both versions. */
+export function isIsthmus(kind: Kind): boolean {
+  return kind === "isthmus" || kind === "release";
+}
+
+/** A nats-server that runs in place of Isthmus, to check the tests themselves; undefined runs the
+ *  appliance. */
+const STAND_IN: string | undefined = process.env["ISTHMUS_STAND_IN"] || undefined;
+
+/** True if a nats-server runs in place of Isthmus; it lacks Isthmus's additional features. */
+export const HAS_STAND_IN = STAND_IN !== undefined;
+
+const EXECUTABLE = process.env["ISTHMUS_TEST_EXECUTABLE"];
+
+/** The command that runs Isthmus: the executable that test/run.ts has compiled, or else the sources. */
+export const ISTHMUS_COMMAND: readonly string[] =
+  EXECUTABLE === undefined ? [process.execPath, join(REPO_ROOT, "src", "main.ts")] : [EXECUTABLE];
+
+export interface MemberPorts {
+  readonly client: number;
+  readonly monitor: number;
+  readonly gateway: number;
+  /** The leaf node port; absent in topologies without leaf nodes. */
+  readonly leaf?: number;
+}
+
+export class Member {
+  readonly name: string;
+  readonly kind: Kind;
+  readonly ports: MemberPorts;
+  /** Runs in place of the command of its kind, from the next start on. */
+  command: readonly string[] | undefined;
+  #config: string;
+  readonly #dir: string;
+  #process: ServerProcess | undefined;
+
+  constructor(name: string, kind: Kind, ports: MemberPorts, config: JsonObject, dir: string) {
+    this.name = name;
+    this.kind = kind;
+    this.ports = ports;
+    this.#dir = dir;
+    this.#config = `${JSON.stringify(config, undefined, 2)}\n`;
+  }
+
+  get clientUrl(): string {
+    return `nats://127.0.0.1:${this.ports.client}`;
+  }
+
+  get monitorUrl(): string {
+    return `http://127.0.0.1:${this.ports.monitor}`;
+  }
+
+  /** The running process; throws if there is none. */
+  get process(): ServerProcess {
+    if (this.#process === undefined) throw new Error(`${this.name} was never started`);
+    return this.#process;
+  }
+
+  /** The output of this server's latest process. */
+  get log(): string {
+    return this.#process?.log ?? "";
+  }
+
+  get running(): boolean {
+    return this.#process?.running ?? false;
+  }
+
+  /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log
+   *  lines. */
+  async reload(change: (config: JsonObject) => JsonObject, withinMillis = 10_000): Promise<string> {
+    this.#config = `${JSON.stringify(change(JSON.parse(this.#config) as JsonObject), undefined, 2)}\n`;
+    await Bun.write(this.#file, this.#config);
+    const from = this.log.length;
+    this.process.signal("SIGHUP");
+    await this.process.logged(/Reloaded|Reload failed/, withinMillis, from);
+    return this.log.slice(from);
+  }
+
+  /** Rewrites the configuration file and restarts the process. */
+  async reconfigured(change: (config: JsonObject) => JsonObject): Promise<void> {
+    this.#config = `${JSON.stringify(change(JSON.parse(this.#config) as JsonObject), undefined, 2)}\n`;
+    await this.start();
+  }
+
+  get #file(): string {
+    return join(this.#dir, `${this.name.replace("/", "-")}.${isIsthmus(this.kind) ? "yaml" : "conf"}`);
+  }
+
+  async start(): Promise<void> {
+    const file = this.#file;
+    await Bun.write(file, this.#config);
+    this.#process = await ServerProcess.start({
+      name: this.name,
+      command: [...(this.command ?? commandFor(this.kind)), "-c", file],
+      cwd: this.kind === "isthmus" && !HAS_STAND_IN ? REPO_ROOT : this.#dir,
+      ready: this.#config.includes('"processes"') ? /All servers are ready/ : /Server is ready/,
+    });
+  }
+
+  /** Stops the process with SIGTERM; its ports stay reserved. */
+  async stop(): Promise<void> {
+    await this.#process?.stop();
+  }
+
+  /** Kills the process without a shutdown. */
+  async kill(): Promise<void> {
+    await this.#process?.kill();
+  }
+
+  async restart(): Promise<void> {
+    await this.stop();
+    await this.start();
+  }
+}
+
+/** Why a server of this kind can't run here; undefined if it can. */
+export function whyAbsent(kind: Kind): string | undefined {
+  if (kind === "release") return whyNoLastRelease();
+  if (kind !== "isthmus") return whyMissing(kind);
+  if (STAND_IN !== undefined)
+    return existsSync(STAND_IN) ? undefined : `ISTHMUS_STAND_IN=${STAND_IN} is not there`;
+  return undefined;
+}
+
+/** The name of a kind in test results, such as "nats-server 2.15.2". */
+export function describeKind(kind: Kind): string {
+  if (kind === "release") return `isthmus ${LAST_RELEASE.version}`;
+  if (kind !== "isthmus") return `nats-server ${findNatsServer(kind)?.version ?? kind}`;
+  return STAND_IN === undefined ? "isthmus" : `stand-in ${versionOf(STAND_IN)}`;
+}
+
+export function commandFor(kind: Kind): string[] {
+  if (kind === "release") return [LAST_RELEASE.path];
+  if (kind === "isthmus") {
+    return STAND_IN === undefined ? [...ISTHMUS_COMMAND] : [STAND_IN];
+  }
+  const found = findNatsServer(kind);
+  if (found === undefined) throw new Error(whyMissing(kind));
+  return [found.path];
+}

@@ -1,0 +1,97 @@
+// Gateway connections as a server's monitoring shows them; tests wait for these instead of fixed times.
+
+import type { Problem } from "../../../src/documents/shapes/servers.ts";
+import type { Member } from "../member.ts";
+import { until } from "../wait.ts";
+
+export interface GatewayConnection {
+  readonly cid: number;
+  readonly rtt?: string;
+  readonly in_msgs: number;
+  readonly out_msgs: number;
+  readonly in_bytes: number;
+  readonly out_bytes: number;
+}
+
+export interface GatewayRemote {
+  readonly configured: boolean;
+  /** Absent, or with cid 0, if the remote is listed without a connection. */
+  readonly connection?: GatewayConnection;
+  readonly accounts?: readonly GatewayAccount[];
+}
+
+interface GatewayAccount {
+  readonly name: string;
+  readonly interest_mode: string;
+  /** With `acc_name` and `subs`. */
+  readonly subscriptions_list?: readonly string[];
+  /** Not in nats-server. */
+  readonly suppressed?: number;
+}
+
+export interface Gatewayz {
+  readonly name: string;
+  readonly outbound_gateways?: Record<string, GatewayRemote> | null;
+  readonly inbound_gateways?: Record<string, readonly GatewayRemote[]> | null;
+}
+
+/** One monitoring document of a server, such as `varz`. Throws unless the status is 200. */
+export async function monitor<T>(member: Member, path: string): Promise<T> {
+  const answer = await fetch(`${member.monitorUrl}/${path}`, { keepalive: false });
+  if (!answer.ok) throw new Error(`${member.name} /${path}: ${answer.status} ${await answer.text()}`);
+  return (await answer.json()) as T;
+}
+
+/** The list of problems, also of a server that is not healthy. */
+export async function problemsAt(member: Member): Promise<Problem[]> {
+  const answer = await fetch(`${member.monitorUrl}/healthz?details=1`, { keepalive: false });
+  return ((await answer.json()) as { problems?: Problem[] }).problems ?? [];
+}
+
+export function gatewayz(member: Member, query = ""): Promise<Gatewayz> {
+  return monitor<Gatewayz>(member, `gatewayz${query}`);
+}
+
+/** The open outbound connection to a cluster. A remote that is not connected may be listed with connection id
+ *  0. */
+export async function outbound(member: Member, cluster: string): Promise<GatewayConnection | undefined> {
+  const connection = (await gatewayz(member)).outbound_gateways?.[cluster]?.connection;
+  return connection?.cid === 0 ? undefined : connection;
+}
+
+/** The open inbound connections from a cluster. */
+export async function inbound(member: Member, cluster: string): Promise<GatewayConnection[]> {
+  const remotes = (await gatewayz(member)).inbound_gateways?.[cluster] ?? [];
+  return remotes.flatMap((remote) => (remote.connection === undefined ? [] : [remote.connection]));
+}
+
+/** Waits until every running server of `dialers` has an outbound connection to cluster `to`, and the servers
+ *  of `to` list them as inbound. */
+export async function gatewaysLinked(
+  from: string,
+  dialers: readonly Member[],
+  to: string,
+  acceptors: readonly Member[],
+  withinMillis = 15_000,
+): Promise<void> {
+  const [dialing, accepting] = [dialers, acceptors].map((all) => all.filter((member) => member.running));
+  await until(
+    `${from} is linked to ${to}`,
+    async () => {
+      for (const member of dialing!) if ((await outbound(member, to)) === undefined) return false;
+      let accepted = 0;
+      for (const member of accepting!) accepted += (await inbound(member, from)).length;
+      return accepted >= dialing!.length;
+    },
+    withinMillis,
+  );
+}
+
+/** Milliseconds of a round-trip time in the format of the monitoring, such as "819µs" or "1.25ms"; undefined
+ *  if there is none. */
+export function rttMillis(text: string | undefined): number | undefined {
+  const parts = /^([\d.]+)(ns|µs|us|ms|s)$/.exec(text ?? "");
+  if (parts === null) return undefined;
+  const unit = { ns: 1e-6, µs: 1e-3, us: 1e-3, ms: 1, s: 1_000 }[parts[2] as "ns" | "µs" | "us" | "ms" | "s"];
+  return Number(parts[1]) * unit;
+}

@@ -1,0 +1,202 @@
+// The failures of the tour in order: how each is caused, the reason code that must be shown, and how it is
+// repaired.
+
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { JsonObject } from "../../member.ts";
+import { leafsLinked } from "../../monitoring/leafz.ts";
+import { connectRaw } from "../../raw/raw-client.ts";
+import { until } from "../../wait.ts";
+import type { TourWorld } from "./world.ts";
+
+/** What the failure affects: a region, an entry of `remotes`, or closed connections. */
+export type Subject =
+  | { readonly kind: "gateway"; readonly name: string }
+  | { readonly kind: "leaf"; readonly name: "hub" | "edge" }
+  | { readonly kind: "client" | "spoke" };
+
+export interface Failure {
+  readonly title: string;
+  /** A code from docs/operate/troubleshooting.md. */
+  readonly code: string;
+  readonly subject: Subject;
+  /** How the tour causes the failure. */
+  readonly how: string;
+  /** Causes the failure; returns a function that repairs it. */
+  make(world: TourWorld): Promise<() => Promise<void>>;
+}
+
+const NORTH = { kind: "gateway", name: "north" } as const;
+const WEST = { kind: "gateway", name: "west" } as const;
+const HUB = { kind: "leaf", name: "hub" } as const;
+
+const CHUNK = new Uint8Array(65_536);
+const PUMP_MILLIS = 20;
+const CHUNKS_A_PUMP = 8;
+
+/** Ordered so that no code is visible before its own failure. */
+export const FAILURES: readonly Failure[] = [
+  {
+    title: "Region down",
+    code: "Dial Failed",
+    subject: NORTH,
+    how: "The only server of region north gets SIGKILL.",
+    make: async (world) => {
+      await world.member("north").kill();
+      return () => world.member("north").start();
+    },
+  },
+  {
+    title: "Network blocked",
+    code: "Stale Connection",
+    subject: WEST,
+    how: "The network between Isthmus and region west drops all data but keeps the connections open.",
+    make: async ({ wire }) => {
+      wire.stall("forth");
+      wire.stall("back");
+      return async () => {
+        wire.resume("forth");
+        wire.resume("back");
+        wire.cut();
+      };
+    },
+  },
+  {
+    title: "Network blocked under load",
+    code: "Slow Consumer (Write Deadline)",
+    subject: WEST,
+    how: "Region west subscribes to a subject with high traffic, and then the network stops.",
+    make: async (world) => {
+      const west = await world.client("west");
+      const flooded = received(west, "tour.flood");
+      await west.flush();
+      const stop = flood(await world.client("east"), "tour.flood");
+      await until("the flood arrives in west", () => flooded() > 0);
+      world.wire.stall("forth");
+      return async () => {
+        stop();
+        world.wire.resume("forth");
+        world.wire.cut();
+        await world.closeClients();
+      };
+    },
+  },
+  {
+    title: "Wrong gateway password",
+    code: "Authentication Failure",
+    subject: NORTH,
+    how: "North is started with another password in `gateway.authorization`.",
+    make: (world) => spoilBlock(world, "north", "gateway", { authorization: WRONG }),
+  },
+  {
+    // Before the hub's wrong password, because no leaf node link may have closed for this reason yet.
+    title: "Leaf node with a wrong password",
+    code: "Authentication Failure",
+    subject: { kind: "spoke" },
+    how: "The leaf node edge connects with a password that is not in `leafnodes.authorization`.",
+    make: async (world) => {
+      await world.spoil("edge", (config) => ({ ...config, leafnodes: world.edgeLeafs("wrong") }));
+      return async () => {
+        await world.restore("edge");
+        await leafsLinked({
+          solicitors: [world.member("edge")],
+          acceptors: [world.isthmus],
+          links: 1,
+          account: "$G",
+        });
+      };
+    },
+  },
+  {
+    title: "Wrong password at a hub",
+    code: "Authentication Failure",
+    subject: HUB,
+    how: "The hub is started with another password in `leafnodes.authorization`.",
+    make: (world) => spoilBlock(world, "hub", "leafnodes", { authorization: WRONG }),
+  },
+  {
+    title: "Expired certificate at a gateway",
+    code: "TLS Handshake Failure",
+    subject: NORTH,
+    how: "North is started with an expired certificate.",
+    make: (world) => {
+      return spoilBlock(world, "north", "gateway", { tls: world.certificates.tls("ended", { days: -1 }) });
+    },
+  },
+  {
+    title: "Expired certificate at a hub",
+    code: "TLS Handshake Failure",
+    subject: HUB,
+    how: "The hub is started with an expired certificate.",
+    make: (world) => {
+      return spoilBlock(world, "hub", "leafnodes", { tls: world.certificates.tls("over", { days: -1 }) });
+    },
+  },
+  {
+    title: "Duplicate server name",
+    code: "Duplicate Server Name",
+    subject: NORTH,
+    how: "North is started with the `server_name` of Isthmus.",
+    make: async (world) => {
+      await world.spoil("north", (config) => ({ ...config, server_name: world.isthmus.name }));
+      return () => world.restore("north");
+    },
+  },
+  {
+    title: "Slow client",
+    code: "Slow Consumer (Pending Bytes)",
+    subject: { kind: "client" },
+    how: "A client subscribes to a subject with high traffic and does not read.",
+    make: async (world) => {
+      const { link } = await connectRaw(world.isthmus.ports.client, { name: "sleeper" });
+      link.send("SUB tour.flood 1\r\nPING\r\n");
+      await link.next("PONG");
+      link.pause();
+      const stop = flood(await world.client("east"), "tour.flood");
+      return async () => {
+        stop();
+        link.close();
+        await world.closeClients();
+      };
+    },
+  },
+  {
+    title: "Leaf node connections form a ring",
+    code: "Loop Detected",
+    subject: { kind: "leaf", name: "edge" },
+    how: "Edge is a leaf node of Isthmus. A reload makes Isthmus a leaf node of edge as well.",
+    make: async (world) => {
+      await world.closeRing();
+      return () => world.openRing();
+    },
+  },
+];
+
+const WRONG: JsonObject = { user: "tour", password: "wrong" };
+
+async function spoilBlock(
+  world: TourWorld,
+  server: "north" | "hub",
+  block: "gateway" | "leafnodes",
+  keys: JsonObject,
+): Promise<() => Promise<void>> {
+  await world.spoil(server, (config) => ({
+    ...config,
+    [block]: { ...(config[block] as JsonObject), ...keys },
+  }));
+  return () => world.restore(server);
+}
+
+/** Counts the messages of a subject. */
+function received(client: NatsConnection, subject: string): () => number {
+  let count = 0;
+  client.subscribe(subject, { callback: () => void count++ });
+  return () => count;
+}
+
+/** Publishes about 25 MB per second until it is stopped. */
+function flood(client: NatsConnection, subject: string): () => void {
+  const timer = setInterval(() => {
+    for (let i = 0; i < CHUNKS_A_PUMP && !client.isClosed(); i++) client.publish(subject, CHUNK);
+  }, PUMP_MILLIS);
+  return () => clearInterval(timer);
+}

@@ -1,0 +1,59 @@
+// What became of the messages during a step, and which promises that breaks.
+
+import type { Delivery } from "../../traffic/steady-traffic.ts";
+
+/** In a hand-over, messages overtake others by less than this time. After an outage they would by seconds. */
+export const OVERTAKEN_MILLIS_MAX = 100;
+/** After an outage, a busy machine excuses no more than this: it would hide such old messages. */
+const EXCUSED_MILLIS_MAX = 400;
+
+/** Counts are sums over all directions and accounts, times are the longest. */
+export interface Outcome extends Delivery {
+  /** How often a server became active. */
+  readonly changes: number;
+  /** Log lines about interest that has come back to its cluster. */
+  readonly loops: readonly string[];
+  /** What the machine may have added to the other times, see MachineDelay. */
+  readonly machineMillis: number;
+}
+
+export interface Promises {
+  readonly isLossless?: boolean;
+  /** Two servers may carry until they notice each other. */
+  readonly mayDouble?: boolean;
+  /** So many messages may be overtaken by any time. */
+  readonly lateCountMax?: number;
+  /** Absent if the number depends on chance. */
+  readonly changes?: number;
+}
+
+export function totalOf(deliveries: readonly Delivery[]): Delivery {
+  const sum = (of: keyof Delivery): number => deliveries.reduce((total, each) => total + each[of], 0);
+  const longest = (of: keyof Delivery): number => Math.max(...deliveries.map((each) => each[of]));
+  return {
+    sent: sum("sent"),
+    lost: sum("lost"),
+    doubled: sum("doubled"),
+    overtaken: sum("overtaken"),
+    overtakenByMillis: longest("overtakenByMillis"),
+    longestGapMillis: longest("longestGapMillis"),
+  };
+}
+
+/** Returns a sentence for each. */
+export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
+  const { sent, lost, doubled, overtaken, overtakenByMillis, changes, loops, machineMillis } = outcome;
+  const excusedMillis = promised.isLossless ? machineMillis : Math.min(machineMillis, EXCUSED_MILLIS_MAX);
+  const broken = [...loops];
+  if (promised.isLossless && lost > 0) broken.push(`${lost} of ${sent} messages were lost`);
+  if (!promised.mayDouble && doubled > 0) broken.push(`${doubled} of ${sent} messages arrived twice`);
+  if (overtaken > (promised.lateCountMax ?? 0) && overtakenByMillis >= OVERTAKEN_MILLIS_MAX + excusedMillis)
+    broken.push(`${overtaken} of ${sent} messages were overtaken, by up to ${overtakenByMillis} ms`);
+  if (changes !== (promised.changes ?? changes))
+    broken.push(`a server became active ${changes} times, not ${promised.changes}`);
+  return broken;
+}
+
+export function timeText(millis: number): string {
+  return millis < 1_000 ? `${millis} ms` : `${(millis / 1_000).toFixed(1)} s`;
+}

@@ -1,0 +1,177 @@
+// The running servers of a layout. Finds the active one, and measures what a step does to messages in both
+// directions.
+
+import { rmSync } from "node:fs";
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { RegionStatus } from "../../../../src/region/status.ts";
+import type { Member } from "../../member.ts";
+import { monitor } from "../../monitoring/gatewayz.ts";
+import { LeafWorld } from "../../topology/leaf-world.ts";
+import { SteadyTraffic } from "../../traffic/steady-traffic.ts";
+import { until } from "../../wait.ts";
+import { descriptionOf, type Layout, SMALLEST, socketOf } from "./layout.ts";
+import { MachineDelay } from "./machine-delay.ts";
+import { type Outcome, type Promises, totalOf } from "./outcome.ts";
+
+/** Messages before and after a step, in each direction. */
+const MESSAGES = 30;
+const WITHIN_MILLIS = 25_000;
+const MILLIS_PER_ACCOUNT = 100;
+export const LOOP = /^.*(?:Loop detected|Subscription Violation|Permissions Violation).*$/gim;
+
+export interface Step extends Promises {
+  readonly name: string;
+  /** Clients are in both parts of the cluster. */
+  readonly cutsCluster?: boolean;
+  /** Runs before the measurement. */
+  prepare?(pair: Pair): Promise<unknown>;
+  /** Returns when the fault is over. Messages need not flow yet. */
+  act(pair: Pair): Promise<unknown>;
+}
+
+export class Pair {
+  /** The server that was active when `settled` last returned. */
+  active: Member;
+  readonly servers: readonly Member[];
+  /** The servers beside WEST; null if it has none. */
+  readonly facing: Pair | null;
+
+  constructor(
+    readonly world: LeafWorld,
+    private readonly layout: Layout,
+  ) {
+    const { east, west } = layout;
+    this.servers = east.map((name) => world.member(name));
+    this.active = this.servers[0]!;
+    this.facing = west.length === 0 ? null : new Pair(world, { ...layout, east: west, west: [] });
+  }
+
+  /** Starts the clusters, and then all Isthmus servers at once. */
+  static async start(changes: Partial<Layout> = {}): Promise<Pair> {
+    const layout = { ...SMALLEST, ...changes };
+    return new Pair(await LeafWorld.start(descriptionOf(layout)), layout);
+  }
+
+  get #withinMillis(): number {
+    return WITHIN_MILLIS + this.layout.accounts.length * MILLIS_PER_ACCOUNT;
+  }
+
+  /** The first of the other servers, running or not. */
+  get standby(): Member {
+    return this.servers.find((server) => server !== this.active)!;
+  }
+
+  /** The index of the nats-server to which the active server is connected in its first account. */
+  async hub(): Promise<number> {
+    const { leafs } = await monitor<{ leafs: { name: string }[] }>(this.active, "leafz");
+    return this.world.members("EAST").findIndex(({ name }) => name === leafs[0]?.name);
+  }
+
+  /** Throws the status and the answer if the server refuses. */
+  async yield(server = this.active, query = ""): Promise<unknown> {
+    const answer = await fetch(`http://isthmus/-/yield${query}`, {
+      unix: socketOf(server.name),
+      method: "POST",
+      keepalive: false,
+    });
+    const body = (await answer.json()) as { error?: string };
+    if (!answer.ok) throw new Error(`${answer.status} ${body.error}`);
+    return body;
+  }
+
+  /** Waits until the standby says that it is active. */
+  async takenOver(): Promise<void> {
+    const { standby } = this;
+    const isActive = async (): Promise<boolean> => (await regionAt(standby)).active === standby.name;
+    await until(`${standby.name} takes over`, isActive, this.#withinMillis);
+  }
+
+  /** Waits until all running servers agree on the active one, hear each other and lack nothing. */
+  async settled(): Promise<void> {
+    const running = this.servers.filter((server) => server.running);
+    const agreed = async (): Promise<Member> => {
+      const views = await Promise.all(running.map(regionAt));
+      const active = running.find(({ name }) => views.every((view) => view.active === name));
+      const isWhole = (server: Member): boolean =>
+        views.every(({ servers }) => {
+          const { role, link, lacks } = servers.find(({ name }) => name === server.name) ?? {};
+          return role === (server === active ? "active" : "standby") && link !== "down" && !lacks?.length;
+        });
+      if (active === undefined || !running.every(isWhole)) throw new Error(JSON.stringify(views));
+      return active;
+    };
+    this.active = await until("one is active, and the others are its standbys", agreed, this.#withinMillis);
+    await this.facing?.settled();
+  }
+
+  /** Measures a step from one settled state to the next. */
+  async run({ prepare, act, cutsCluster }: Omit<Step, "name">): Promise<Outcome> {
+    await this.settled();
+    await prepare?.(this);
+    await this.settled();
+    const hub = await this.hub();
+    return this.measure(() => act(this).then(() => this.settled()), cutsCluster ? [hub, hub + 1] : [hub + 1]);
+  }
+
+  /** Sends messages in the first and the last account before, during and after `act`. `hubs`: the
+   *  nats-servers of EAST that have clients. */
+  async measure(act: () => Promise<unknown>, hubs: readonly number[] = [0]): Promise<Outcome> {
+    const ends = await this.#clients(hubs);
+    const traffic = ends.flatMap(([a, b]) => [new SteadyTraffic(a, b), new SteadyTraffic(b, a)]);
+    const flow = () => Promise.all(traffic.map((each) => each.flows(MESSAGES, this.#withinMillis)));
+    try {
+      await flow();
+      const logs = this.world.members().map((member) => ({ name: member.name, read: logFromNow(member) }));
+      using delay = new MachineDelay(this.world.members());
+      await act();
+      await flow();
+      const total = totalOf(await Promise.all(traffic.map((each) => each.stop())));
+      const changes = logs.flatMap(
+        ({ name, read }) => read().match(RegExp(`"${name}" is active[,:]`, "g")) ?? [],
+      );
+      const loops = logs.flatMap(({ read }) => read().match(LOOP) ?? []);
+      return { ...total, changes: changes.length, loops, machineMillis: delay.millis };
+    } finally {
+      for (const each of traffic) each.stopPublishing();
+      await Promise.all(ends.flat().map((client) => client.close()));
+    }
+  }
+
+  async #clients(hubs: readonly number[]): Promise<[NatsConnection, NatsConnection][]> {
+    const { world, layout } = this;
+    const ends: [NatsConnection, NatsConnection][] = [];
+    for (const account of new Set([layout.accounts[0], layout.accounts.at(-1)])) {
+      const login = account === undefined ? {} : { account };
+      for (const index of hubs)
+        ends.push([await world.client("EAST", { index, ...login }), await world.client("WEST", login)]);
+    }
+    return ends;
+  }
+
+  /** Kills the servers: stopped together, they would try to hand over to each other. */
+  async close(): Promise<void> {
+    for (const server of [...this.servers, ...(this.facing?.servers ?? [])]) {
+      await server.kill();
+      rmSync(socketOf(server.name), { force: true });
+    }
+    await this.world.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+type RegionView = Pick<RegionStatus, "active" | "reason" | "servers"> & { readonly since: string };
+
+/** What a server says of its region in /gatewayz. */
+export async function regionAt(server: Member): Promise<RegionView> {
+  return (await monitor<{ region: RegionView }>(server, "gatewayz")).region;
+}
+
+/** Returns a function that returns what the server has logged since this call, also after a restart. */
+export function logFromNow(member: Member): () => string {
+  if (member.log === "") return () => member.log;
+  const { process, log } = member;
+  return () => process.log.slice(log.length) + (member.process === process ? "" : member.log);
+}

@@ -1,0 +1,129 @@
+// What an operator does to the servers of a region, and what can happen to their processes.
+
+import { MARK_PREFIX } from "../../../../src/region/mark.ts";
+import type { Member } from "../../member.ts";
+import { monitor } from "../../monitoring/gatewayz.ts";
+import { withGateways } from "./layout.ts";
+import type { Pair, Step } from "./pair.ts";
+
+/** How long the active server is frozen or cut off. The cluster would keep its connections for minutes. */
+export const OUTAGE_MILLIS = 3_000;
+/** The same for a standby. */
+export const LONG_OUTAGE_MILLIS = 5_000;
+
+export const UNNOTICED = { isLossless: true, changes: 0 };
+export const HAND_OVER = { isLossless: true, changes: 1 };
+
+export const YIELD: Step = { name: "`isthmus yield`", ...HAND_OVER, act: (pair) => pair.yield() };
+export const STOP: Step = {
+  name: "the active server stops",
+  ...HAND_OVER,
+  act: ({ active }) => active.stop(),
+};
+export const KILL: Step = {
+  name: "the active server is killed",
+  changes: 1,
+  act: ({ active }) => active.kill(),
+};
+/** Follows STOP or KILL. */
+export const RETURN: Step = { name: "it comes back", ...UNNOTICED, act: ({ standby }) => standby.start() };
+
+export const UPGRADE: Step = {
+  name: "both servers restart, the standby first",
+  ...HAND_OVER,
+  act: (pair) => inTurn(pair, (server) => server.restart()),
+};
+
+export const NEW_RULE: Step = {
+  name: "both servers reload with a new rule, the standby first",
+  ...HAND_OVER,
+  act: (pair) => {
+    const change = withGateways((entries) => [...entries, { name: "*", deny: ["internal.>"] }]);
+    return inTurn(pair, (server) => server.reload(change));
+  },
+};
+
+export const BOTH_YIELD: Step = {
+  name: "the active servers of both regions yield at once",
+  isLossless: true,
+  changes: 2,
+  act: (pair) => Promise.all([pair.yield(), pair.facing!.yield()]),
+};
+
+export const CRASH: Step = {
+  name: "the active server is killed and starts again at once",
+  changes: 1,
+  act: ({ active }) => active.kill().then(() => active.start()),
+};
+
+export const KILL_WITH_COPIED_MARKS: Step = {
+  name: "the active server is killed, and a client keeps its marks alive",
+  changes: 1,
+  async act(pair) {
+    for (const { subject, account } of await marksIn(pair)) {
+      const client = await pair.world.client("EAST", account === "$G" ? {} : { account });
+      client.subscribe(subject);
+      await client.flush();
+    }
+    await pair.active.kill();
+    await pair.takenOver();
+    await pair.active.start();
+  },
+};
+
+export const FREEZE: Step = {
+  name: "the active server freezes for 3 s",
+  // A process that froze in a flush completes it. Over a thousand messages wait for it in its sockets.
+  lateCountMax: 20,
+  changes: 1,
+  act: (pair) => frozen(pair.active, outage(pair)),
+};
+
+export const STANDBY_FREEZES: Step = {
+  name: "the standby freezes for 5 s",
+  ...UNNOTICED,
+  act: ({ standby }) => frozen(standby, Bun.sleep(LONG_OUTAGE_MILLIS)),
+};
+
+export const HUB_KILLED: Step = {
+  name: "the nats-server of the active server is killed",
+  changes: 0,
+  async act(pair) {
+    const hub = pair.world.member("EAST", await pair.hub());
+    await hub.kill();
+    await Bun.sleep(OUTAGE_MILLIS);
+    await hub.start();
+  },
+};
+
+/** The time of a fault of the active server. It lasts longer if the standby has not taken over by then. */
+export function outage(pair: Pair): Promise<unknown> {
+  return Bun.sleep(OUTAGE_MILLIS).then(() => pair.takenOver());
+}
+
+/** The marks that leaf nodes hold in the cluster. Throws if there is none. */
+export async function marksIn({ world }: Pair): Promise<{ subject: string; account: string }[]> {
+  type Leafz = { leafs: { account: string; subscriptions_list?: string[] }[] | null };
+  const pages = await Promise.all(world.members("EAST").map((hub) => monitor<Leafz>(hub, "leafz?subs=1")));
+  const marks = pages
+    .flatMap(({ leafs }) => leafs ?? [])
+    .flatMap(({ account, subscriptions_list = [] }) =>
+      subscriptions_list.map((subject) => ({ subject, account })),
+    )
+    .filter(({ subject }) => subject.startsWith(MARK_PREFIX));
+  if (marks.length === 0) throw new Error("the cluster has no mark");
+  return marks;
+}
+
+/** Does something to the standby, and when that is ready again, to the active server. */
+export async function inTurn(pair: Pair, act: (server: Member) => Promise<unknown>): Promise<void> {
+  for (const server of [pair.standby, pair.active]) {
+    await act(server);
+    await pair.settled();
+  }
+}
+
+function frozen({ process }: Member, time: Promise<unknown>): Promise<unknown> {
+  process.freeze();
+  return time.finally(() => process.thaw());
+}

@@ -1,0 +1,74 @@
+// Messages that a link cannot carry: what is lost of them, and what the servers say that they have dropped.
+
+import type { Member } from "../../member.ts";
+import { reaches } from "../../traffic/messages.ts";
+import { until } from "../../wait.ts";
+import { Flow } from "./flow.ts";
+import { ACCOUNTS, FULL_BYTES_PER_SECOND, PLACES, type Place, type Topology } from "./topology.ts";
+import { TICK_MILLIS } from "./traffic.ts";
+
+export class BulkOutcome {
+  constructor(
+    readonly lost: number,
+    readonly counted: number,
+    readonly doubled: number,
+    readonly overtaken: number,
+    /** When the link was mended. */
+    readonly overAt: number,
+  ) {}
+}
+
+const MESSAGE_BYTES = 5_000;
+const MESSAGES_A_TICK = (2 * FULL_BYTES_PER_SECOND * TICK_MILLIS) / 1_000 / MESSAGE_BYTES;
+const LAST_MILLIS = 500;
+const WITHIN_MILLIS = 30_000;
+const DROPPED = /^isthmus_(?:gateway|leaf)_lane_dropped_messages_total\{.*lane="bulk".*\} (\d+)$/gm;
+
+/** `disturb` does something to the link, and mends it. Its `send` offers twice the rate of a full link. */
+export async function withBulk(
+  topology: Topology,
+  from: Place,
+  to: Place,
+  disturb: (send: (millis: number) => Promise<void>) => Promise<void>,
+): Promise<BulkOutcome> {
+  await using sender = await topology.client(from, ACCOUNTS[1]);
+  await using receiver = await topology.client(to, ACCOUNTS[1]);
+  const flow = new Flow("messages", `bulk.${Date.now()}`, sender, [receiver]);
+  await reaches(sender, receiver, WITHIN_MILLIS);
+  const servers = [from, to]
+    .flatMap((place) => topology.serversOf(PLACES[place][0]))
+    .filter(({ kind }) => kind === "isthmus");
+  const before = await dropped(servers);
+  await disturb(async (millis) => {
+    for (const end = performance.now() + millis; performance.now() < end; await Bun.sleep(TICK_MILLIS))
+      for (let i = 0; i < MESSAGES_A_TICK; i++) flow.send(noise());
+  });
+  const overAt = performance.now();
+  await reaches(sender, receiver, WITHIN_MILLIS);
+  const sendLast = async (): Promise<boolean> => {
+    flow.send();
+    await Bun.sleep(LAST_MILLIS);
+    return flow.hasLastArrived;
+  };
+  await until("the link has caught up", sendLast, WITHIN_MILLIS);
+  const { fates } = flow.take();
+  const arrived = fates.filter(({ copies }) => copies > 0);
+  const doubled = arrived.filter(({ copies }) => copies > 1);
+  const overtaken = arrived.filter(
+    ({ arrivedAt }, i) => arrivedAt > (arrived[i + 1]?.arrivedAt ?? arrivedAt),
+  );
+  const counted = (await dropped(servers)) - before;
+  return new BulkOutcome(fates.length - arrived.length, counted, doubled.length, overtaken.length, overAt);
+}
+
+/** A payload that compression does not make much shorter. */
+function noise(): string {
+  return crypto.getRandomValues(new Uint8Array((MESSAGE_BYTES * 3) / 4)).toBase64();
+}
+
+async function dropped(servers: readonly Member[]): Promise<number> {
+  const scrape = async ({ monitorUrl }: Member): Promise<string> =>
+    (await fetch(`${monitorUrl}/metrics?only=isthmus`, { keepalive: false })).text();
+  const pages = await Promise.all(servers.map(scrape));
+  return [...pages.join("\n").matchAll(DROPPED)].reduce((sum, [, value]) => sum + Number(value), 0);
+}

@@ -1,0 +1,99 @@
+// What each Isthmus server holds while no client is busy, and whether that returns to where it was.
+
+import { join } from "node:path";
+import { memoryOf } from "../../../../bench/lib/proc.ts";
+import type { Member } from "../../member.ts";
+import { until } from "../../wait.ts";
+import { socketOf } from "../pair/layout.ts";
+import { logFromNow } from "../pair/pair.ts";
+import { descriptorsOf } from "./sockets.ts";
+import type { Topology } from "./topology.ts";
+
+export interface Holding {
+  readonly descriptors: number;
+  readonly rows: number;
+  readonly timers: number;
+  /** After a full garbage collection. Without the memory of compiled code, which only counts as resident. */
+  readonly heapBytes: number;
+  readonly residentBytes: number;
+}
+
+const MIB = 2 ** 20;
+
+/** Memory has room for the bounded tables of limits.md, and for streams that begin to compress: 2 MB each. */
+const GROWTH_MAX: Holding = {
+  // A server opens a second epoll for its first busy socket.
+  descriptors: 1,
+  rows: 0,
+  timers: 0,
+  heapBytes: 40 * MIB,
+  residentBytes: 128 * MIB,
+};
+/** Replies are remembered for 4 seconds. */
+const FORGET_MILLIS = 4_500;
+/** A closed connection may linger. */
+const RETURN_MILLIS = 15_000;
+const REST_MILLIS = 90_000;
+
+/** The command that runs an executable of Isthmus with probe.ts. */
+export function withProbe(executable: string): string[] {
+  return ["env", `BUN_OPTIONS=--preload=${join(import.meta.dir, "probe.ts")}`, executable];
+}
+
+export class Holdings {
+  /** An active server holds more than its standby. */
+  readonly byRole: Record<string, readonly [first: Holding, last: Holding]> = {};
+
+  constructor(private readonly topology: Topology) {}
+
+  /** The first call finds out where the servers are. Returns a sentence for all that has not returned. */
+  async check(): Promise<string[]> {
+    for (const end = performance.now() + RETURN_MILLIS; ; ) {
+      const grown = (await this.#atRest()).flatMap(([role, now]) => {
+        const first = this.byRole[role]?.[0] ?? now;
+        this.byRole[role] = [first, now];
+        return (Object.keys(now) as (keyof Holding)[])
+          .filter((of) => now[of] > first[of] + GROWTH_MAX[of])
+          .map((of) => `${role} has not returned: ${of} grew by ${now[of] - first[of]}`);
+      });
+      if (grown.length === 0 || performance.now() > end) return grown;
+    }
+  }
+
+  /** Looks again if a server has changed a connection or its role meanwhile, as a busy machine can cause. */
+  #atRest(): Promise<(readonly [role: string, Holding])[]> {
+    const { topology } = this;
+    const look = async () => {
+      await topology.whole(REST_MILLIS);
+      const logs = topology.gateways.map(logFromNow);
+      await Bun.sleep(FORGET_MILLIS);
+      const servers = [...topology.roles()].filter(([, { kind }]) => kind === "isthmus");
+      const all = await Promise.all(
+        servers.map(async ([role, one]) => [role, await holdingOf(one)] as const),
+      );
+      return logs.every((read) => !/connection|is active/.test(read())) && all;
+    };
+    return until("the servers are at rest", look, REST_MILLIS);
+  }
+}
+
+export async function probe(server: Member): Promise<Pick<Holding, "heapBytes" | "timers">> {
+  const from = server.log.length;
+  server.process.signal("SIGWINCH");
+  const probed = () => /probe: (\d+) bytes, (\d+) timers/.exec(server.log.slice(from)) ?? undefined;
+  const [, heapBytes, timers] = await until(`${server.name} has answered the probe`, probed, RETURN_MILLIS);
+  return { heapBytes: Number(heapBytes), timers: Number(timers) };
+}
+
+async function holdingOf(server: Member): Promise<Holding> {
+  const probed = await probe(server);
+  const descriptors = descriptorsOf(server).length;
+  const answer = await fetch("http://isthmus/-/state", { unix: socketOf(server.name), keepalive: false });
+  const { interest } = (await answer.json()) as { interest: { rows: number } };
+  return {
+    ...probed,
+    descriptors,
+    rows: interest.rows,
+    residentBytes: memoryOf(server.process.pid).resident,
+  };
+}

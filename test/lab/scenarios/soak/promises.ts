@@ -1,0 +1,174 @@
+// What the guides promise during faults, and which messages break it. Each message must arrive once, in order
+// and on time, unless a fault makes an exception for its path and its time.
+
+import { PATIENCE_MILLIS } from "../../../../src/region/times.ts";
+import type { Delivery } from "../../traffic/steady-traffic.ts";
+import { OVERTAKEN_MILLIS_MAX } from "../pair/outcome.ts";
+import type { Fate, FlowKind } from "./flow.ts";
+import type { Part } from "./topology.ts";
+
+/** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 151 ms. */
+export const GONE_MILLIS = 500;
+/** A silent one after 2 seconds, and one that lacks a region after 1. The gaps there are up to 2.8 s. */
+export const SILENT_MILLIS = 3_000;
+/** From the end of a fault until all is whole. The longest such time there is that of a bridge: 3 to 5 s. */
+export const RECOVERY_MILLIS = 5_000;
+/** Without a fault, a message takes less than this. */
+const TRAVEL_MILLIS = 250;
+const LATE_MILLIS = 1_000;
+/** What a slow or full link may add. Source: slow-links.md: other messages pass the bulk lane. */
+const SLOW_MILLIS = 1_000;
+
+/**
+ * What a fault may do to the messages that pass all its parts, from its beginning until RECOVERY_MILLIS after
+ * its end.
+ * - "nothing", also beside other faults.
+ * - "lossless": nothing, as long as no other fault has one of its parts.
+ * - "delay": by SLOW_MILLIS.
+ * - "wait": any delay, and what depends on interest or on a response may be lost.
+ * - "loss".
+ * - A number: a loss, for so many milliseconds from its beginning.
+ */
+export type Effect = "nothing" | "lossless" | "delay" | "wait" | "loss" | number;
+
+/** A fault that has happened. Times are those of `performance.now()`. */
+export interface Event {
+  readonly parts: readonly Part[];
+  readonly effect: Effect;
+  /** Servers and taps that no other fault may change in the same round. */
+  readonly holds: readonly string[];
+  /** Its loss ends with a hand-over, which waits for every gateway. */
+  readonly handsOver?: true;
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Path {
+  readonly name: string;
+  readonly kind: FlowKind;
+  readonly parts: readonly Part[];
+  /** A nats-server chooses among the gateways of a pair, and may stay with one that is silent. */
+  readonly followsDistance?: boolean;
+}
+
+export interface Circumstances {
+  /** When the round began. */
+  readonly begunAt: number;
+  readonly events: readonly Event[];
+  /** The regions in which a server has begun to carry: as a new active one, or on a new connection. */
+  readonly changed: readonly Part[];
+  /** What the machine may have added to each time. */
+  readonly machineMillis: number;
+}
+
+type Span = readonly [from: number, to: number];
+type Delay = readonly [from: number, to: number, millis: number];
+
+/** The servers of a pair, and the nats-servers beside it. */
+const ELECTORS = /^((east|west) (active|standby)|EAST\d)$/;
+
+/** `broken` has a sentence for each broken promise. */
+export function judge(
+  path: Path,
+  fates: readonly Fate[],
+  round: Circumstances,
+): [Delivery, broken: string[]] {
+  const { machineMillis, begunAt } = round;
+  const { delays, losses } = exceptionsOf(path, round);
+  const isHandedOver = round.changed.some((part) => path.parts.includes(part));
+  const found = new Map<string, Fate[]>();
+  const note = (what: string, fate: Fate): void => void found.getOrInsert(what, []).push(fate);
+  const total = {
+    sent: fates.length,
+    lost: 0,
+    doubled: 0,
+    overtaken: 0,
+    overtakenByMillis: 0,
+    longestGapMillis: 0,
+  };
+  /** When the first of the later messages arrived. */
+  let laterAt = Number.POSITIVE_INFINITY;
+  for (const fate of fates.toReversed()) {
+    const { since, sentAt, arrivedAt, copies } = fate;
+    const undelayedAt = sentAt + TRAVEL_MILLIS + machineMillis;
+    const dueAt = delays.reduce(delayed, undelayedAt);
+    const gaps = losses.filter(([from]) => from <= dueAt);
+    const mayBeLost = gaps.some(([, to]) => since <= to);
+    if (copies === 0) total.lost++;
+    if (copies === 0 && !mayBeLost)
+      note(gaps.length > 0 ? "were lost after the promised time" : "were lost", fate);
+    if (copies > 0 && !mayBeLost && arrivedAt > dueAt + LATE_MILLIS) note("arrived late", fate);
+    if (copies > 1) total.doubled += copies - 1;
+    if (copies > 1) note("arrived twice", fate);
+    if (copies > 0 && arrivedAt > laterAt && path.kind === "messages") {
+      total.overtaken++;
+      total.overtakenByMillis = Math.max(total.overtakenByMillis, Math.ceil(arrivedAt - laterAt));
+      // In a hand-over, the way through the old server may be the slower one. A server that fails may have
+      // written the message already.
+      const isBrief = arrivedAt - laterAt < OVERTAKEN_MILLIS_MAX + machineMillis;
+      const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
+      if (!isHandedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were overtaken", fate);
+    }
+    laterAt = Math.min(laterAt, arrivedAt);
+    if (Number.isFinite(laterAt))
+      total.longestGapMillis = Math.max(total.longestGapMillis, Math.round(laterAt - sentAt));
+  }
+  const second = ({ sentAt }: Fate): string => ((sentAt - begunAt) / 1_000).toFixed(2);
+  const broken = [...found].map(
+    ([what, all]) =>
+      `${path.name}: ${all.length} ${what}, sent from ${second(all.at(-1)!)} to ${second(all[0]!)} s`,
+  );
+  return [total, broken];
+}
+
+function delayed(at: number, [from, to, millis]: Delay): number {
+  return from <= at ? Math.max(at, Math.min(to, at + millis)) : at;
+}
+
+/** Whether another fault of the round has a part of this one, so that only the recovery is promised. */
+export function isEntangled(event: Event, events: readonly Event[]): boolean {
+  return event.parts.some((part) => disturbing(part, events).some((other) => other !== event));
+}
+
+export function disturbing(part: Part, events: readonly Event[]): Event[] {
+  return events.filter(({ parts, effect }) => effect !== "nothing" && parts.includes(part));
+}
+
+/** How long a hand-over may wait for a gateway that another fault has silenced. Source:
+ *  high-availability.md. */
+function heldUp(event: Event, events: readonly Event[]): number {
+  const maySilence = (other: Event): boolean =>
+    other !== event && other.effect !== "nothing" && other.effect !== "delay";
+  const isDuring = ({ from, to }: Event): boolean => from <= event.from + SILENT_MILLIS && to >= event.from;
+  return event.handsOver && events.some((other) => maySilence(other) && isDuring(other))
+    ? PATIENCE_MILLIS
+    : 0;
+}
+
+/** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
+function exceptionsOf(
+  path: Path,
+  { events, machineMillis }: Circumstances,
+): { delays: Delay[]; losses: Span[] } {
+  const [delays, losses]: [Delay[], Span[]] = [[], []];
+  const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
+  for (const event of events.toSorted((a, b) => a.from - b.from)) {
+    const { parts, effect, from, to } = event;
+    if (!parts.every((part) => path.parts.includes(part))) continue;
+    if (typeof effect === "number")
+      losses.push([from, from + effect + heldUp(event, events) + machineMillis]);
+    if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
+    if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
+    const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;
+    if (effect === "loss" || isMisled || (effect === "wait" && path.kind !== "messages"))
+      losses.push([from, recovered(to)]);
+  }
+  for (const part of path.parts) {
+    const all = disturbing(part, events).filter(({ effect }) => effect !== "delay");
+    const [from, to] = [Math.min(...all.map(({ from }) => from)), Math.max(...all.map(({ to }) => to))];
+    // Only the election of a region needs one fault at a time.
+    const isElecting = all.some(({ holds }) => holds.some((held) => ELECTORS.test(held)));
+    if (all.length > 1 && isElecting) losses.push([from, recovered(to)]);
+  }
+  return { delays, losses };
+}

@@ -1,0 +1,133 @@
+// Rounds and runs as text: a line for each round, and tables in Markdown for the terminal and the documents.
+
+import { grouped } from "../../../../bench/lib/table.ts";
+import { timeText, totalOf } from "../pair/outcome.ts";
+import { FAULTS } from "./faults.ts";
+import type { Holding } from "./holdings.ts";
+import { hasTls } from "./plan.ts";
+import type { Round } from "./round.ts";
+import type { Run } from "./soak.ts";
+
+type Cells = readonly (string | number)[];
+
+export function roundLine(seed: number, round: Round): string {
+  const { faults, longestGapMillis, lost, wholeMillis, machineMillis, broken, explained } = round;
+  const times = `gap ${timeText(longestGapMillis)}, whole after ${timeText(wholeMillis)}, machine ${timeText(machineMillis)}`;
+  return [
+    `seed ${seed}: ${faults.join(" + ")}: ${lost} lost, ${times}`,
+    ...broken.map((text) => `  BROKEN ${text}`),
+    ...explained.map((text) => `  explained by the machine: ${text}`),
+  ].join("\n");
+}
+
+/** A sentence for each broken promise. */
+export function brokenIn({ seed, rounds, broken }: Run): string[] {
+  return [
+    ...rounds.flatMap((round) => round.broken.map((text) => `Seed ${round.seed}: ${text}`)),
+    ...broken.map((text) => `Run ${seed}: ${text}`),
+  ];
+}
+
+export function reportOf(runs: readonly Run[]): string {
+  const rounds = runs.flatMap((run) => run.rounds);
+  const sum = (of: "lost" | "counted"): string =>
+    grouped(rounds.reduce((all, { bulk }) => all + bulk[of], 0));
+  const broken = runs.flatMap(brokenIn);
+  return [
+    runsTable(runs),
+    faultsTable(rounds),
+    `Full links, and links that were away for too long, lost ${sum("lost")} bulk messages, and the servers counted ${sum("counted")}.`,
+    holdingsTable(runs.reduce((longest, run) => (run.seconds > longest.seconds ? run : longest))),
+    broken.length === 0
+      ? "All promises held."
+      : `Broken promises:\n\n${broken.map((text) => `- ${text}`).join("\n")}`,
+  ].join("\n\n");
+}
+
+function runsTable(runs: readonly Run[]): string {
+  const head = [
+    "seed",
+    "minutes",
+    "rounds",
+    "faults",
+    "messages",
+    "mirrored",
+    "longest delay of the machine",
+    "rounds that it explains",
+  ];
+  const rows = runs.map(({ seed, seconds, rounds, mirrored }) => [
+    `${seed}, ${hasTls(seed) ? "TLS" : "in clear"}`,
+    seconds / 60,
+    rounds.length,
+    rounds.flatMap(({ faults }) => faults).length,
+    totalOf(rounds).sent,
+    mirrored,
+    timeText(Math.max(...rounds.map(({ machineMillis }) => machineMillis))),
+    rounds.filter(({ explained }) => explained.length > 0).length,
+  ]);
+  return markdown(head, rows);
+}
+
+function faultsTable(rounds: readonly Round[]): string {
+  const [alone, together] = [
+    rounds.filter(({ faults }) => faults.length === 1),
+    rounds.filter(({ faults }) => faults.length > 1),
+  ];
+  const having = (some: readonly Round[], name: string): Round[] =>
+    some.filter(({ faults }) => faults.includes(name));
+  const figures = (some: readonly Round[]): Cells => {
+    if (some.length === 0) return Array(6).fill("–");
+    const { longestGapMillis, sent, lost, doubled, overtaken, overtakenByMillis } = totalOf(some);
+    const late = overtaken === 0 ? 0 : `${overtaken}, by ${timeText(overtakenByMillis)}`;
+    return [
+      timeText(longestGapMillis),
+      sent,
+      lost,
+      doubled,
+      late,
+      timeText(Math.max(...some.map(({ wholeMillis }) => wholeMillis))),
+    ];
+  };
+  const names = [...new Set(FAULTS.map(({ name }) => name))];
+  const rows = [
+    ...names.map((name) => [
+      name,
+      having(together, name).length,
+      having(alone, name).length,
+      ...figures(having(alone, name)),
+    ]),
+    ["two or three at once", together.length, "–", ...figures(together)],
+  ];
+  return markdown(
+    ["fault", "with others", "alone", "longest gap", "sent", "lost", "doubled", "overtaken", "whole after"],
+    rows,
+  );
+}
+
+function holdingsTable({ seed, holdings }: Run): string {
+  const rows = Object.keys(holdings)
+    .sort()
+    .map((role) => {
+      const [first, last] = holdings[role]!;
+      const both = (of: keyof Holding): string => `${first[of]} → ${last[of]}`;
+      const growth = (of: keyof Holding): string => `${((last[of] - first[of]) / 2 ** 20).toFixed(1)} MiB`;
+      return [
+        role,
+        both("descriptors"),
+        both("rows"),
+        both("timers"),
+        growth("heapBytes"),
+        growth("residentBytes"),
+      ];
+    });
+  return markdown(
+    [`in run ${seed}`, "descriptors", "rows", "timers", "growth of the heap", "of resident memory"],
+    rows,
+  );
+}
+
+function markdown(head: Cells, rows: readonly Cells[]): string {
+  const line = (cells: Cells): string =>
+    `| ${cells.map((cell) => (typeof cell === "number" ? grouped(cell) : cell)).join(" | ")} |`;
+  return [head, head.map((_, i) => (i === 0 ? "---" : "---:")), ...rows].map(line).join("\n");
+}

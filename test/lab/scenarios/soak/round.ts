@@ -1,0 +1,154 @@
+// One round: traffic, the faults of a seed, the recovery, and the verdict.
+
+import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/region/times.ts";
+import type { Member } from "../../member.ts";
+import type { Delivery } from "../../traffic/steady-traffic.ts";
+import { until } from "../../wait.ts";
+import { MachineDelay } from "../pair/machine-delay.ts";
+import { totalOf } from "../pair/outcome.ts";
+import { LOOP, logFromNow } from "../pair/pair.ts";
+import { BulkOutcome } from "./bulk.ts";
+import type { Planned } from "./plan.ts";
+import { disturbing, type Event, isEntangled, judge, RECOVERY_MILLIS } from "./promises.ts";
+import { ACCOUNTS, type Topology } from "./topology.ts";
+import type { Traffic } from "./traffic.ts";
+
+export interface Round extends Delivery {
+  readonly faults: readonly string[];
+  /** From the end of the last fault until no server missed anything. */
+  readonly wholeMillis: number;
+  readonly machineMillis: number;
+  /** Messages of bulk.ts that were lost, and that the servers counted as dropped. */
+  readonly bulk: { readonly lost: number; readonly counted: number };
+  /** A sentence for each broken promise, and for each that the delay of the machine explains. */
+  readonly broken: readonly string[];
+  readonly explained: readonly string[];
+  /** The servers do not recover, so that the run cannot go on. */
+  readonly isStuck: boolean;
+}
+
+interface Acted extends Event {
+  readonly name: string;
+  /** What the fault has returned or thrown. */
+  readonly result: unknown;
+}
+
+const GIVE_UP_MILLIS = 60_000;
+/** Traffic goes on for this time when all is whole. */
+const AFTER_MILLIS = 1_000;
+const LAST_MILLIS = 3_000;
+const COPIES_MILLIS = 200;
+const PAIRS = ["east", "west"] as const;
+const INTERNAL_ERROR = /^.*(?:unexpected|internal) error.*$/gim;
+
+/** `story`: what was done when, and what the servers have logged. */
+export async function runRound(
+  topology: Topology,
+  traffic: Traffic,
+  planned: readonly Planned[],
+): Promise<[Round, story: string]> {
+  const members = topology.world.members();
+  const logs = members.map((member) => ({ name: member.name, read: logFromNow(member) }));
+  const [begunAt, date] = [performance.now(), new Date()];
+  using delay = new MachineDelay(members);
+  traffic.start();
+  const events = await actAll(topology, planned);
+  const [wholeMillis, stuck] = await recover(topology, traffic, Math.max(...events.map(({ to }) => to)));
+  const machineMillis = delay.millis;
+  const log = logs.flatMap(({ name, read }) => read().replace(/^(?=.)/gm, `${name} `)).join("");
+  const changed = PAIRS.filter((region) => carriesIn(region, log) > 0);
+  const shaken = PAIRS.filter((region) => carriesIn(region, log) > disturbing(region, events).length);
+  const isBusy = machineMillis >= DOUBT_MILLIS;
+  const verdicts = traffic.flows.map(([path, flow]) => {
+    const { fates, strays } = flow.take();
+    const [delivery, broken] = judge(path, fates, { begunAt, events, changed, machineMillis });
+    if (strays > 0) broken.push(`${path.name}: ${strays} of an earlier round arrived`);
+    // A pause of this length is one more fault for an election, and a new subscription is no older.
+    const isAffected = path.kind === "new subscriptions" || shaken.some((part) => path.parts.includes(part));
+    return { delivery, broken, isExplained: isBusy && isAffected && delivery.doubled === 0 };
+  });
+  const alone = events.filter((event) => event.effect === "nothing" || !isEntangled(event, events));
+  const { lost = 0, counted = 0, overtaken = 0 } = bulkOf(alone) ?? {};
+  const { doubled = 0 } = bulkOf(events) ?? {};
+  const broken = [
+    ...stuck,
+    ...verdicts.flatMap(({ broken, isExplained }) => (isExplained ? [] : broken)),
+    ...alone.flatMap(({ name, result }) =>
+      result instanceof Error ? [`${name}: ${result.message.split("\n")[0]}`] : [],
+    ),
+    ...[LOOP, INTERNAL_ERROR].flatMap((pattern) => log.match(pattern) ?? []),
+  ];
+  const explained = verdicts.flatMap(({ broken, isExplained }) => (isExplained ? broken : []));
+  const lateMillis = wholeMillis - RECOVERY_MILLIS - machineMillis;
+  // A long delay of the machine is one more fault, with its own time to recover.
+  if (lateMillis > 0)
+    (isBusy && lateMillis <= RECOVERY_MILLIS ? explained : broken).push(
+      `all was whole late, after ${wholeMillis} ms`,
+    );
+  for (const region of changed.filter((part) => disturbing(part, events).length === 0))
+    (isBusy ? explained : broken).push(`the active server of ${region} changed without a fault`);
+  if (lost !== counted) broken.push(`${lost} bulk messages were lost, and the servers counted ${counted}`);
+  if (doubled + overtaken > 0) broken.push(`${doubled} bulk messages were doubled, ${overtaken} overtaken`);
+  const round: Round = {
+    ...totalOf(verdicts.map(({ delivery }) => delivery)),
+    faults: planned.map(({ fault }) => fault.name),
+    wholeMillis,
+    machineMillis,
+    bulk: { lost, counted },
+    broken,
+    explained,
+    isStuck: stuck.length > 0,
+  };
+  const second = (at: number): string => ((at - begunAt) / 1_000).toFixed(2);
+  const acts = events.map(({ name, from, to }) => `${second(from)} to ${second(to)} s: ${name}\n`);
+  return [round, `Begun at ${date.toISOString()}\n${acts.join("")}${log}`];
+}
+
+function bulkOf(events: readonly Acted[]): BulkOutcome | undefined {
+  return events.map(({ result }) => result).find((result) => result instanceof BulkOutcome);
+}
+
+/** How often a server of the region has begun to carry the flows. Each fault explains one time. */
+function carriesIn(region: string, log: string): number {
+  const line = RegExp(`^${region}/.*Leafnode connection created for account "${ACCOUNTS[0]}"`, "gm");
+  return log.match(line)?.length ?? 0;
+}
+
+function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[]> {
+  const roles = topology.roles();
+  const server = (role: string): Member => roles.get(role)!;
+  const act = async ({ fault, afterMillis, millis }: Planned): Promise<Acted> => {
+    await Bun.sleep(afterMillis);
+    const from = performance.now();
+    const result = await fault.act({ topology, server, millis }).catch((error: unknown) => error);
+    const name = `${fault.name} (${fault.holds.map((held) => roles.get(held)?.name ?? held).join(", ")})`;
+    const to = result instanceof BulkOutcome ? result.overAt : performance.now();
+    return { ...fault, name, from, to, result };
+  };
+  return Promise.all(planned.map(act));
+}
+
+/** Waits until all is whole and all flows deliver, and stops the traffic. `stuck`: why it has given up. */
+export async function recover(
+  topology: Topology,
+  traffic: Traffic,
+  overAt = performance.now(),
+): Promise<[wholeMillis: number, stuck: string[]]> {
+  const flows = traffic.flows.map(([, flow]) => flow);
+  const stuck: string[] = [];
+  const giveUp = (error: Error): void => void stuck.push(error.message);
+  await topology.whole(GIVE_UP_MILLIS).catch(giveUp);
+  const wholeAt = performance.now();
+  const areFlowing = (): boolean => flows.every((flow) => flow.hasFlowedSince(wholeAt));
+  await until("all flows deliver", areFlowing, GIVE_UP_MILLIS).catch(giveUp);
+  await Bun.sleep(AFTER_MILLIS);
+  traffic.stop();
+  // A last message that never arrives counts as lost.
+  await until("all has arrived", () => flows.every((flow) => flow.hasLastArrived), LAST_MILLIS).catch(
+    () => {},
+  );
+  await Bun.sleep(COPIES_MILLIS);
+  // The next round needs to know which servers are active, and its promises hold only outside a pause.
+  await topology.whole(GIVE_UP_MILLIS + DAMPING_MILLIS_MAX, true).catch(giveUp);
+  return [Math.round(wholeAt - overAt), stuck];
+}

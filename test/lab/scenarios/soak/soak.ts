@@ -1,0 +1,88 @@
+// A run of the soak: rounds until its time is over, and between them a look at what the servers hold.
+
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { compileForTests } from "../../../runner/executable.ts";
+import { type Holding, Holdings, withProbe } from "./holdings.ts";
+import { hasTls, planOf } from "./plan.ts";
+import { roundLine } from "./report.ts";
+import { type Round, recover, runRound } from "./round.ts";
+import { Topology } from "./topology.ts";
+import { Traffic } from "./traffic.ts";
+
+export interface SoakOptions {
+  readonly seed: number;
+  /** No round begins after this time, except for the first. */
+  readonly hours: number;
+  /** A pattern for the names of faults. */
+  readonly only: string;
+  /** The folder for the result, and for the logs of rounds with findings. */
+  readonly out: string;
+}
+
+export interface Run {
+  readonly seed: number;
+  seconds: number;
+  readonly rounds: (Round & { readonly seed: number })[];
+  /** Broken promises that belong to no single round. */
+  readonly broken: string[];
+  /** Messages that the mirror had at the last look. */
+  mirrored: number;
+  /** By role: at the first and at the last look. */
+  holdings: Record<string, readonly [Holding, Holding]>;
+}
+
+const ROUNDS_A_LOOK = 10;
+
+/** Prints a line for each round, and saves the result after each. */
+export async function soak(options: SoakOptions, print: (line: string) => void): Promise<Run> {
+  const { hours, only, out } = options;
+  let { seed } = options;
+  const run: Run = { seed, seconds: 0, rounds: [], broken: [], mirrored: 0, holdings: {} };
+  const first = planOf(seed, only).planned.map(({ fault }) => fault.name);
+  print(`To replay a round: bun run soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`);
+  print(`Building and starting the servers. The first round has: ${first.join(" + ")}`);
+  mkdirSync(out, { recursive: true });
+  const scratch = mkdtempSync(join(tmpdir(), "isthmus-soak-"));
+  // The servers get their files there too, so that an interrupted run leaves none.
+  process.env["TMPDIR"] = scratch;
+  process.on("exit", () => rmSync(scratch, { recursive: true }));
+  const executable = process.env["ISTHMUS_TEST_EXECUTABLE"] ?? join(scratch, "isthmus");
+  if (!existsSync(executable)) await compileForTests(executable);
+  await using topology = await Topology.start(withProbe(executable), hasTls(seed));
+  using traffic = await Traffic.connect(topology);
+  const holdings = new Holdings(topology);
+  const look = async (): Promise<void> => {
+    const broken: string[] = [];
+    try {
+      run.mirrored = await traffic.mirrored();
+      broken.push(...(await holdings.check()));
+    } catch (error) {
+      broken.push((error as Error).message);
+    }
+    run.holdings = holdings.byRole;
+    run.broken.push(...broken);
+    for (const text of broken) print(`  BROKEN ${text}`);
+  };
+  traffic.start();
+  const [, stuck] = await recover(topology, traffic);
+  if (stuck.length > 0) throw new Error(stuck.join("\n"));
+  for (const [, flow] of traffic.flows) flow.take();
+  await look();
+  const begunAt = performance.now();
+  for (let isOver = false; !isOver; ) {
+    const { planned, next } = planOf(seed, only);
+    const [round, story] = await runRound(topology, traffic, planned);
+    run.rounds.push({ ...round, seed });
+    print(roundLine(seed, round));
+    if (round.broken.length + round.explained.length > 0 || hours === 0)
+      writeFileSync(join(out, `${seed}.log`), story);
+    run.seconds = Math.round((performance.now() - begunAt) / 1_000);
+    isOver = round.isStuck || run.seconds >= hours * 3_600;
+    if (!round.isStuck && (isOver || run.rounds.length % ROUNDS_A_LOOK === 0)) await look();
+    writeFileSync(join(out, `${run.seed}.json`), JSON.stringify(run));
+    seed = next;
+  }
+  return run;
+}

@@ -1,0 +1,84 @@
+// Two regions of one system with a slow and distant link between them.
+
+import type { JsonObject, Kind, Member } from "../member.ts";
+import type { NatsLine } from "../tools/nats-server.ts";
+import { SuperCluster } from "./peers.ts";
+
+export const NATS: NatsLine = "2.15";
+/** One way, as between Europe and North America. */
+export const DELAY_MILLIS = 50;
+
+const REGIONS = ["EAST", "WEST"] as const;
+export type Region = (typeof REGIONS)[number];
+
+/** The accounts in which the load publishes. */
+export const ACCOUNTS = ["A", "B", "C"] as const;
+
+export class LinkWorld {
+  private constructor(private readonly regions: SuperCluster) {}
+
+  /** Starts both regions and waits until they are connected over a link of this rate in each direction.
+   *  `link` is the configuration of the link, which only servers have. */
+  static async start(kind: Kind, bytesPerSecond: number, link: JsonObject = {}): Promise<LinkWorld> {
+    const specs = REGIONS.map((name) => ({
+      name,
+      kind,
+      tapped: { delayMillis: DELAY_MILLIS, bytesPerSecond },
+      accounts: [...ACCOUNTS, `SYS_${name}`],
+      // Servers with a common system account send each other events, which would be counted.
+      top: { system_account: `SYS_${name}` },
+      gateway: kind === "isthmus" ? { link } : {},
+    }));
+    const regions = await SuperCluster.start(...specs);
+    const world = new LinkWorld(regions);
+    try {
+      await regions.meshed();
+    } catch (error) {
+      await regions.close();
+      throw error;
+    }
+    return world;
+  }
+
+  client(region: Region, account: string) {
+    return this.regions.client(region, { account });
+  }
+
+  /** Bytes that were sent on the link, both directions together. */
+  get wireBytes(): number {
+    return REGIONS.reduce((sum, name) => {
+      const tap = this.regions.tap(name);
+      return sum + tap.bytes("forth") + tap.bytes("back");
+    }, 0);
+  }
+
+  /** How many connections were opened over the link. */
+  get connections(): number {
+    return REGIONS.reduce((sum, name) => sum + this.regions.tap(name).connections.length, 0);
+  }
+
+  /** Messages to the west that the server in the east has dropped, as it counts them. A nats-server
+   *  doesn't. */
+  async dropped(): Promise<number> {
+    const metrics = await (await fetch(`${this.member("EAST").monitorUrl}/metrics`)).text();
+    const counts = metrics.matchAll(/^isthmus_gateway_dropped_messages_total\{gateway="WEST".*\} (\d+)$/gm);
+    return counts.reduce((sum, [, count]) => sum + Number(count), 0);
+  }
+
+  member(region: Region): Member {
+    return this.regions.member(region);
+  }
+
+  /** Resets all connections, and new ones as soon as they open, until `mend`. */
+  sever(): void {
+    for (const name of REGIONS) this.regions.tap(name).sever();
+  }
+
+  mend(): void {
+    for (const name of REGIONS) this.regions.tap(name).mend();
+  }
+
+  async stop(): Promise<void> {
+    await this.regions.close();
+  }
+}

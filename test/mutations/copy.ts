@@ -1,0 +1,36 @@
+// A temporary copy of the repository, in which faults can be planted.
+
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+import type { Mutation } from "./mutations.ts";
+
+const COPIED = ["src", "test", "bench", "scripts", "packaging", "examples", "package.json", "tsconfig.json"];
+
+export async function inCopy<T>(act: (copy: string) => Promise<T>): Promise<T> {
+  const copy = mkdtempSync(join(tmpdir(), "planted-"));
+  try {
+    for (const name of COPIED) cpSync(join(REPO_ROOT, name), join(copy, name), { recursive: true });
+    for (const name of ["node_modules", ".cache"]) symlinkSync(join(REPO_ROOT, name), join(copy, name));
+    return await act(copy);
+  } finally {
+    rmSync(copy, { recursive: true });
+  }
+}
+
+export async function mutate(copy: string, { file, from, to }: Mutation): Promise<void> {
+  const path = join(copy, file);
+  writeFileSync(
+    path,
+    readFileSync(path, "utf8").replace(from, () => to),
+  );
+  if (file.endsWith(".as")) await compile(copy, file);
+}
+
+/** Compiles the module of this source, in the copy. */
+async function compile(copy: string, file: string): Promise<void> {
+  const compiler: typeof import("../../scripts/compile.ts") = await import(join(copy, "scripts/compile.ts"));
+  const module = compiler.MODULES.find(({ folder }) => file.startsWith(folder))!;
+  writeFileSync(compiler.targetOf(module), await compiler.compiled(module));
+}

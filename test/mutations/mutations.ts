@@ -1,0 +1,141 @@
+// Faults that plant.ts puts into the source, one at a time, to show that the tests find them.
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+
+export interface Mutation {
+  readonly what: string;
+  readonly file: string;
+  /** Text that stands in the file once, and what takes its place. */
+  readonly from: string;
+  readonly to: string;
+  /** The tests that must find it; absent: a search of the simulation must. */
+  readonly tests?: readonly [file: string, namePattern: string];
+  /** The simulation searches only this scenario; absent: all. */
+  readonly scenario?: string;
+}
+
+const DELIVERY = "test/interop/delivery/delivery.test.ts";
+
+export const MUTATIONS: readonly Mutation[] = [
+  {
+    what: "a wrong counter: the line to a gateway is longer where it names groups",
+    file: "src/routing/fast-path/plan-record.ts",
+    from: "names.length + MARK_BYTES : 0",
+    to: "names.length : 0",
+  },
+  {
+    what: "a wrong counter: deliveries by the fast path are not counted for the subscription",
+    file: "src/routing/fast-path/plan-record.ts",
+    from: "subscription.delivered += hits;\n    if (sent",
+    to: "subscription.delivered += 0;\n    if (sent",
+  },
+  {
+    what: "a stale cached answer: the first change of interest is overlooked",
+    file: "src/routing/fast-path/cache-table.as",
+    from: "return version == load<u32>(entry, ENTRY_VERSION);",
+    to: "return version - load<u32>(entry, ENTRY_VERSION) < 2;",
+    scenario: "steady",
+  },
+  {
+    what: "lines at the end of a full output block are lost",
+    file: "src/routing/fast-path/output-buffers.ts",
+    from: "if (isHeld) egress.to = words[at]! - layout.ARENA;",
+    to: "",
+  },
+  {
+    what: "a lost flush at the end of a block: output in more than one block is not flushed",
+    file: "src/routing/fast-path/output-buffers.ts",
+    from: "egress.mark();",
+    to: "if (egress.head() === egress) egress.mark();",
+  },
+  {
+    what: "a member of a queue group is chosen after it left",
+    file: "src/routing/fast-path/cache-table.as",
+    from: "if (!isCurrent(entry)) return false;",
+    to: "if (load<u16>(load<u32>(entry, ENTRY_PLAN), 2) == 0 && !isCurrent(entry)) return false;",
+    scenario: "steady",
+  },
+  {
+    what: "a partial write is counted twice",
+    file: "src/net/link.ts",
+    from: "if (taken < wanted) break;",
+    to: "if (taken < wanted) { egress.wireBytes += taken; break; }",
+  },
+  {
+    what: "a message of 1 MiB is cut short",
+    file: "src/lib/arena.ts",
+    from: "new Uint8Array(Math.max(size, bytes))",
+    to: "new Uint8Array(Math.min(1 << 20, Math.max(size, bytes)))",
+    tests: [DELIVERY, "^gateway:.*× 3.*1 MiB"],
+  },
+  {
+    what: "a queue group gets a message that crossed for another group",
+    file: "src/routing/delivery.ts",
+    from: "if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;",
+    to: "",
+    tests: [DELIVERY, "^gateway:.*× 3.*served already"],
+  },
+  {
+    what: "replies keep their routing prefix for ever",
+    file: "src/routing/routed-replies/reply-window.ts",
+    from: "now + RECENT_SUBSCRIPTION_MILLIS",
+    to: "Infinity",
+    tests: [DELIVERY, "^gateway:.*× 3.*old inbox"],
+  },
+  {
+    what: "a message goes back to the leaf node that sent it",
+    file: "src/routing/delivery.ts",
+    from: "isSkipped(target, from) || ",
+    to: "",
+    tests: [DELIVERY, "^leaf node:.*as hub.*come back"],
+  },
+  {
+    what: "headers without a body get the wrong verb on a leaf node connection",
+    file: "src/routing/encode.ts",
+    from: "hasHeader ? HMSG : LMSG",
+    to: "hasHeader && frame.size > frame.headerBytes ? HMSG : LMSG",
+    tests: [DELIVERY, "^leaf node:.*as hub.*empty body"],
+  },
+  {
+    what: "a sidecar passes a routing prefix on to its hub",
+    file: "src/routing/delivery.ts",
+    from: "wayBack !== null && isPeerHub",
+    to: "false",
+    tests: [DELIVERY, "as sidecars.*directly after"],
+  },
+  {
+    what: "a message goes to only one of two regions",
+    file: "src/routing/delivery.ts",
+    from: "i < gateways.length; i++",
+    to: "i < Math.min(1, gateways.length); i++",
+    tests: [DELIVERY, "^three regions:.*publish at once"],
+  },
+  {
+    what: "default_permissions do not apply",
+    file: "src/config/blocks/users.ts",
+    from: "permissions ?? block.default_permissions",
+    to: "permissions",
+    tests: ["test/config/permissions.test.ts", "default"],
+  },
+  {
+    what: "deny_exports does not apply",
+    file: "src/config/blocks/leaf-remotes.ts",
+    from: "listOf(remote.deny_exports)",
+    to: "[]",
+    tests: ["test/interop/leaf/permissions.test.ts", "spoke of nats-server.*leaf node denies"],
+  },
+  {
+    what: "a region before 2.9 gets no messages until it lists its interest, which it never does",
+    file: "src/protocol/documents.ts",
+    from: 'flag(fields, "gateway_iom")',
+    to: "true",
+    tests: ["test/interop/delivery/old-releases.test.ts", "2.8"],
+  },
+];
+
+/** How often the fault's text stands in its file: it can be planted if that is once. */
+export function placesOf({ file, from }: Mutation): number {
+  return readFileSync(join(REPO_ROOT, file), "utf8").split(from).length - 1;
+}

@@ -1,0 +1,97 @@
+// How `bun run sim:region rules` leaves out each rule of docs/develop/decisions/0016-one-active-server.md.
+
+import type { Mutation } from "./mutations.ts";
+
+export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] = [
+  {
+    rule: 1,
+    what: "no fence",
+    file: "src/server/region-hubs.ts",
+    from: "if (targets.length > 0) this.sidecar.fence(hub.session, targets, now, isNeeded);",
+    to: "",
+  },
+  {
+    rule: 2,
+    what: "no questions at the cluster",
+    file: "src/server/region-hubs.ts",
+    from: "if (asks) hub.marks.ask(now);",
+    to: "",
+  },
+  {
+    rule: 3,
+    what: "a beat is as new as its arrival",
+    file: "src/region/partner.ts",
+    from: "Math.min(beat.echo, now)",
+    to: "now",
+  },
+  {
+    rule: 4,
+    what: "sleep counts as silence",
+    file: "src/region/election.ts",
+    from: "Math.min(now - this.#steppedAt, STEP_MILLIS_MAX)",
+    to: "now - this.#steppedAt",
+  },
+  {
+    rule: 4,
+    what: "and so does the silence before it",
+    file: "src/region/election.ts",
+    from: "if (this.#hasSlept(now)) this.#silentMillis",
+    to: "if (false) this.#silentMillis",
+  },
+  {
+    rule: 5,
+    what: "silence counts without the cluster",
+    file: "src/region/election.ts",
+    from: "this.#unansweredQuestions >= QUESTIONS && isUpToDate",
+    to: "now - this.since >= DOUBT_MILLIS",
+  },
+  {
+    rule: 6,
+    what: "a new connection carries at once",
+    file: "src/region/election.ts",
+    from: "return isBack && ",
+    to: "return false && ",
+  },
+  {
+    rule: 7,
+    what: "half the patience",
+    file: "src/region/times.ts",
+    from: "PATIENCE_MILLIS: Millis = 2_000",
+    to: "PATIENCE_MILLIS: Millis = 1_000",
+  },
+  {
+    rule: 7,
+    what: "fewer questions, to fit into it",
+    file: "src/region/times.ts",
+    from: "QUESTIONS = 5",
+    to: "QUESTIONS = 1",
+  },
+  {
+    rule: 8,
+    what: "marks need no proof",
+    file: "src/region/hub-marks.ts",
+    from: "key !== null && isProved(subject, key)",
+    to: "true",
+  },
+  {
+    rule: 9,
+    what: "regions count that only one has configured",
+    file: "src/region/beat.ts",
+    from: "one.lacks.includes(region)",
+    to: "!one.reaches.includes(region)",
+  },
+  {
+    rule: 10,
+    what: "interest crosses between partners",
+    file: "src/sessions/gateway/rules.ts",
+    from: "new RemoteRules(OWN_REGION,",
+    to: "new RemoteRules(null,",
+  },
+  {
+    rule: 11,
+    what: "regions get the cluster's loop subjects",
+    file: "src/sessions/leaf/hub-session.ts",
+    from: "if (this.#isForeignLoopSubject(line)) return true;",
+    to: "",
+  },
+];

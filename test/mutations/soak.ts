@@ -1,0 +1,69 @@
+// Faults that `bun run soak:plants` puts into the source, one at a time, to show that the soak finds them.
+
+import type { Mutation } from "./mutations.ts";
+
+export interface SoakMutation extends Mutation {
+  /** Options of the soak. */
+  readonly options: readonly string[];
+  /** The promise that it must report as broken. */
+  readonly finding: RegExp;
+}
+
+/** Changes what a stream does with the first piece that arrives on a later connection. */
+const afterResumption = (code: string) => ({
+  file: "src/net/stream/stream-transport.ts",
+  from: "if (plain !== null) this.events.data(plain);",
+  to: `const isFirst = (this.seen ??= this.#link) !== this.#link; this.seen = this.#link; ${code}`,
+  options: ["--hours=0.003", "--only=leaf node of Isthmus is reset"],
+});
+
+export const SOAK_MUTATIONS: readonly SoakMutation[] = [
+  {
+    what: "lost: a stream skips a piece when it is continued",
+    ...afterResumption("if (!isFirst) this.events.data(plain);"),
+    finding: /messages from .* were lost,/,
+  },
+  {
+    what: "doubled: it delivers that piece twice",
+    ...afterResumption("if (isFirst) this.events.data(plain.slice()); this.events.data(plain);"),
+    finding: /arrived twice/,
+  },
+  {
+    what: "overtaken: from then on, it delivers one piece after the other 0.3 s late",
+    // One piece may have no message whose order is promised, and a long one may end within a message.
+    ...afterResumption(`this.isResumed ||= isFirst;
+      const wasShort = this.isShort; this.isShort = plain.length < 4000;
+      if (this.isResumed && wasShort && this.isShort && !this.held) {
+        this.held = plain.slice(); this.due = Date.now() + 300; return true;
+      }
+      this.events.data(plain);
+      if (this.held && this.isShort && Date.now() > this.due) {
+        this.events.data(this.held); this.held = null;
+      }`),
+    finding: /were overtaken/,
+  },
+  {
+    what: "a leak: a kilobyte stays of each connection",
+    file: "src/server/core.ts",
+    from: "this.sessions.delete(session.id);",
+    to: "this.sessions.delete(session.id); (this.leaked ??= []).push(new Uint8Array(1000));",
+    options: ["--hours=0", "--only=crowd"],
+    finding: /north keeps \d+ bytes of each connection/,
+  },
+  {
+    what: "late: a standby has patience for 6 seconds instead of 2",
+    file: "src/region/times.ts",
+    from: "PATIENCE_MILLIS: Millis = 2_000",
+    to: "PATIENCE_MILLIS: Millis = 6_000",
+    options: ["--hours=0.003", "--only=freeze: the active server$"],
+    finding: /were lost after the promised time/,
+  },
+  {
+    what: "not counted: a full link says nothing of each tenth message that it drops",
+    file: "src/sessions/common/lanes/losses.ts",
+    from: "count.messages += messages;",
+    to: "count.messages += this.messages % 10 === 0 ? 0 : messages;",
+    options: ["--hours=0", "--only=full link"],
+    finding: /and the servers counted/,
+  },
+];
