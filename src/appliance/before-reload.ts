@@ -1,8 +1,8 @@
 // The hand-over before a reload that would interrupt messages.
 
+import type { Region } from "../failover/pair.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
-import type { Region } from "../server/region.ts";
 
 /** A standby that was reloaded just before needs about a second until nats-servers have dialed it again. */
 const STANDBY_MILLIS: Millis = 3_000;

@@ -2,10 +2,10 @@
 // reviewed, tells the standbys of them, and lists them as problems. A standby cannot find them itself: the
 // cluster shows it the regions' interest as its own.
 
+import type { ReportedClash } from "../failover/heartbeat.ts";
 import type { Millis } from "../lib/clock.ts";
 import { CLASH_MILLIS } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";
-import type { ReportedClash } from "../region/beat.ts";
 import { shownName } from "../routing/name-clashes.ts";
 import type { Core } from "./core.ts";
 

@@ -1,6 +1,8 @@
 // The whole server without its sockets: connects sessions, interest and forwarder. Both `net` and the
 // tests drive it.
 
+import { Sidecar } from "../failover/failover.ts";
+import { Region } from "../failover/pair.ts";
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
 import { Arena, arenaBytes } from "../lib/arena.ts";
@@ -25,11 +27,11 @@ import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { SessionCore } from "../sessions/common/core.ts";
 import { DirtyList, Egress } from "../sessions/common/egress.ts";
-import type { HandOverGroup } from "../sessions/common/hand-over-group.ts";
 import { LaneQueue } from "../sessions/common/lanes/lane-queue.ts";
 import type { LinkOptions } from "../sessions/common/lanes/options.ts";
 import { ReplyKeys } from "../sessions/common/reply-keys.ts";
 import type { Address, Connection, Session } from "../sessions/common/session.ts";
+import type { HandOverGroup } from "../sessions/common/switchover-group.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
@@ -50,9 +52,7 @@ import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
 import { Leafs } from "./leafs/leafs.ts";
 import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
-import { Region } from "./region.ts";
 import { Routes } from "./routes/routes.ts";
-import { Sidecar } from "./sidecar.ts";
 import type { CountedKind } from "./statistics/account-volumes.ts";
 import { type Closed, EndedSession } from "./statistics/ended.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";

@@ -2,12 +2,12 @@
 // that no job is lost.
 
 import { describe, expect, test } from "bun:test";
+import { readBeat } from "../../src/failover/heartbeat.ts";
 import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS } from "../../src/lib/limits.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
-import { readBeat } from "../../src/region/beat.ts";
-import { handOverGroupName } from "../../src/sessions/common/hand-over-group.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
-import { markOf, Scene } from "../region/scene.ts";
+import { handOverGroupName } from "../../src/sessions/common/switchover-group.ts";
+import { markOf, Scene } from "../failover/scene.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 

@@ -1,7 +1,7 @@
 // Metrics of whole regions: whether the others can be reached, and which server of ours is active.
 
+import { CHANGE_REASONS, type ChangeCause, type RegionStatus } from "../../failover/status.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import { CHANGE_REASONS, type ChangeCause, type RegionStatus } from "../../region/status.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import { whyInactive } from "../documents/region.ts";

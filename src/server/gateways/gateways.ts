@@ -1,11 +1,11 @@
 // The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
 
+import { carries } from "../../failover/roles.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
-import { carries } from "../../region/roles.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { NO_STREAM, type StreamOptions } from "../../sessions/common/stream.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway/admission.ts";

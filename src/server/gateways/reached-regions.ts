@@ -1,11 +1,11 @@
 // Which regions exchange messages with this cluster, and through which of their servers. A server of another
 // region opens one connection to this cluster, at any of its servers, so those share their lists.
 
+import type { Reach } from "../../failover/heartbeat.ts";
+import { RETURN_MILLIS } from "../../failover/times.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
-import type { Reach } from "../../region/beat.ts";
-import { RETURN_MILLIS } from "../../region/times.ts";
 import { UNREACHABLE_MILLIS } from "../../sessions/common/stream.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";

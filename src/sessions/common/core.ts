@@ -11,10 +11,10 @@ import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Shared } from "../../protocol/s2/s2-shared.ts";
-import type { HandOverGroup } from "./hand-over-group.ts";
 import type { InterestKind } from "./kind.ts";
 import type { ReplyKeys } from "./reply-keys.ts";
 import type { Session } from "./session.ts";
+import type { HandOverGroup } from "./switchover-group.ts";
 
 export interface SessionCore {
   readonly arena: Arena;

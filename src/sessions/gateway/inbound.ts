@@ -11,10 +11,10 @@ import { GATEWAY } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
 import { Count } from "../common/counters.ts";
-import type { GroupChange } from "../common/hand-over-group.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection, Session } from "../common/session.ts";
+import type { GroupChange } from "../common/switchover-group.ts";
 import type { GatewayLogin } from "./admission.ts";
 import type { GatewayHost } from "./host.ts";
 import {

@@ -9,9 +9,9 @@ import type { InterestLine } from "../../protocol/interest-writer.ts";
 import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
 import type { Egress } from "../common/egress.ts";
-import type { GroupChange } from "../common/hand-over-group.ts";
 import { InterestSender } from "../common/interest-sender.ts";
 import { RECEIVERS } from "../common/receivers.ts";
+import type { GroupChange } from "../common/switchover-group.ts";
 import type { SubjectRules } from "./rules.ts";
 
 /** queues: the queue groups, sent when a connection is registered. plain: the lines between the commands

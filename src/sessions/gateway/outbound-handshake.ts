@@ -2,13 +2,13 @@
 // that each later INFO is from the right cluster. Source: gateway.md §1.
 
 import { loginFor } from "../../accounts/passwords.ts";
+import { BEAT_FIELD } from "../../failover/heartbeat.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
 import { makeStreamId } from "../../lib/random.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine } from "../../protocol/gateway-writer.ts";
-import { BEAT_FIELD } from "../../region/beat.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type StreamOptions } from "../common/stream.ts";
 import { urlKey } from "./options.ts";

@@ -2,7 +2,7 @@
 // closes that server's connection, so nothing arrives twice, even after a false alarm. Source: leafnode.md
 // §7.
 
-import type { HubSeat } from "../../region/mark.ts";
+import type { HubSeat } from "../../failover/presence.ts";
 
 export interface FenceOrder {
   /** `hub` is "" to log in at all hubs. */

@@ -1,9 +1,9 @@
 // What leaf node sessions use of the server besides its core, and what they report to it.
 
 import type { LoginAnswer } from "../../accounts/login.ts";
+import type { MarksContext } from "../../failover/hub-presence.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
-import type { MarksContext } from "../../region/hub-marks.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
 import type { StreamOptions } from "../common/stream.ts";

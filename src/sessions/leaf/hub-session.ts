@@ -2,15 +2,15 @@
 // it sends no interest, keeps that of the hub aside, and reads marks. The server then calls carry(), or does
 // not. There is no way back: a connection that must stop carrying is closed.
 
+import { HubMarks } from "../../failover/hub-presence.ts";
+import { OLD_MARK_PREFIX } from "../../failover/old-mark.ts";
+import { MARK_PREFIX } from "../../failover/presence.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HUB_LIST_MILLIS } from "../../lib/limits.ts";
 import { namesServer } from "../../lib/region-name.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { isLoopSubject, isOtherDomainApi, isServersOwn } from "../../protocol/subject/reserved.ts";
-import { HubMarks } from "../../region/hub-marks.ts";
-import { MARK_PREFIX } from "../../region/mark.ts";
-import { OLD_MARK_PREFIX } from "../../region/old-mark.ts";
 import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
 import type { LeafContext } from "./host.ts";

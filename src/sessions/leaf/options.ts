@@ -23,7 +23,7 @@ export interface LeafIdentity {
   /** The nats-server version whose behavior is implemented. */
   readonly version: string;
   readonly cluster: string;
-  /** The cluster name for logging in at hubs, if it is another one: see src/region/mark.ts. */
+  /** The cluster name for logging in at hubs, if it is another one: see src/failover/presence.ts. */
   readonly loginCluster?: string;
   readonly maxPayload: number;
 }

@@ -3,11 +3,11 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Subscription } from "@nats-io/transport-node";
+import { BEAT_FIELD, type Beat } from "../../../src/failover/heartbeat.ts";
+import { OLD_MARK_PREFIX } from "../../../src/failover/old-mark.ts";
+import { isProved, type Mark, markSubject, readMark } from "../../../src/failover/presence.ts";
+import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";
 import { digest } from "../../../src/lib/digest.ts";
-import { BEAT_FIELD, type Beat } from "../../../src/region/beat.ts";
-import { isProved, type Mark, markSubject, readMark } from "../../../src/region/mark.ts";
-import { OLD_MARK_PREFIX } from "../../../src/region/old-mark.ts";
-import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { documentOf } from "../../lab/raw/gateway-frames.ts";

@@ -3,7 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
+import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { direct } from "../../lab/scenarios/pair/cuts.ts";
 import { withGateways, withName, withRemotes } from "../../lab/scenarios/pair/layout.ts";

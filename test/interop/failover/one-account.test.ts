@@ -2,8 +2,8 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Problem } from "../../../src/documents/shapes/servers.ts";
-import { MARK_PREFIX, type Mark, markSubject, readMark } from "../../../src/region/mark.ts";
-import { LACK_MILLIS } from "../../../src/region/times.ts";
+import { MARK_PREFIX, type Mark, markSubject, readMark } from "../../../src/failover/presence.ts";
+import { LACK_MILLIS } from "../../../src/failover/times.ts";
 import type { Member } from "../../lab/member.ts";
 import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";

@@ -1,7 +1,7 @@
 // What an operator plans loses and doubles no message, and none overtakes another by more than a moment.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
+import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";
 import { describeKind } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";

@@ -1,7 +1,7 @@
 // The way from 0.3 in docs/guide/high-availability.md: a pair is upgraded one by one under traffic.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { PATIENCE_MILLIS } from "../../../src/region/times.ts";
+import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";
 import { describeKind, type Kind, type Member } from "../../lab/member.ts";
 import { gatewaysLinked, monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";

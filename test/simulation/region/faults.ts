@@ -1,9 +1,9 @@
 // What can happen to a server of east, or around it.
 
+import { markSubject, readMark } from "../../../src/failover/presence.ts";
+import { DOUBT_MILLIS } from "../../../src/failover/times.ts";
 import { textOf } from "../../../src/lib/bytes.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
-import { markSubject, readMark } from "../../../src/region/mark.ts";
-import { DOUBT_MILLIS } from "../../../src/region/times.ts";
 import type { DeployedServer } from "../deployment.ts";
 import { Outlet } from "../frames.ts";
 import type { End } from "../network.ts";

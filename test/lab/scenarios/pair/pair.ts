@@ -3,7 +3,7 @@
 
 import { rmSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { RegionStatus } from "../../../../src/region/status.ts";
+import type { RegionStatus } from "../../../../src/failover/status.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
 import { LeafWorld } from "../../topology/leaf-world.ts";

@@ -1,6 +1,6 @@
 // What an operator does to the servers of a region, and what can happen to their processes.
 
-import { MARK_PREFIX } from "../../../../src/region/mark.ts";
+import { MARK_PREFIX } from "../../../../src/failover/presence.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
 import { withGateways } from "./layout.ts";

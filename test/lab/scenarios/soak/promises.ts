@@ -1,7 +1,7 @@
 // What the guides promise during faults, and which messages break it. Each message must arrive once, in order
 // and on time, unless a fault makes an exception for its path and its time.
 
-import { PATIENCE_MILLIS } from "../../../../src/region/times.ts";
+import { PATIENCE_MILLIS } from "../../../../src/failover/times.ts";
 import type { Delivery } from "../../traffic/steady-traffic.ts";
 import { OVERTAKEN_MILLIS_MAX } from "../pair/outcome.ts";
 import type { Fate, FlowKind } from "./flow.ts";

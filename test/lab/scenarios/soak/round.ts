@@ -1,6 +1,6 @@
 // One round: traffic, the faults of a seed, the recovery, and the verdict.
 
-import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/region/times.ts";
+import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/failover/times.ts";
 import type { Member } from "../../member.ts";
 import type { Delivery } from "../../traffic/steady-traffic.ts";
 import { until } from "../../wait.ts";

@@ -1,27 +1,27 @@
-// This server as one of several in its region. It tells src/region/election.ts what it sees, and acts on the
-// role: at the cluster (region-hubs.ts), towards its partners (region-links.ts) and towards all other peers.
+// This server as one of several in its region. It tells election.ts what it sees, and acts on the role: at
+// the cluster (hubs.ts), towards its partners (peer-links.ts) and towards all other peers.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
 import { isOwnRegion } from "../lib/region-name.ts";
-import { type Reach, readBeat, type Standing } from "../region/beat.ts";
-import { Election, type Situation } from "../region/election.ts";
-import type { MarkSign } from "../region/hub-marks.ts";
-import { RegionRecord } from "../region/record.ts";
-import { carries, type RegionEvent } from "../region/roles.ts";
-import type { PlannedCause, RegionRole, RegionStatus } from "../region/status.ts";
-import { DOUBT_MILLIS } from "../region/times.ts";
-import { HAND_OVER_PREFIX } from "../sessions/common/hand-over-group.ts";
+import type { Core } from "../server/core.ts";
+import type { Gateways } from "../server/gateways/gateways.ts";
 import { replyKeyOf } from "../sessions/common/reply-keys.ts";
 import type { Session } from "../sessions/common/session.ts";
+import { HAND_OVER_PREFIX } from "../sessions/common/switchover-group.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
-import type { Core } from "./core.ts";
-import type { Gateways } from "./gateways/gateways.ts";
-import { HandOver } from "./hand-over.ts";
-import { RegionHubs } from "./region-hubs.ts";
-import { type PartnerSession, RegionLinks } from "./region-links.ts";
+import { Election, type Situation } from "./election.ts";
+import { type Reach, readBeat, type Standing } from "./heartbeat.ts";
+import type { MarkSign } from "./hub-presence.ts";
+import { RegionHubs } from "./hubs.ts";
+import { type PartnerSession, RegionLinks } from "./peer-links.ts";
+import { RegionRecord } from "./reporter.ts";
+import { carries, type RegionEvent } from "./roles.ts";
+import type { PlannedCause, RegionRole, RegionStatus } from "./status.ts";
+import { HandOver } from "./switchover.ts";
+import { DOUBT_MILLIS } from "./times.ts";
 
 /** Longest time between two steps: normally, and during a hand-over. */
 const STEP_MILLIS: Millis = 100;

@@ -1,5 +1,5 @@
 // What forwarding and the gateways know of a hand-over between two servers beside one cluster. It is
-// described in src/server/hand-over.ts.
+// described in src/failover/switchover.ts.
 
 import { hash6 } from "../../lib/digest.ts";
 

@@ -3,9 +3,9 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { isOwnRegion, namesServer } from "../lib/region-name.ts";
-import type { Beat } from "./beat.ts";
-import type { MarkSign } from "./hub-marks.ts";
-import type { HubLogin } from "./mark.ts";
+import type { Beat } from "./heartbeat.ts";
+import type { MarkSign } from "./hub-presence.ts";
+import type { HubLogin } from "./presence.ts";
 import { carries } from "./roles.ts";
 import { PATIENCE_MILLIS } from "./times.ts";
 

@@ -3,7 +3,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import type { DampedCause } from "./damping.ts";
-import type { HubLogin } from "./mark.ts";
+import type { HubLogin } from "./presence.ts";
 import { ROLES } from "./roles.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionRole } from "./status.ts";
 
@@ -30,7 +30,7 @@ export interface Standing extends Reach, HubLogin {
   /** Leaving: the server that takes over, and the queue group as soon as that one may join it. Else "". */
   readonly heir: string;
   readonly group: string;
-  /** Its step in the last hand-over, see src/server/hand-over.ts; "" before the first one. */
+  /** Its step in the last hand-over, see src/failover/switchover.ts; "" before the first one. */
   readonly step: string;
   /** Proves its marks and its reply tags. Random, and new with each start. */
   readonly key: string;

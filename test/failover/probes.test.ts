@@ -1,9 +1,9 @@
 // How often a server with a thousand accounts checks its connections to the cluster.
 
 import { expect, test } from "bun:test";
-import { Election } from "../../src/region/election.ts";
-import { RegionHubs } from "../../src/server/region-hubs.ts";
-import type { Sidecar } from "../../src/server/sidecar.ts";
+import { Election } from "../../src/failover/election.ts";
+import type { Sidecar } from "../../src/failover/failover.ts";
+import { RegionHubs } from "../../src/failover/hubs.ts";
 import type { HubSession } from "../../src/sessions/leaf/hub-session.ts";
 
 test("few probes are sent while all are answered, and a lost hub is noticed in all accounts soon", () => {

@@ -1,9 +1,9 @@
 // One server beside a cluster, in virtual time. The test plays the hub, the region B and the server A/2.
 
+import { BEAT_FIELD, type Beat, beatLine, type Standing } from "../../src/failover/heartbeat.ts";
+import { loginCluster, type Mark, markSubject, readMark } from "../../src/failover/presence.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { hash6 } from "../../src/lib/digest.ts";
-import { BEAT_FIELD, type Beat, beatLine, type Standing } from "../../src/region/beat.ts";
-import { loginCluster, type Mark, markSubject, readMark } from "../../src/region/mark.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";

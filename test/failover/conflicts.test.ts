@@ -1,7 +1,7 @@
 // Servers beside one cluster whose names do not make them partners, and marks as text.
 
 import { expect, test } from "bun:test";
-import { isProved, readMark } from "../../src/region/mark.ts";
+import { isProved, readMark } from "../../src/failover/presence.ts";
 import { MARK, markOf, Scene } from "./scene.ts";
 
 /** Written by version 0.3, with the password of the scene, for the servers of the regions B and C. */

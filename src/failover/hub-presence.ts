@@ -4,7 +4,7 @@
 import type { Millis } from "../lib/clock.ts";
 import { MARKS_MAX } from "../lib/limits.ts";
 import { base62, type Random } from "../lib/random.ts";
-import { gatewayOf, type HubSeat, isProved, type Mark, markSubject, readMark } from "./mark.ts";
+import { gatewayOf, type HubSeat, isProved, type Mark, markSubject, readMark } from "./presence.ts";
 
 const NONCE_CHARACTERS = 12;
 /** Answers count for this many of our last questions. */

@@ -1,14 +1,14 @@
 // What a server of a region does on its connections to the cluster: it checks that the cluster answers, asks
-// who is active, fences, and lets the connections carry. The rules are those of src/region/election.ts.
+// who is active, fences, and lets the connections carry. The rules are those of src/failover/election.ts.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { MARKS_MAX } from "../lib/limits.ts";
-import type { Election } from "../region/election.ts";
-import { type Claim, type HubMarks, isCredible, type MarkSign } from "../region/hub-marks.ts";
-import { carries } from "../region/roles.ts";
-import { BEAT_MILLIS, DOUBT_MILLIS, FORGET_MILLIS } from "../region/times.ts";
 import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
-import type { FenceTarget, Sidecar } from "./sidecar.ts";
+import type { Election } from "./election.ts";
+import type { FenceTarget, Sidecar } from "./failover.ts";
+import { type Claim, type HubMarks, isCredible, type MarkSign } from "./hub-presence.ts";
+import { carries } from "./roles.ts";
+import { BEAT_MILLIS, DOUBT_MILLIS, FORGET_MILLIS } from "./times.ts";
 
 /** Questions go out in this many accounts. */
 const WITNESSES = 4;

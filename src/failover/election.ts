@@ -1,5 +1,5 @@
 // Decides the role of this server in its region. It is given beats, signs at the cluster and the time, and
-// finds the events of the table in roles.ts. It does no I/O: src/server/region.ts acts on the role.
+// finds the events of the table in roles.ts. It does no I/O: src/failover/pair.ts acts on the role.
 //
 // Comments here and in src/server name these rules:
 //   1. Fence a server that may still be connected to the cluster before carrying in its place.
@@ -17,10 +17,10 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { PARTNERS_MAX } from "../lib/limits.ts";
-import { accountsBehind, type Beat, compareReach, type Reach, regionsBehind } from "./beat.ts";
 import { causesOf, Damping } from "./damping.ts";
-import type { MarkSign } from "./hub-marks.ts";
-import { Partner } from "./partner.ts";
+import { accountsBehind, type Beat, compareReach, type Reach, regionsBehind } from "./heartbeat.ts";
+import type { MarkSign } from "./hub-presence.ts";
+import { Partner } from "./peer.ts";
 import { carries, type RegionEvent, ROLES } from "./roles.ts";
 import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
 import {

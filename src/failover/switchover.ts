@@ -18,21 +18,21 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import type { Beat } from "../region/beat.ts";
-import type { Situation } from "../region/election.ts";
-import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "../region/times.ts";
+import type { Core } from "../server/core.ts";
+import type { Session } from "../sessions/common/session.ts";
+import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import {
   type GroupChange,
   type HandOverGroup,
   type HandOverPhase,
   handOverGroupName,
   Lines,
-} from "../sessions/common/hand-over-group.ts";
-import type { Session } from "../sessions/common/session.ts";
-import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
+} from "../sessions/common/switchover-group.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
-import type { Core } from "./core.ts";
+import type { Situation } from "./election.ts";
+import type { Beat } from "./heartbeat.ts";
+import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "./times.ts";
 
 /** Time in which a change of interest reaches the other servers of a cluster, after one has read it. On busy
  *  machines it is longer: twice the time in which all peers have answered. */

@@ -8,12 +8,12 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { MARKS_MAX } from "../lib/limits.ts";
 import { isOwnRegion, namesServer, regionOf } from "../lib/region-name.ts";
-import type { Claim } from "../region/hub-marks.ts";
-import { type OldMark, readOldMark } from "../region/old-mark.ts";
-import { BEAT_MILLIS, DOUBT_MILLIS, PATIENCE_MILLIS } from "../region/times.ts";
+import type { Core } from "../server/core.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
-import type { Core } from "./core.ts";
-import type { Sidecar } from "./sidecar.ts";
+import type { Sidecar } from "./failover.ts";
+import type { Claim } from "./hub-presence.ts";
+import { type OldMark, readOldMark } from "./old-mark.ts";
+import { BEAT_MILLIS, DOUBT_MILLIS, PATIENCE_MILLIS } from "./times.ts";
 
 /** Time for an answer, if the hub's list leaves it open whether there is a stranger. */
 const ANSWER_MILLIS: Millis = 250;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { hash6 } from "../../src/lib/digest.ts";
-import { handOverGroupName } from "../../src/sessions/common/hand-over-group.ts";
+import { handOverGroupName } from "../../src/sessions/common/switchover-group.ts";
 import { interestIn, markOf, Scene } from "./scene.ts";
 
 /** The group of a hand-over whose beats name "G". */

@@ -3,9 +3,9 @@
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { regionOf } from "../lib/region-name.ts";
-import type { Reach } from "./beat.ts";
 import type { Election } from "./election.ts";
-import type { Partner } from "./partner.ts";
+import type { Reach } from "./heartbeat.ts";
+import type { Partner } from "./peer.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionServer, type RegionStatus } from "./status.ts";
 
 /** What a standby can find wrong with the active server, which has this name. */

@@ -4,15 +4,15 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { base62, type Random } from "../lib/random.ts";
-import type { HubSeat } from "../region/mark.ts";
-import { OLD_MARK_PREFIX } from "../region/old-mark.ts";
-import { arePartners } from "../region/partner.ts";
-import { DOUBT_MILLIS } from "../region/times.ts";
+import type { Core } from "../server/core.ts";
+import { Inspector } from "../server/leafs/inspector.ts";
 import type { SidecarHost } from "../sessions/leaf/host.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
-import type { Core } from "./core.ts";
-import { Inspector } from "./leafs/inspector.ts";
-import { Strangers } from "./strangers.ts";
+import { Strangers } from "./conflicts.ts";
+import { OLD_MARK_PREFIX } from "./old-mark.ts";
+import { arePartners } from "./peer.ts";
+import type { HubSeat } from "./presence.ts";
+import { DOUBT_MILLIS } from "./times.ts";
 
 const KEY_CHARACTERS = 32;
 

@@ -1,7 +1,7 @@
 // Reads the marks of version 0.3, so that a pair can be upgraded one by one. Version 0.5 can drop this file.
 
 import { digest } from "../lib/digest.ts";
-import { gatewayOf } from "./mark.ts";
+import { gatewayOf } from "./presence.ts";
 
 export const OLD_MARK_PREFIX = "$LDS.ISTHMUS.";
 

@@ -1,8 +1,8 @@
 // Rule 8: a leaf node sees the questions in its account, and can answer them. That stops no other account.
 
 import { expect, test } from "bun:test";
+import type { Mark } from "../../src/failover/presence.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
-import type { Mark } from "../../src/region/mark.ts";
 import { markOf, marksIn, Scene } from "./scene.ts";
 
 const FORGED = "guess";

@@ -1,10 +1,10 @@
 // The gateway connections to the other servers of our region. They carry beats in both directions.
 
 import type { Millis } from "../lib/clock.ts";
-import { type Beat, beatLine, type Standing } from "../region/beat.ts";
-import { BEAT_MILLIS } from "../region/times.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
+import { type Beat, beatLine, type Standing } from "./heartbeat.ts";
+import { BEAT_MILLIS } from "./times.ts";
 
 export type PartnerSession = GatewayInbound | GatewayOutbound;
 
