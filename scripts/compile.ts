@@ -54,7 +54,7 @@ export const MODULES: readonly Module[] = [
     simd: false,
   },
   {
-    folder: "src/net/stream/compiled",
+    folder: "src/net/resumable/compiled",
     source: "predictor.as",
     target: "predictor-code.ts",
     constant: "PREDICTOR_CODE",

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { constants, deflateRawSync } from "node:zlib";
-import { Frame, openFrame } from "../../src/net/stream/frame.ts";
+import { Frame, openFrame } from "../../src/net/resumable/frame.ts";
 import { until } from "../lib/process.ts";
 import { encoderOf } from "../lib/s2-encode.ts";
 import type { Ports } from "../lib/systems.ts";

@@ -3,8 +3,8 @@
 
 import { parseCredentials } from "../../src/accounts/credentials.ts";
 import { signNonce } from "../../src/accounts/jwt/nkey.ts";
-import { Predictors } from "../../src/net/stream/compiled/predictor.ts";
-import { acknowledgeFrame, Frame } from "../../src/net/stream/frame.ts";
+import { Predictors } from "../../src/net/resumable/compiled/predictor.ts";
+import { acknowledgeFrame, Frame } from "../../src/net/resumable/frame.ts";
 import { Operator } from "../../test/lab/operator.ts";
 import { scratchDir, until } from "../lib/process.ts";
 import { benchTls } from "../lib/tls.ts";

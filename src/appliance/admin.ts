@@ -13,7 +13,7 @@ import { isListening } from "../net/unix-socket.ts";
 import type { IsthmusServer } from "./appliance.ts";
 import { askerOf } from "./asker.ts";
 import { stateOf } from "./state.ts";
-import { Taps } from "./tap-stream.ts";
+import { Taps } from "./taps.ts";
 
 /** Only this user may open the socket file until it has its configured mode. */
 const FIRST_UMASK = 0o177;

@@ -19,8 +19,8 @@
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Core } from "../server/core.ts";
+import { UNREACHABLE_MILLIS } from "../sessions/common/resumable.ts";
 import type { Session } from "../sessions/common/session.ts";
-import { UNREACHABLE_MILLIS } from "../sessions/common/stream.ts";
 import {
   type GroupChange,
   type HandOverGroup,

@@ -19,11 +19,11 @@ import { DirectSocketReader, type TurnHost } from "./linux/direct-socket-reader.
 import { Listener } from "./listener.ts";
 import { OutputBudget } from "./output-budget.ts";
 import { ConnectionRates, type ListenerKind } from "./rate-limit.ts";
+import { Streams } from "./resumable/resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
 import type { LeafDialTarget, ServerCore } from "./server-core.ts";
 import { fdOf } from "./socket-handlers.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "./sockets.ts";
-import { Streams } from "./stream/streams.ts";
 import { TlsContext, type TlsDetails } from "./tls/context.ts";
 import { SYSTEM_TLS } from "./tls/options.ts";
 import { closeRefused, listenerTls, type TlsPolicy, type TlsSettings } from "./tls/settings.ts";

@@ -2,7 +2,7 @@
 // unreadable, as in nats-server. Sources: gateway.md §1.3; client-and-auth.md §1.3.
 
 import { type Fields, flag, number, readObject, text } from "./documents.ts";
-import { streamVersion } from "./stream-field.ts";
+import { streamVersion } from "./resumable-field.ts";
 
 /** The fields of CONNECT that nats-server reads for every kind of connection, with their types. Source:
  *  ClientOpts in client.go of nats-server 2.15. */

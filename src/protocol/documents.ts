@@ -2,7 +2,7 @@
 // are ignored, and names match in any case. Sources: gateway.md §1.3, §1.4; client-and-auth.md §1.2, §1.3.
 
 import { textOf } from "../lib/bytes.ts";
-import { streamVersion } from "./stream-field.ts";
+import { streamVersion } from "./resumable-field.ts";
 
 /** Maximum nesting depth. No valid INFO or CONNECT reaches it. */
 const DEPTH_MAX = 16;

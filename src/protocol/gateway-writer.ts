@@ -3,7 +3,7 @@
 
 import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
-import { streamField } from "./stream-field.ts";
+import { streamField } from "./resumable-field.ts";
 
 /** The fields that describe this server on gateway connections. */
 export interface GatewayIdentity {

@@ -3,7 +3,7 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Fields, flag, membersOf, number, text } from "./documents.ts";
-import { streamVersion } from "./stream-field.ts";
+import { streamVersion } from "./resumable-field.ts";
 import { isValidSubject } from "./subject/subject.ts";
 
 /** Maximum number of entries read from a list. The rest is ignored. */

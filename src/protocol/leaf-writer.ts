@@ -2,7 +2,7 @@
 // function, may send a given line. Source: leafnode.md §2.1, §2.2, §3, §9.2.
 
 import type { LeafPermission } from "./leaf-documents.ts";
-import { streamField } from "./stream-field.ts";
+import { streamField } from "./resumable-field.ts";
 
 /** The fields that describe an acceptor on one connection. */
 export interface LeafServerInfo {

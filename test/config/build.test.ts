@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { linkOf } from "../../src/config/blocks/link.ts";
-import { streamOf } from "../../src/config/blocks/link-stream.ts";
+import { streamOf } from "../../src/config/blocks/link-resumable.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { configuration, findings } from "./support.ts";
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
 import { linkOf } from "../../src/config/blocks/link.ts";
-import { streamOf } from "../../src/config/blocks/link-stream.ts";
+import { streamOf } from "../../src/config/blocks/link-resumable.ts";
 import { configuration, findings } from "./support.ts";
 
 const AUTO = { mode: "s2_auto", rttThresholdsMillis: [10, 50, 100] } as const;

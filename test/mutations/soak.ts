@@ -11,7 +11,7 @@ export interface SoakMutation extends Mutation {
 
 /** Changes what a stream does with the first piece that arrives on a later connection. */
 const afterResumption = (code: string) => ({
-  file: "src/net/stream/stream-transport.ts",
+  file: "src/net/resumable/resumable-transport.ts",
   from: "if (plain !== null) this.events.data(plain);",
   to: `const isFirst = (this.seen ??= this.#link) !== this.#link; this.seen = this.#link; ${code}`,
   options: ["--hours=0.003", "--only=leaf node of Isthmus is reset"],

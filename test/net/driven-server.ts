@@ -2,8 +2,8 @@
 
 import { Driver } from "../../src/net/driver.ts";
 import { Link } from "../../src/net/link.ts";
+import { Frame, openFrame } from "../../src/net/resumable/frame.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
-import { Frame, openFrame } from "../../src/net/stream/frame.ts";
 import type { Transport } from "../../src/net/transport.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { CLEAR } from "../../src/sessions/common/transport.ts";

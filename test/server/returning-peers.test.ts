@@ -2,7 +2,7 @@
 // with another login.
 
 import { expect, test } from "bun:test";
-import { SessionStream } from "../../src/sessions/common/stream.ts";
+import { SessionStream } from "../../src/sessions/common/resumable.ts";
 import { infoOf, TestServer } from "../support/test-server.ts";
 
 const users = ["owner", "other"].map((user) => ({ user, password: user, account: "$G" }));

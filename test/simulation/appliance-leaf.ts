@@ -2,7 +2,7 @@
 
 import type { CompressionMode } from "../../src/sessions/common/compression.ts";
 import { DEFAULT_LANE, type LinkOptions } from "../../src/sessions/common/lanes/options.ts";
-import { NO_STREAM } from "../../src/sessions/common/stream.ts";
+import { NO_STREAM } from "../../src/sessions/common/resumable.ts";
 import type { LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LinkPlan } from "./plan.ts";
 import { LEAF_PORT } from "./server.ts";

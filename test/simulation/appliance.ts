@@ -2,7 +2,7 @@
 
 import { LARGE_BLOCK_BYTES, LISTING_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
-import type { StreamOptions } from "../../src/sessions/common/stream.ts";
+import type { StreamOptions } from "../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../src/sessions/gateway/options.ts";
 import { type ApplianceLeafOptions, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
 import { serverName } from "./plan.ts";

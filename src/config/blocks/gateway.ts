@@ -21,7 +21,7 @@ import {
   urlsOf,
 } from "./gateway-remotes.ts";
 import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
-import { streamOf } from "./link-stream.ts";
+import { streamOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 

@@ -8,7 +8,7 @@ import { count, duration, HOUR_MILLIS, name, size, subjects } from "../schema/ki
 import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
-import { STREAM_KEYS } from "./link-stream.ts";
+import { STREAM_KEYS } from "./link-resumable.ts";
 import { listOf } from "./permissions.ts";
 import { isOperated, knownAccounts } from "./users.ts";
 

@@ -11,7 +11,6 @@ import type { Millis } from "../../lib/clock.ts";
 import { base62 } from "../../lib/random.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { isPlain, type StreamOptions } from "../../sessions/common/stream.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../../sessions/leaf/host.ts";
 import { InspectSession } from "../../sessions/leaf/inspect-session.ts";
@@ -25,6 +24,7 @@ import { admitted, boundsOf } from "../auth/logins.ts";
 import type { AskPassword } from "../auth/password-checks.ts";
 import { closeOlderLeafs, peerOf } from "../common/returning-peers.ts";
 import type { Core, OpenSocket } from "../core.ts";
+import { isPlain, type StreamOptions } from "../sessions/common/resumable.ts";
 import { AccountLeafs } from "./account-leafs.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 

@@ -19,9 +19,9 @@ import type { SessionCore } from "./core.ts";
 import { Count } from "./counters.ts";
 import { FastPathBackoff } from "./fast-path-backoff.ts";
 import { HeldInput } from "./held-input.ts";
+import type { StreamRequest } from "./resumable.ts";
+import { SessionStream } from "./resumable.ts";
 import { type Connection, type PingOptions, Session } from "./session.ts";
-import type { StreamRequest } from "./stream.ts";
-import { SessionStream } from "./stream.ts";
 
 /** A slow line counts as much as this many messages of the fast path, as a power of two. One read of the
  *  smallest messages stays below the limit, while a decoded block of megabytes does not. */

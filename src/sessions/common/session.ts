@@ -14,8 +14,8 @@ import { Heartbeat } from "./heartbeat.ts";
 import type { HeldInput } from "./held-input.ts";
 import { KIND_WORDS, type Kind } from "./kind.ts";
 import { PendingAge } from "./pending-age.ts";
+import type { SessionStream } from "./resumable.ts";
 import { RoutedReplies } from "./routed-replies.ts";
-import type { SessionStream } from "./stream.ts";
 import type { CertificateNames, SessionTransport } from "./transport.ts";
 
 /** The remote address, as text. */

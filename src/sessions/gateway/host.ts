@@ -4,7 +4,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { CloseReason } from "../common/close.ts";
-import type { StreamOptions } from "../common/stream.ts";
+import type { StreamOptions } from "../common/resumable.ts";
 import type { GatewayLogin, GatewayRefusal } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOutbound } from "./outbound.ts";

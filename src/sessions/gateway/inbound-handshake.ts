@@ -7,7 +7,7 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
 import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
-import type { StreamOptions } from "../common/stream.ts";
+import type { StreamOptions } from "../common/resumable.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { offersStreams } from "./options.ts";

@@ -5,7 +5,7 @@ import { configuredFor, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
-import { isPlain, type StreamOptions } from "../common/stream.ts";
+import { isPlain, type StreamOptions } from "../common/resumable.ts";
 import type { GatewayRuleOptions } from "./rules.ts";
 
 /** The address of a server in a remote cluster. */

@@ -10,7 +10,7 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine } from "../../protocol/gateway-writer.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
-import { isPlain, type StreamOptions } from "../common/stream.ts";
+import { isPlain, type StreamOptions } from "../common/resumable.ts";
 import { urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 

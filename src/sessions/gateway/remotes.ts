@@ -17,7 +17,7 @@ import {
   type RemoteEvent,
   StreamRemote,
   StreamRemotes,
-} from "../common/stream-remotes.ts";
+} from "../common/resumable-remotes.ts";
 import { entryOf, type GatewayOptions, type GatewayUrl, isRemoved, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";

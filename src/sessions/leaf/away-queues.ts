@@ -4,7 +4,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { SessionCore } from "../common/core.ts";
 import type { OwnedRows } from "../common/owned-rows.ts";
-import { UNREACHABLE_MILLIS } from "../common/stream.ts";
+import { UNREACHABLE_MILLIS } from "../common/resumable.ts";
 
 export class AwayQueues {
   deadline: Millis = NEVER;

@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
-import type { StreamOptions } from "../common/stream.ts";
+import type { StreamOptions } from "../common/resumable.ts";
 import type { LeafAccepted } from "./accepted.ts";
 import type { HubSession } from "./hub-session.ts";
 import type { LeafIdentity, LeafLimits } from "./options.ts";

@@ -3,7 +3,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { CompressionOptions } from "../common/compression.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
-import type { StreamOptions } from "../common/stream.ts";
+import type { StreamOptions } from "../common/resumable.ts";
 
 /** The URL of a hub. A user without a password is a token (leafnode.md §2.2). */
 export interface LeafUrl {

@@ -9,7 +9,7 @@ import { makeStreamId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
 import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
-import { isPlain, type StreamOptions } from "../common/stream.ts";
+import { isPlain, type StreamOptions } from "../common/resumable.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
 import type { LeafSession } from "./session.ts";
 import type { LeafSolicited } from "./solicited.ts";

@@ -1,8 +1,8 @@
 // A peer that begins streams by hand: who may continue them, and what ends them.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { acknowledgeFrame, End, Frame, openFrame, type PieceFrame } from "../../../src/net/stream/frame.ts";
-import { ZstdEncoder } from "../../../src/net/stream/zstd.ts";
+import { acknowledgeFrame, End, Frame, openFrame, type PieceFrame } from "../../../src/net/resumable/frame.ts";
+import { ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectLine, infoLine, type RawIdentity } from "../../lab/raw/raw-gateway.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";

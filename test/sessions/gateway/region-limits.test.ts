@@ -10,7 +10,7 @@ import {
   REGION_NAMES_MAX,
   REGION_URL_MAX,
 } from "../../../src/lib/limits.ts";
-import { NO_STREAM } from "../../../src/sessions/common/stream.ts";
+import { NO_STREAM } from "../../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
 import { complete, infoOf, start, TestServer, url } from "../../support/test-server.ts";
 

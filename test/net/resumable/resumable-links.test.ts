@@ -3,9 +3,9 @@
 import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../../src/lib/bytes.ts";
-import { Frame } from "../../../src/net/stream/frame.ts";
+import { Frame } from "../../../src/net/resumable/frame.ts";
 import { Count } from "../../../src/sessions/common/counters.ts";
-import type { StreamCompression } from "../../../src/sessions/common/stream.ts";
+import type { StreamCompression } from "../../../src/sessions/common/resumable.ts";
 import { DrivenServer } from "../driven-server.ts";
 
 function hubWith(compression: StreamCompression): DrivenServer {

@@ -1,6 +1,6 @@
 // One end of a stream that survives its connection: it keeps the pieces that it sent until the peer has them,
 // and goes on over the next connection. Knows no sockets and no clock. Specification:
-// docs/develop/protocol/stream.md.
+// docs/develop/protocol/resumable-link.md.
 
 import {
   acknowledgeFrame,

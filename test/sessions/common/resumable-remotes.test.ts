@@ -2,8 +2,8 @@
 // dial or session afterwards. Regions stand for hubs too: they share the code.
 
 import { expect, test } from "bun:test";
-import { streamField } from "../../../src/protocol/stream-field.ts";
-import { NO_STREAM, SessionStream } from "../../../src/sessions/common/stream.ts";
+import { streamField } from "../../../src/protocol/resumable-field.ts";
+import { NO_STREAM, SessionStream } from "../../../src/sessions/common/resumable.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 /** A server whose stream to region B was just cut. Its first dial is under way. */

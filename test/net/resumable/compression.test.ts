@@ -4,11 +4,11 @@ import { expect, test } from "bun:test";
 import { createHash, randomBytes } from "node:crypto";
 import { constants, createZstdCompress } from "node:zlib";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { Predictors } from "../../../src/net/stream/compiled/predictor.ts";
-import { PLAIN_BYTES } from "../../../src/net/stream/compiled/predictor-layout.ts";
-import { Compression, type LinkState } from "../../../src/net/stream/compression.ts";
-import { Frame } from "../../../src/net/stream/frame.ts";
-import { PLAIN_BYTES_MAX, ZstdDecoder, ZstdEncoder } from "../../../src/net/stream/zstd.ts";
+import { Predictors } from "../../../src/net/resumable/compiled/predictor.ts";
+import { PLAIN_BYTES } from "../../../src/net/resumable/compiled/predictor-layout.ts";
+import { Compression, type LinkState } from "../../../src/net/resumable/compression.ts";
+import { Frame } from "../../../src/net/resumable/frame.ts";
+import { PLAIN_BYTES_MAX, ZstdDecoder, ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
 
 const FAR: LinkState = { setting: "auto", rttMillis: 80, isMetered: false };
 

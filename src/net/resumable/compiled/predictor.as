@@ -1,6 +1,6 @@
 // Compresses short pieces: predicts each byte from what came before, and codes whether that was right. Both
 // ends learn the same from the same bytes. Compiled by `bun run compile`; predictor.ts copies the bytes in
-// and out. Specification: docs/develop/protocol/stream.md §6.
+// and out. Specification: docs/develop/protocol/resumable-link.md §6.
 
 import { CODED, PLAIN_BYTES } from "./predictor-layout";
 

@@ -9,7 +9,7 @@ import {
   endFrame,
   Frame,
   openFrame,
-} from "../../../src/net/stream/frame.ts";
+} from "../../../src/net/resumable/frame.ts";
 import { Connection, End, pass, Time } from "./wire.ts";
 
 const REFUSAL = "-ERR 'Authorization Violation'\r\n";

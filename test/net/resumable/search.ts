@@ -1,4 +1,4 @@
-// Runs many seeds of the resumable stream: `bun test/net/stream/search.ts [seeds] [first seed]`. The whole
+// Runs many seeds of the resumable stream: `bun test/net/resumable/search.ts [seeds] [first seed]`. The whole
 // server with such streams is in `bun test/simulation/search.ts [seconds] [first seed] streams`.
 
 import { runSeed } from "./pair.ts";

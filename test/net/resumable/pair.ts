@@ -1,8 +1,8 @@
 // Two ends of a resumable stream and the connections between them, which a seed writes to, cuts and resumes.
 
 import { below, type Random, SeededRandom } from "../../../src/lib/random.ts";
-import { Frame, OPEN_BYTES, type Opening, readOpening } from "../../../src/net/stream/frame.ts";
-import { type Ending, ResumableStream } from "../../../src/net/stream/resumable-stream.ts";
+import { Frame, OPEN_BYTES, type Opening, readOpening } from "../../../src/net/resumable/frame.ts";
+import { type Ending, ResumableStream } from "../../../src/net/resumable/resumable-link.ts";
 
 export const ID = "00112233445566778899aabbccddeeff";
 export const KEPT_MAX = 100_000;

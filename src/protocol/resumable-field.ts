@@ -1,5 +1,5 @@
 // The field of INFO and CONNECT by which two Isthmus servers agree on a stream. nats-server ignores
-// fields that it does not know. Specification: docs/develop/protocol/stream.md.
+// fields that it does not know. Specification: docs/develop/protocol/resumable-link.md.
 
 const FIELD = "isthmus_stream";
 

@@ -2,10 +2,10 @@
 
 import type { Clock } from "../../../src/lib/clock.ts";
 import { Link } from "../../../src/net/link.ts";
-import { Predictors } from "../../../src/net/stream/compiled/predictor.ts";
-import { OPEN_BYTES, readOpening } from "../../../src/net/stream/frame.ts";
-import { StreamTransport } from "../../../src/net/stream/stream-transport.ts";
-import type { StreamOptions } from "../../../src/sessions/common/stream.ts";
+import { Predictors } from "../../../src/net/resumable/compiled/predictor.ts";
+import { OPEN_BYTES, readOpening } from "../../../src/net/resumable/frame.ts";
+import { StreamTransport } from "../../../src/net/resumable/resumable-transport.ts";
+import type { StreamOptions } from "../../../src/sessions/common/resumable.ts";
 
 /** How often bytes are moved. */
 const STEP_MILLIS = 10;

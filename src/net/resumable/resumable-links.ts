@@ -3,14 +3,14 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Kind } from "../../sessions/common/kind.ts";
+import type { StreamRequest } from "../../sessions/common/resumable.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { StreamRequest } from "../../sessions/common/stream.ts";
 import type { Driver } from "../driver.ts";
 import { Link } from "../link.ts";
 import { Predictors } from "./compiled/predictor.ts";
 import type { StreamContext } from "./compression.ts";
 import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./frame.ts";
-import { StreamTransport } from "./stream-transport.ts";
+import { StreamTransport } from "./resumable-transport.ts";
 
 type Accepting = Extract<StreamRequest, { side: "acceptor" }>;
 type Dialing = Extract<StreamRequest, { side: "dialer" }>;

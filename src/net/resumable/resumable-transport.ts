@@ -4,13 +4,13 @@
 import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import type { StreamRequest } from "../../sessions/common/stream.ts";
+import type { StreamRequest } from "../../sessions/common/resumable.ts";
 import type { Carried, Link } from "../link.ts";
 import type { Transport } from "../transport.ts";
 import { Compression, type LinkState, type StreamContext } from "./compression.ts";
 import { Decompression } from "./decompression.ts";
 import { End, endFrame, type PieceFrame } from "./frame.ts";
-import { ENDINGS, type Ending, ResumableStream } from "./resumable-stream.ts";
+import { ENDINGS, type Ending, ResumableStream } from "./resumable-link.ts";
 import { PLAIN_BYTES_MAX } from "./zstd.ts";
 
 /** The peer hears at least this often how much arrived, so that it can release memory. */

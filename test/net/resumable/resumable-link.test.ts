@@ -1,8 +1,8 @@
 // The resumable stream alone: whatever happens to its connections, the bytes arrive once and in order.
 
 import { expect, test } from "bun:test";
-import { acknowledgeFrame, Frame, OPEN_BYTES, openFrame } from "../../../src/net/stream/frame.ts";
-import { ResumableStream } from "../../../src/net/stream/resumable-stream.ts";
+import { acknowledgeFrame, Frame, OPEN_BYTES, openFrame } from "../../../src/net/resumable/frame.ts";
+import { ResumableStream } from "../../../src/net/resumable/resumable-link.ts";
 import { ID, KEPT_MAX, Pair, runSeed } from "./pair.ts";
 
 test("nothing is lost or doubled when the connection is cut at any byte", () => {

@@ -1,7 +1,7 @@
 // Compresses the pieces of a stream where that is worth its processor time.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { StreamCompression } from "../../sessions/common/stream.ts";
+import type { StreamCompression } from "../../sessions/common/resumable.ts";
 import type { Predictor, Predictors } from "./compiled/predictor.ts";
 import { PLAIN_BYTES } from "./compiled/predictor-layout.ts";
 import { Frame, type PieceFrame } from "./frame.ts";

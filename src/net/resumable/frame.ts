@@ -1,4 +1,4 @@
-// The frames of a resumable stream. Specification: docs/develop/protocol/stream.md.
+// The frames of a resumable stream. Specification: docs/develop/protocol/resumable-link.md.
 
 export const Frame = {
   /** A piece of the stream: a length of two bytes, then as many bytes. */
