@@ -58,7 +58,7 @@ export const MODULES: readonly Module[] = [
     source: "predictor.as",
     target: "predictor-code.ts",
     constant: "PREDICTOR_CODE",
-    purpose: "The compression of short pieces",
+    purpose: "The compression of short chunks",
     simd: false,
   },
 ];

@@ -12,9 +12,9 @@ import type { Answer, Question, Received, ReceivingSpec } from "./messages.ts";
 const BEFORE_MILLIS = 300;
 const SETTLE_MILLIS = 500;
 /** Number of lines created at a time. */
-const PIECE_LINES = 500;
-/** Maximum number of pieces sent before the system has read the earlier ones. */
-const AHEAD_PIECES = 160;
+const CHUNK_LINES = 500;
+/** Maximum number of chunks sent before the system has read the earlier ones. */
+const AHEAD_CHUNKS = 160;
 /** Warm-up interest, in accounts that the case doesn't use. */
 const WARM_FIRST = 5_000;
 const WARM = { accounts: 100, subjects: 300 };
@@ -97,20 +97,20 @@ async function sendInterest(
       link.sendText(gatewayCommand(2, name) + gatewayCommand(3, name));
     }
   }
-  const pieces = piecesOf(verb, subjects);
+  const chunks = chunksOf(verb, subjects);
   // Small accounts share a write; otherwise the measurement would show wake-ups.
-  const accountsAtOnce = Math.max(1, Math.floor(PIECE_LINES / subjects));
+  const accountsAtOnce = Math.max(1, Math.floor(CHUNK_LINES / subjects));
   let ahead = 0;
   let waiting: Buffer[] = [];
   for (let at = first; at < first + accounts; at++) {
-    for (const piece of pieces) {
-      waiting.push(inAccount(piece, at));
+    for (const chunk of chunks) {
+      waiting.push(inAccount(chunk, at));
       if (waiting.length < accountsAtOnce) continue;
       link.send(Buffer.concat(waiting));
       waiting = [];
       ahead++;
       link.ping(() => ahead--);
-      await link.held("the system to read on", () => ahead < AHEAD_PIECES, 30_000);
+      await link.held("the system to read on", () => ahead < AHEAD_CHUNKS, 30_000);
     }
   }
   if (waiting.length > 0) link.send(Buffer.concat(waiting));
@@ -119,18 +119,18 @@ async function sendInterest(
 
 /** The lines of account 0. For other accounts only digits at fixed positions change: creating each line anew
  *  would take longer than the system needs to read it. */
-function piecesOf(verb: "RS+" | "RS-", subjects: number): Buffer[] {
-  const pieces: Buffer[] = [];
-  for (let from = 0; from < subjects; from += PIECE_LINES) {
-    const count = Math.min(PIECE_LINES, subjects - from);
+function chunksOf(verb: "RS+" | "RS-", subjects: number): Buffer[] {
+  const chunks: Buffer[] = [];
+  for (let from = 0; from < subjects; from += CHUNK_LINES) {
+    const count = Math.min(CHUNK_LINES, subjects - from);
     const lines = Array.from({ length: count }, (_, at) => lineOf(verb, 0, from + at));
-    pieces.push(Buffer.from(lines.join(""), "latin1"));
+    chunks.push(Buffer.from(lines.join(""), "latin1"));
   }
-  return pieces;
+  return chunks;
 }
 
-function inAccount(piece: Buffer, account: number): Buffer {
-  const own = Buffer.from(piece);
+function inAccount(chunk: Buffer, account: number): Buffer {
+  const own = Buffer.from(chunk);
   const line = lineOf("RS+", account, 0);
   const zero = lineOf("RS+", 0, 0);
   const places = [...line].flatMap((letter, at) => (letter === zero[at] ? [] : [at]));

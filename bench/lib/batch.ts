@@ -39,17 +39,17 @@ export class Batch {
   /** The same messages encoded, with as many in one block as a server flushes together. */
   static encoded(plain: Uint8Array, frameBytes: number, encode: Encode): Batch {
     const step = Math.max(1, Math.floor(FLUSH_BYTES / frameBytes)) * frameBytes;
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     const ends: number[] = [];
     const messagesTo: number[] = [];
     for (let from = 0; from < plain.length; from += step) {
       const to = Math.min(from + step, plain.length);
-      const piece = encode(plain.subarray(from, to));
-      pieces.push(piece);
-      ends.push((ends.at(-1) ?? 0) + piece.length);
+      const chunk = encode(plain.subarray(from, to));
+      chunks.push(chunk);
+      ends.push((ends.at(-1) ?? 0) + chunk.length);
       messagesTo.push(to / frameBytes);
     }
-    return new Batch(new Uint8Array(Buffer.concat(pieces)), ends, messagesTo);
+    return new Batch(new Uint8Array(Buffer.concat(chunks)), ends, messagesTo);
   }
 
   /** Mean size of a message on the wire, in bytes. */

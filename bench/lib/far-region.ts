@@ -8,7 +8,7 @@ import type { TestedSystem } from "./turns.ts";
 import { dialWire, listenWire, type WireEnd } from "./wire-end.ts";
 
 /** Number of lines encoded at a time. */
-const PIECE_LINES = 10_000;
+const CHUNK_LINES = 10_000;
 
 export class FarRegion {
   /** The connection that the system dialed: it receives our interest and carries the system's messages. */
@@ -75,14 +75,14 @@ export function listsOf(
   subjects: number,
   more: readonly string[] = [],
 ): Uint8Array[] {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let lines: string[] = [];
   const put = (line: string): void => {
     lines.push(line);
-    if (lines.length >= PIECE_LINES) flush();
+    if (lines.length >= CHUNK_LINES) flush();
   };
   const flush = (): void => {
-    pieces.push(Buffer.from(lines.join(""), "latin1"));
+    chunks.push(Buffer.from(lines.join(""), "latin1"));
     lines = [];
   };
   for (let account = first; account < first + accounts; account++) {
@@ -94,7 +94,7 @@ export function listsOf(
     put(gatewayCommand(3, name));
   }
   flush();
-  return pieces;
+  return chunks;
 }
 
 /** Repeats `act` until the system is warmed up, at least once. */

@@ -296,8 +296,8 @@ function indexes(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index);
 }
 
-function framesOf(pieces: readonly Uint8Array[], frameBytes: number): string[] {
-  const text = Buffer.concat(pieces).toString("latin1");
+function framesOf(chunks: readonly Uint8Array[], frameBytes: number): string[] {
+  const text = Buffer.concat(chunks).toString("latin1");
   return Array.from({ length: Math.ceil(text.length / frameBytes) }, (_, at) =>
     text.slice(at * frameBytes, (at + 1) * frameBytes),
   );

@@ -36,8 +36,8 @@ function decoding(level: S2Level, plain: Uint8Array, per: number): Work {
     run() {
       let bytes = 0;
       const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX, CODEC);
-      const reason = decoder.feed(stream, (piece) => {
-        bytes += piece.length;
+      const reason = decoder.feed(stream, (chunk) => {
+        bytes += chunk.length;
       });
       if (reason !== null || bytes !== plain.length) throw new Error(`${name}: ${reason}, ${bytes} bytes`);
       return bytes;

@@ -9,7 +9,7 @@ import type { Ports } from "../lib/systems.ts";
 import { dialWire, type WireEnd } from "../lib/wire-end.ts";
 
 export const LOGIN = { user: "load", pass: "bench" };
-/** Longer than the round trip from which streams compress. */
+/** Longer than the round trip from which resumable links compress. */
 const DISTANCE_MILLIS = 20;
 const WAIT_MILLIS = 30_000;
 /** A peer keeps this many of the last bytes that it received. */
@@ -125,15 +125,15 @@ export class Peers {
     return peer;
   }
 
-  /** A distant leaf node that is an Isthmus server. Resolves with the first piece of the stream. */
-  async stream(lines = ""): Promise<Peer> {
+  /** A distant leaf node that is an Isthmus server. Resolves with the first part of the resumable link. */
+  async resumable(lines = ""): Promise<Peer> {
     const peer = await this.greeted(this.ports.leaf);
     await Bun.sleep(DISTANCE_MILLIS);
     const before = peer.receivedBytes;
-    const connect = Buffer.from(connectLine({ ...this.#leafLogin(), isthmus_stream: 2 }));
+    const connect = Buffer.from(connectLine({ ...this.#leafLogin(), isthmus_resumable: 2 }));
     const open = openFrame({ id: randomBytes(16).toHex(), exists: false, received: 0 });
     peer.end.send(Buffer.concat([connect, open]));
-    peer.encode = (piece) => pieceFrame(Frame.Plain, piece);
+    peer.encode = (part) => chunkFrame(Frame.Plain, part);
     await peer.receives(before + 100);
     if (lines !== "") await peer.sync(peer.encode(Buffer.from(lines)));
     return peer;
@@ -158,8 +158,8 @@ export async function loggedIn(peer: Peer, login: object, lines = ""): Promise<P
   return peer;
 }
 
-export function pieceFrame(frame: number, piece: Uint8Array): Uint8Array {
-  return Buffer.concat([Uint8Array.of(frame, piece.length >> 8, piece.length), piece]);
+export function chunkFrame(frame: number, part: Uint8Array): Uint8Array {
+  return Buffer.concat([Uint8Array.of(frame, part.length >> 8, part.length), part]);
 }
 
 /** With a mask of zeros, which changes nothing. */

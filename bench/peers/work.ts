@@ -23,7 +23,7 @@ import {
   subscriptions,
   times,
 } from "./loads.ts";
-import { connectLine, LOGIN, loggedIn, pieceFrame } from "./peer.ts";
+import { chunkFrame, connectLine, LOGIN, loggedIn } from "./peer.ts";
 import { SERVER_WORK } from "./server-work.ts";
 
 /** Logins do not time out while the load is prepared. */
@@ -111,13 +111,13 @@ export const WORK: readonly PeerWork[] = [
     },
   },
   {
-    name: "leaf nodes return together, as streams",
+    name: "leaf nodes return together, as resumable links",
     amount: [300, "leaf node"],
-    bound: `${OUTPUT}; 1,000 streams`,
+    bound: `${OUTPUT}; 1,000 resumable links`,
     secondsMax: 2,
     async prepare(start, count) {
       const peers = await start();
-      return () => times(count, () => peers.stream());
+      return () => times(count, () => peers.resumable());
     },
   },
   {
@@ -127,7 +127,7 @@ export const WORK: readonly PeerWork[] = [
     async prepare(start, count) {
       const peers = await start();
       await peers.client(subscriptions(500));
-      return () => times(count, async () => (await peers.stream()).receives(4_000));
+      return () => times(count, async () => (await peers.resumable()).receives(4_000));
     },
   },
   {
@@ -212,20 +212,20 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "compressing for a WebSocket",
     amount: [24, "MB"],
-    bound: `${OUTPUT}, in pieces of 64 KiB`,
+    bound: `${OUTPUT}, in chunks of 64 KiB`,
     prepare: megabytesTo(4, (peers) => peers.webSocket("SUB big 1\r\n")),
   },
   {
     name: "compressing with s2_best",
     amount: [8, "MB"],
-    bound: `${OUTPUT}, in pieces of 128 KiB`,
+    bound: `${OUTPUT}, in chunks of 128 KiB`,
     prepare: megabytesTo(4, (peers) => peers.s2Leaf("LS+ big\r\n"), S2),
   },
   {
-    name: "compressing for streams",
+    name: "compressing for resumable links",
     amount: [24, "MB"],
-    bound: `${OUTPUT}, in pieces of 60 KiB`,
-    prepare: megabytesTo(4, (peers) => peers.stream("LS+ big\r\n"), {
+    bound: `${OUTPUT}, in chunks of 60 KiB`,
+    prepare: megabytesTo(4, (peers) => peers.resumable("LS+ big\r\n"), {
       leafnodes: { link: { compression: 9 } },
     }),
   },
@@ -251,29 +251,29 @@ export const WORK: readonly PeerWork[] = [
     ),
   },
   {
-    name: "predicted pieces expand 32-fold",
-    amount: [2_000, "piece"],
-    bound: `${INPUT}; 4 KiB a piece`,
+    name: "predicted chunks expand 32-fold",
+    amount: [2_000, "chunk"],
+    bound: `${INPUT}; 4 KiB a chunk`,
     async prepare(start, count) {
-      const peer = await (await start()).stream();
+      const peer = await (await start()).resumable();
       const predictor = new Predictors().open()!;
       const plain = Buffer.from(`LMSG a 4000\r\n${"x".repeat(4_000)}\r\n`);
       const frames = Array.from({ length: count }, () =>
-        pieceFrame(Frame.Predicted, predictor.encode(plain)),
+        chunkFrame(Frame.Predicted, predictor.encode(plain)),
       );
       return () => peer.sync(Buffer.concat(frames));
     },
   },
   {
-    name: "frames of a stream that carry nothing",
+    name: "frames of a resumable link that carry nothing",
     amount: [1_000_000, "frame"],
-    bound: "1,024 in one read end the stream",
+    bound: "1,024 in one read end the resumable link",
     async prepare(start, count) {
-      const peer = await (await start()).stream();
+      const peer = await (await start()).resumable();
       const frame = acknowledgeFrame(0);
       return () => {
         peer.end.send(Buffer.alloc(count * frame.length, frame));
-        return until("the end of the stream", () => peer.end.closed !== null);
+        return until("the end of the resumable link", () => peer.end.closed !== null);
       };
     },
   },
@@ -283,7 +283,7 @@ export const WORK: readonly PeerWork[] = [
     bound: "128 MiB for all, beside the largest",
     async prepare(start, count) {
       const peers = await start();
-      await many(30, () => peers.stream("LS+ big\r\n"));
+      await many(30, () => peers.resumable("LS+ big\r\n"));
       peers.close();
       return burst([await peers.client()], `PUB big 100000\r\n${"x".repeat(100_000)}\r\n`.repeat(count));
     },

@@ -1,4 +1,4 @@
-// The work that a server does beside live traffic. Each piece is cheap for the load, which must go on sending
+// The work that a server does beside live traffic. Each part is cheap for the load, which must go on sending
 // meanwhile. Runs in the load process.
 
 import { X509Certificate } from "node:crypto";
@@ -111,8 +111,8 @@ async function listing({ region, system }: Scene): Promise<Disturbance> {
   const link = region.accepted!;
   const lists = Array.from({ length: TIMES }, (_, time) => listsOf(LIST_ACCOUNT + time, 1, LIST_SUBJECTS));
   const happen = async (time: number): Promise<void> => {
-    for (const piece of lists[time]!) {
-      link.send(piece);
+    for (const part of lists[time]!) {
+      link.send(part);
       await new Promise((done) => setImmediate(done));
     }
     await link.answered();

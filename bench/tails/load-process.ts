@@ -56,7 +56,7 @@ answer(async (question: Question): Promise<number | Sample> => {
   }
   const { system, renewal, cases } = question;
   const link = await region.reached();
-  for (const piece of listsOf(0, 1, 0, [WANTED])) link.send(piece);
+  for (const chunk of listsOf(0, 1, 0, [WANTED])) link.send(chunk);
   await link.answered();
   await region.dial(system.gateway, false, () => {});
   const [sender] = await accountsConnected(system.client, 0);

@@ -47,7 +47,7 @@ const BURSTS = 11;
 export async function churn(region: FarRegion, system: TestedSystem, spec: ChurnSpec): Promise<ChurnSample> {
   const link = await region.reached();
   const [publisher, subscriber] = [await loginTo(system.client, 0), await loginTo(system.client, 0)];
-  for (const piece of listsOf(0, 1, 0, [WANTED])) link.send(piece);
+  for (const chunk of listsOf(0, 1, 0, [WANTED])) link.send(chunk);
   await link.answered();
   const receiver = await region.dial(system.gateway, false, () => {});
   await receiver.answered();

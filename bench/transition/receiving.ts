@@ -81,14 +81,14 @@ export async function receiveInterest(
   const warm = WARM_LISTS.flatMap(([first, accounts, subjects]) => listsOf(first, accounts, subjects));
   let newAccounts = 0;
   await warmed(system, async () => {
-    await sendPieces(link, [...warm, ...listsOf(NEW_FIRST + newAccounts, NEW_ACCOUNTS, 1)]);
+    await sendChunks(link, [...warm, ...listsOf(NEW_FIRST + newAccounts, NEW_ACCOUNTS, 1)]);
     newAccounts += NEW_ACCOUNTS;
   });
   const live = spec.live ? new Live(await loginTo(system.client, 0), "PUB ", LIVE_PER_SECOND, 2) : null;
   if (live !== null) link.sink.onMessage = live.arrived;
   if (spec.isKnown) link.sendText(`RS- ${accountName(0)} somebody.else\r\n`);
   await link.answered();
-  const pieces = listsOf(0, spec.accounts, spec.subjects, live === null ? [] : [WANTED]);
+  const chunks = listsOf(0, spec.accounts, spec.subjects, live === null ? [] : [WANTED]);
   const settles = spec.accounts * spec.subjects >= 10_000 ? SETTLE_MILLIS : 0;
   const memory = await settledBytes(system.pid, settles);
   live?.start();
@@ -96,7 +96,7 @@ export async function receiveInterest(
   if (live !== null) await Bun.sleep(BEFORE_MILLIS);
   const wanBefore = ((link.sink.messageBytes - wanStart) / BEFORE_MILLIS) * 1_000;
   const from = Bun.nanoseconds();
-  const lists = [await timed(link, system, pieces)];
+  const lists = [await timed(link, system, chunks)];
   const to = Bun.nanoseconds();
   const liveSample = live === null ? null : await rest(live, link, from, to, wanBefore);
   const lines = spec.accounts * spec.subjects + (live === null ? 0 : 1);
@@ -122,16 +122,16 @@ const NO_SINGLES = { singles: null, lines: 0 };
 async function timed(
   link: WireEnd,
   { pid }: TestedSystem,
-  pieces: readonly Uint8Array[],
+  chunks: readonly Uint8Array[],
 ): Promise<ReceivedList> {
   const cpu = cpuNanos(pid);
   const from = Bun.nanoseconds();
-  await sendPieces(link, pieces);
+  await sendChunks(link, chunks);
   return { seconds: (Bun.nanoseconds() - from) / 1e9, cpuMicros: (cpuNanos(pid) - cpu) / 1e3 };
 }
 
-async function sendPieces(link: WireEnd, pieces: readonly Uint8Array[]): Promise<void> {
-  for (const piece of pieces) link.send(piece);
+async function sendChunks(link: WireEnd, chunks: readonly Uint8Array[]): Promise<void> {
+  for (const chunk of chunks) link.send(chunk);
   await link.answered();
 }
 
@@ -169,9 +169,9 @@ async function sendSingly(
   const count = Math.max(10, Math.min(SINGLES_MAX, Math.floor(SINGLES_LINES / subjects)));
   const durations = histogram();
   for (let index = 0; index < count; index++) {
-    const pieces = listsOf(SINGLES_FIRST + index, 1, subjects);
+    const chunks = listsOf(SINGLES_FIRST + index, 1, subjects);
     const from = Bun.nanoseconds();
-    await sendPieces(link, pieces);
+    await sendChunks(link, chunks);
     durations.recordValue((Bun.nanoseconds() - from) / 1e3);
   }
   return { singles: latencyOf(durations), lines: count * subjects };

@@ -121,7 +121,7 @@ async function withRegion<Result>(
 }
 
 async function announce(end: WireEnd, interest: readonly Uint8Array[]): Promise<void> {
-  for (const piece of interest) end.send(piece);
+  for (const chunk of interest) end.send(chunk);
   await end.answered();
 }
 

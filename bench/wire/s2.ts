@@ -145,9 +145,9 @@ function compareVectors(): void {
     .map((line) => {
       const name = line.split(" ")[0]!;
       const stream = new Uint8Array(readFileSync(join(CORPUS, `${name}.s2`)));
-      const pieces: Uint8Array[] = [];
-      new S2Decoder(S2_BLOCK_BYTES_MAX, CODEC).feed(stream, (piece) => pieces.push(piece.slice()));
-      const plain = new Uint8Array(Buffer.concat(pieces));
+      const chunks: Uint8Array[] = [];
+      new S2Decoder(S2_BLOCK_BYTES_MAX, CODEC).feed(stream, (chunk) => chunks.push(chunk.slice()));
+      const plain = new Uint8Array(Buffer.concat(chunks));
       const turns = Math.ceil(PLAIN_BYTES / plain.length);
       let least = Number.POSITIVE_INFINITY;
       for (let round = 0; round < ROUNDS; round++) {

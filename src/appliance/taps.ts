@@ -1,4 +1,4 @@
-// A tap on a connection as a stream of JSON lines, for the admin socket. It ends when the client disconnects.
+// A tap on a connection as JSON lines, for the admin socket. It ends when the client disconnects.
 
 import { dateOf } from "../lib/clock.ts";
 import type { Core } from "../server/core.ts";
@@ -13,7 +13,7 @@ const PAYLOAD_BYTES_MAX = 4_096;
 
 const TICK_MILLIS = 250;
 
-interface StreamOptions extends TapOptions {
+interface ResumableOptions extends TapOptions {
   /** Includes payloads, encoded as base64. */
   readonly payload: boolean;
 }
@@ -24,7 +24,7 @@ const TAPS_MAX = 4;
 export class Taps {
   #open = 0;
 
-  open(core: Core | null, options: StreamOptions): ReadableStream<Uint8Array> | { readonly why: string } {
+  open(core: Core | null, options: ResumableOptions): ReadableStream<Uint8Array> | { readonly why: string } {
     if (this.#open >= TAPS_MAX) return { why: `the limit of ${TAPS_MAX} taps is reached` };
     const stream = core === null ? null : tapStream(core, options, () => this.#open--);
     if (stream === null)
@@ -35,7 +35,11 @@ export class Taps {
 }
 
 /** null if there is no such link. `done` is called once, at the end. */
-function tapStream(core: Core, options: StreamOptions, done: () => void): ReadableStream<Uint8Array> | null {
+function tapStream(
+  core: Core,
+  options: ResumableOptions,
+  done: () => void,
+): ReadableStream<Uint8Array> | null {
   let controller: ReadableStreamDefaultController<Uint8Array> | null = null;
   let timer: Timer | undefined;
   const put = (document: object): void => controller?.enqueue(Buffer.from(`${JSON.stringify(document)}\n`));

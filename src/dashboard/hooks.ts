@@ -78,15 +78,15 @@ export function useRoute(): readonly string[] {
   return hash.replace(/^#\/?/, "").split("/").map(decoded);
 }
 
-export function hrefOf(...pieces: readonly string[]): string {
-  return `#/${pieces.map(encodeURIComponent).join("/")}`;
+export function hrefOf(...parts: readonly string[]): string {
+  return `#/${parts.map(encodeURIComponent).join("/")}`;
 }
 
-function decoded(piece: string): string {
+function decoded(part: string): string {
   try {
-    return decodeURIComponent(piece);
+    return decodeURIComponent(part);
   } catch {
-    return piece;
+    return part;
   }
 }
 

@@ -318,8 +318,8 @@ export class Region {
     // It must stay nearer than a server that is still silent.
     const hasReplaced = replaced !== null && now - since < SILENT_CLOSED_MILLIS;
     if (role !== "active" || hasReplaced || heartbeat.owesPong || !this.election.hasCompany(now)) return 0;
-    // The sender of a stream notices the silence itself.
-    return login !== null && login.asked.streamVersion > 0 ? 0 : LATE_PONG_MILLIS;
+    // The sender of a resumable link notices the silence itself.
+    return login !== null && login.asked.resumableVersion > 0 ? 0 : LATE_PONG_MILLIS;
   }
 }
 

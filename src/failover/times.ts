@@ -43,8 +43,8 @@ export const DAMPING_MILLIS_MAX: Millis = 300_000;
 /** A cause is forgotten after this time without a switchover for it. */
 export const DAMPING_FORGET_MILLIS: Millis = 900_000;
 
-/** After an outage of a region for all, the active server has this time to connect too. Its streams have kept
- *  the messages of the outage, which a take-over would drop. */
+/** After an outage of a region for all, the active server has this time to connect too. Its resumable links
+ *  have kept the messages of the outage, which a take-over would drop. */
 export const RETURN_MILLIS: Millis = 3_000;
 
 /** How long a server leaves a vacancy to a better one. */

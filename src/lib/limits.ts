@@ -180,8 +180,8 @@ export const S2_UNKNOWN_BLOCK_BYTES_MAX = 2 * UNKNOWN_LINE_BYTES;
 /** Maximum decoded size in bytes of a block in a plain Snappy stream. Source: leafnode.md §9.3. */
 export const SNAPPY_BLOCK_BYTES_MAX = 64 * KIB;
 
-/** Maximum decoded size in bytes of one piece of an S2 stream, as received from a socket. Without it, a small
- *  malicious piece could block the process for a minute. */
+/** Maximum decoded size in bytes of one chunk of an S2 stream, as received from a socket. Without it, a small
+ *  malicious chunk could block the process for a minute. */
 export const S2_FEED_BYTES_MAX = 256 * MIB;
 
 /** Maximum bytes of free buffers in the pool for S2 streams: two of the largest chunk. */

@@ -65,7 +65,7 @@ export function base62(random: Random, length: number): string {
 }
 
 /** Returns 32 hexadecimal digits: 128 random bits. */
-export function makeStreamId(random: Random): string {
+export function makeLinkId(random: Random): string {
   const word = (): string => random.uint32().toString(16).padStart(8, "0");
   return word() + word() + word() + word();
 }

@@ -1,4 +1,4 @@
-// HTTP responses of monitoring: their headers, and long bodies. Those are sent in pieces, as fast as the
+// HTTP responses of monitoring: their headers, and long bodies. Those are sent in chunks, as fast as the
 // client reads, and the bytes that are kept for slow clients are limited.
 
 const COMMON = { "Access-Control-Allow-Origin": "*", "X-Content-Type-Options": "nosniff" };
@@ -21,7 +21,7 @@ export function errorResponse(status: number, body: string, headers: Record<stri
 const UNSENT_BYTES_MAX = 192 * 1_048_576;
 
 /** Shorter bodies are given to the runtime at once. */
-const PIECE_BYTES = 262_144;
+const CHUNK_BYTES = 262_144;
 
 export class LongBodies {
   #bytes = 0;
@@ -29,13 +29,13 @@ export class LongBodies {
   /** null: too many bytes are kept already. */
   body(bytes: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> | ReadableStream<Uint8Array> | null {
     const { length } = bytes;
-    if (length <= PIECE_BYTES) return bytes;
+    if (length <= CHUNK_BYTES) return bytes;
     if (this.#bytes + length > UNSENT_BYTES_MAX) return null;
     this.#bytes += length;
     let at = 0;
     const pull = (to: ReadableStreamDefaultController<Uint8Array>): void => {
-      to.enqueue(bytes.subarray(at, at + PIECE_BYTES));
-      at += PIECE_BYTES;
+      to.enqueue(bytes.subarray(at, at + CHUNK_BYTES));
+      at += CHUNK_BYTES;
       if (at < length) return;
       this.#bytes -= length;
       to.close();

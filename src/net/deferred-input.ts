@@ -3,10 +3,10 @@
 import { grown } from "../lib/grown.ts";
 
 /** Maximum bytes processed at a time while no other connection has data: about a tenth of a millisecond. */
-export const PIECE_BYTES = 8 * 1024;
+export const CHUNK_BYTES = 8 * 1024;
 /** Size of a turn's first slice: less work than one message. It doubles while no other connection has
  *  data. */
-export const FIRST_PIECE_BYTES = 1024;
+export const FIRST_CHUNK_BYTES = 1024;
 
 /** The size of Bun's own read buffer. */
 const BUFFER_BYTES = 512 * 1024;

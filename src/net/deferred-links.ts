@@ -2,7 +2,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
-import { FIRST_PIECE_BYTES } from "./deferred-input.ts";
+import { FIRST_CHUNK_BYTES } from "./deferred-input.ts";
 import type { Driver } from "./driver.ts";
 import { INPUT_MILLIS } from "./input-budget.ts";
 import type { Link } from "./link.ts";
@@ -54,7 +54,7 @@ export class DeferredLinks {
     for (const link of [...this.#links]) {
       const now = clock.now();
       // A few lines of a peer that has logged in do not queue behind the floods of others.
-      const isShort = link.unreadBytes <= FIRST_PIECE_BYTES && !link.isStranger;
+      const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isStranger;
       if ((now < until || isShort) && !this.#isStalled(link, now)) this.#drain(link, millis);
     }
   }

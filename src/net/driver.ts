@@ -19,7 +19,7 @@ import { DirectSocketReader, type TurnHost } from "./linux/direct-socket-reader.
 import { Listener } from "./listener.ts";
 import { OutputBudget } from "./output-budget.ts";
 import { ConnectionRates, type ListenerKind } from "./rate-limit.ts";
-import { Streams } from "./resumable/resumable-links.ts";
+import { ResumableLinks } from "./resumable/resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
 import type { LeafDialTarget, ServerCore } from "./server-core.ts";
 import { fdOf } from "./socket-handlers.ts";
@@ -57,7 +57,7 @@ export class Driver implements TurnHost {
   readonly outputBudget: OutputBudget;
   /** Limits on connections per second, by listener. */
   readonly connectionRates = new ConnectionRates();
-  readonly streams = new Streams(this);
+  readonly resumableLinks = new ResumableLinks(this);
   readonly descriptors = new Descriptors();
   /** Opened for the first link to another server; null: the system has none. */
   #limiter: UnsentLimiter | null | undefined;
@@ -232,7 +232,7 @@ export class Driver implements TurnHost {
 
   #tick(): void {
     this.#tickedAt = this.clock.now();
-    this.streams.tick(this.#tickedAt);
+    this.resumableLinks.tick(this.#tickedAt);
     this.core.tick(this.#tickedAt);
   }
 

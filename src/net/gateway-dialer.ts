@@ -17,7 +17,7 @@ export function dialGateway(driver: Driver, request: DialRequest): void {
     const { data: link } = socket;
     if (context === null) link.fd = fdOf(socket);
     else link.tls = context.detailsOf(socket);
-    link.startStream = () => driver.streams.begin(link);
+    link.startResumable = () => driver.resumableLinks.begin(link);
     link.tlsPolicy = () => driver.gatewayTls(request.remote);
     driver.bind(link, core.dialed(request, addressOf(socket), clock.now()));
   });

@@ -87,7 +87,7 @@ export class LeafDialer {
       link.fd = fdOf(socket);
       link.startTls = () => this.#startTls(socket);
     }
-    link.startStream = () => driver.streams.begin(link);
+    link.startResumable = () => driver.resumableLinks.begin(link);
     const session = driver.core.leafDialed(request, addressOf(socket), driver.clock.now(), {
       secure,
       webSocket: false,

@@ -1,12 +1,12 @@
 // The input half of a link: passes what a transport receives to its session. No input delays other
 // connections for long: in each turn a session reads for a limited time and number of lines, in whatever
-// pieces they came, and the rest waits while the transport is paused.
+// chunks they came, and the rest waits while the transport is paused.
 
 import type { Clock, Millis } from "../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../lib/limits.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { Session } from "../sessions/common/session.ts";
-import { DeferredInput, FIRST_PIECE_BYTES, PIECE_BYTES } from "./deferred-input.ts";
+import { CHUNK_BYTES, DeferredInput, FIRST_CHUNK_BYTES } from "./deferred-input.ts";
 import type { InputBudget } from "./input-budget.ts";
 import type { Transport } from "./transport.ts";
 
@@ -66,7 +66,7 @@ export abstract class LinkInput {
     const { session } = this;
     if (session === null) return;
     // Small chunks are processed at once, since deferring them would pause the transport for little.
-    if (this.hasDeferredInput || (session.isLowPriority && chunk.length > PIECE_BYTES))
+    if (this.hasDeferredInput || (session.isLowPriority && chunk.length > CHUNK_BYTES))
       return this.#defer(chunk);
     // A login is one line, but a slow one, and thousands may come together.
     const isLogin = this.isStranger && chunk.length <= UNKNOWN_LINE_BYTES;
@@ -120,11 +120,11 @@ export abstract class LinkInput {
     if (session.isLowPriority) this.#read(session, IDLE_READ_MILLIS, isEnough);
     else this.#read(session, Math.max(IDLE_READ_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
     if (this.unreadBytes > 0) return;
-    session.isLoginQueued &&= Boolean(session.stream?.request);
+    session.isLoginQueued &&= Boolean(session.resumable?.request);
     this.#clear(session.isLowPriority);
     if (this.closeReason !== null) return this.close(this.closeReason);
     this.transport.resume?.();
-    if (session.wantsTls || session.stream?.request) this.flush();
+    if (session.wantsTls || session.resumable?.request) this.flush();
   }
 
   /** Processes all deferred input at once. */
@@ -162,13 +162,13 @@ export abstract class LinkInput {
     return rest;
   }
 
-  /** Processes deferred input in pieces. Only time limits the plain ones: they are small. */
+  /** Processes deferred input in chunks. Only time limits the plain ones: they are small. */
   #read(session: Session, millis: Millis, isEnough: () => boolean): void {
     const until = this.clock.now() + millis;
-    for (let bytes = FIRST_PIECE_BYTES; this.unreadBytes > 0; bytes = Math.min(bytes * 2, PIECE_BYTES)) {
+    for (let bytes = FIRST_CHUNK_BYTES; this.unreadBytes > 0; bytes = Math.min(bytes * 2, CHUNK_BYTES)) {
       this.#linesLeft = LINES_MAX;
       if (this.#plainInput.length > 0) {
-        const now = this.#allow(session, PIECE_BYTES);
+        const now = this.#allow(session, CHUNK_BYTES);
         this.attempt(() => session.read(this.#plainInput.take(bytes), now));
         this.#deferRest(session);
       } else this.#encodedInput.putBack(this.#decode(session, this.#encodedInput.take(bytes)));
@@ -191,8 +191,8 @@ export abstract class LinkInput {
    *  have no limit, because they do not look at it. */
   #deferRest(session: Session): void {
     this.#linesLeft = session.linesLeft;
-    // The login goes on with the stream, which a flush begins.
-    if (session.stream?.request && session.egress.dirty) session.isLoginQueued = true;
+    // The login goes on with the resumable link, which a flush begins.
+    if (session.resumable?.request && session.egress.dirty) session.isLoginQueued = true;
     session.linesLeft = Number.POSITIVE_INFINITY;
     if (this.#linesLeft > 0) return;
     if (session.unread !== null) this.#plainInput.unshift(session.unread);

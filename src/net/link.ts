@@ -1,5 +1,5 @@
-// Connects one transport with one session: writes the output, starts TLS or a stream, and closes both. The
-// input half is in link-input.ts.
+// Connects one transport with one session: writes the output, starts TLS or a resumable link, and closes
+// both. The input half is in link-input.ts.
 
 import { NEVER } from "../lib/clock.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -19,8 +19,8 @@ const IGNORE = (): void => {};
 const QUICK_COMPRESSED_BYTES = 256;
 const QUICK_BYTES = 512 * 1024;
 
-/** What a connection carries instead of a session: a stream, which may outlive it. Its input comes through
- *  `Link.input`. */
+/** What a connection carries instead of a session: a resumable link, which may outlive it. Its input comes
+ *  through `Link.input`. */
 export interface Carried {
   /** The transport has room again. */
   drained(): void;
@@ -44,8 +44,8 @@ export class Link extends LinkInput {
   /** Begins TLS on the open transport and reports by secured() or over(). null: not supported by this
    *  transport. */
   startTls: (() => void) | null = null;
-  /** Begins the stream that the session requested; null: not supported by this transport. */
-  startStream: (() => void) | null = null;
+  /** Begins the resumable link that the session requested; null: not supported by this transport. */
+  startResumable: (() => void) | null = null;
   carried: Carried | null = null;
   /** Set between startTls() and secured(), while nothing may be written. */
   #isSecuring = false;
@@ -79,12 +79,12 @@ export class Link extends LinkInput {
     return this.outputBudget?.isQueued(this.#flushNow) ?? false;
   }
 
-  /** After its writes, a flush begins a requested stream, or produces the next slice of a list. */
+  /** After its writes, a flush begins a requested resumable link, or produces the next slice of a list. */
   #isSlow(session: Session): boolean {
     const { egress } = session;
-    const compresses = egress.isEncoded || this.transport.pieceBytes !== undefined;
+    const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
     const isLarge = egress.pendingBytes > (compresses ? QUICK_COMPRESSED_BYTES : QUICK_BYTES);
-    return isLarge || Boolean(session.stream?.request) || !session.isListed;
+    return isLarge || Boolean(session.resumable?.request) || !session.isListed;
   }
 
   readonly #flushNow = (): void => {
@@ -100,7 +100,7 @@ export class Link extends LinkInput {
     const { egress } = session;
     const { transport } = this;
     const isTls = this.tls !== null && transport.isReady === undefined;
-    const offered = transport.pieceBytes ?? (isTls && egress.lanes !== null ? OFFERED_BYTES_MAX : Infinity);
+    const offered = transport.chunkBytes ?? (isTls && egress.lanes !== null ? OFFERED_BYTES_MAX : Infinity);
     egress.begunBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
     const isAway = session.awaySince !== NEVER;
     if (session.abort || (isAway && session.closing !== null)) return this.#end();
@@ -134,7 +134,7 @@ export class Link extends LinkInput {
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
     else if (egress.pendingBytes > 0 || this.hasDeferredInput) return;
     else if (session.wantsTls) this.#secure();
-    else if (session.stream?.request) this.#startStream();
+    else if (session.resumable?.request) this.#startResumable();
   }
 
   /** The TLS handshake that the session waited for is done. */
@@ -162,10 +162,10 @@ export class Link extends LinkInput {
     this.carried?.disconnected(reason);
   }
 
-  #startStream(): void {
+  #startResumable(): void {
     this.fd = -1;
-    if (this.startStream === null) return this.close("Protocol Violation");
-    this.startStream();
+    if (this.startResumable === null) return this.close("Protocol Violation");
+    this.startResumable();
   }
 
   #secure(): void {

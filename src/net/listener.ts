@@ -113,7 +113,7 @@ export class Listener implements PortOwner {
     socket.setNoDelay(true);
     // Asks the driver, because another listener may have replaced this one.
     link.tlsPolicy = () => this.driver.listenerTls(this.kind);
-    link.startStream = () => this.driver.streams.begin(link);
+    link.startResumable = () => this.driver.resumableLinks.begin(link);
     const { context } = this.settings;
     // A WebSocket gets its session after the HTTP request, and its frames cannot go directly to the parser.
     if (context === null && this.kind === "websocket") return this.begin(link, address, CLEAR);

@@ -23,7 +23,7 @@ export interface Transport {
   pause?(): void;
   resume?(): void;
   /** For transports that compress: the bytes that they compress in one step. A write should offer no more. */
-  readonly pieceBytes?: number | undefined;
+  readonly chunkBytes?: number | undefined;
   /** Bytes on the wire so far, if they are not those that were written. */
   readonly wireBytes?: number;
   /** The socket below has room again; for transports that hold written bytes themselves. */

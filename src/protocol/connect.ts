@@ -2,7 +2,7 @@
 // unreadable, as in nats-server. Sources: gateway.md §1.3; client-and-auth.md §1.3.
 
 import { type Fields, flag, number, readObject, text } from "./documents.ts";
-import { streamVersion } from "./resumable-field.ts";
+import { resumableVersion } from "./resumable-field.ts";
 
 /** The fields of CONNECT that nats-server reads for every kind of connection, with their types. Source:
  *  ClientOpts in client.go of nats-server 2.15. */
@@ -47,8 +47,8 @@ export interface Connect {
   account: string;
   gateway: string;
   cluster: string;
-  /** The version of the stream that begins behind the line; 0: none does. */
-  streamVersion: number;
+  /** The version of the resumable link that begins behind the line; 0: none does. */
+  resumableVersion: number;
 }
 
 const OF_SERVER: Connect = {
@@ -70,7 +70,7 @@ const OF_SERVER: Connect = {
   account: "",
   gateway: "",
   cluster: "",
-  streamVersion: 0,
+  resumableVersion: 0,
 };
 
 /** What counts for a client until it sends CONNECT. */
@@ -97,7 +97,7 @@ export function connect(fields: Fields, server: boolean, before = server ? OF_SE
     account: text(fields, "account", before.account) || (flag(fields, "new_account") ? "new" : ""),
     gateway: text(fields, "gateway", before.gateway),
     cluster: text(fields, "cluster", before.cluster),
-    streamVersion: server ? streamVersion(fields) : 0,
+    resumableVersion: server ? resumableVersion(fields) : 0,
   };
 }
 

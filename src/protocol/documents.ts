@@ -2,7 +2,7 @@
 // are ignored, and names match in any case. Sources: gateway.md §1.3, §1.4; client-and-auth.md §1.2, §1.3.
 
 import { textOf } from "../lib/bytes.ts";
-import { streamVersion } from "./resumable-field.ts";
+import { resumableVersion } from "./resumable-field.ts";
 
 /** Maximum nesting depth. No valid INFO or CONNECT reaches it. */
 const DEPTH_MAX = 16;
@@ -78,8 +78,8 @@ export interface GatewayInfo {
   newReplyPrefix: boolean;
   /** The peer switches every account to interest-only mode on its own. */
   interestOnly: boolean;
-  /** The version of the streams in which the peer can carry the connection; 0: it has none. */
-  streamVersion: number;
+  /** The version of the resumable links in which the peer can carry the connection; 0: it has none. */
+  resumableVersion: number;
   /** 0 none, 1 gossip, 2 start, 3 complete. */
   command: number;
   /** Base64 of an account name, or "". */
@@ -97,7 +97,7 @@ export function gatewayInfo(fields: Fields): GatewayInfo {
     urls: texts(fields, "gateway_urls"),
     newReplyPrefix: flag(fields, "gateway_nrp"),
     interestOnly: flag(fields, "gateway_iom"),
-    streamVersion: streamVersion(fields),
+    resumableVersion: resumableVersion(fields),
     command: number(fields, "gateway_cmd"),
     commandPayload: text(fields, "gateway_cmd_payload"),
   };

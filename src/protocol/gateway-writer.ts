@@ -3,7 +3,7 @@
 
 import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
-import { streamField } from "./resumable-field.ts";
+import { resumableField } from "./resumable-field.ts";
 
 /** The fields that describe this server on gateway connections. */
 export interface GatewayIdentity {
@@ -24,10 +24,10 @@ const line = (word: string, document: object): string => `${word} ${JSON.stringi
 
 /** Returns the first INFO, which both sides send. `urls` are those of all servers of this cluster.
  *  `gateway_iom` announces that this server switches every account to interest-only mode on its own. With
- *  `offersStream`, the acceptor can carry the connection in a stream. */
+ *  `offersResumable`, the acceptor can carry the connection in a resumable link. */
 export function infoLine(
   self: GatewayIdentity,
-  offersStream = false,
+  offersResumable = false,
   urls: readonly string[] = [self.url],
 ): string {
   return line("INFO", {
@@ -47,16 +47,17 @@ export function infoLine(
     gateway_url: self.url,
     gateway_nrp: true,
     gateway_iom: true,
-    ...streamField(offersStream),
+    ...resumableField(offersResumable),
   });
 }
 
-/** With `beginsStream`, everything behind this line is a stream. Only for an acceptor that offered it. */
+/** With `beginsResumable`, everything behind this line is a resumable link. Only for an acceptor that offered
+ *  it. */
 export function connectLine(
   self: GatewayIdentity,
   user: string | null,
   password: string | null,
-  beginsStream = false,
+  beginsResumable = false,
 ): string {
   return line("CONNECT", {
     echo: false,
@@ -68,7 +69,7 @@ export function connectLine(
     name: self.serverId,
     cluster: "",
     gateway: self.gateway,
-    ...streamField(beginsStream),
+    ...resumableField(beginsResumable),
   });
 }
 

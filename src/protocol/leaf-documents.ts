@@ -3,7 +3,7 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Fields, flag, membersOf, number, text } from "./documents.ts";
-import { streamVersion } from "./resumable-field.ts";
+import { resumableVersion } from "./resumable-field.ts";
 import { isValidSubject } from "./subject/subject.ts";
 
 /** Maximum number of entries read from a list. The rest is ignored. */
@@ -50,8 +50,8 @@ export interface LeafInfo {
   domain: string;
   /** Only the INFO of a gateway port has this field. */
   gateway: string;
-  /** The version of the streams in which the hub can carry the connection; 0: it has none. */
-  streamVersion: number;
+  /** The version of the resumable links in which the hub can carry the connection; 0: it has none. */
+  resumableVersion: number;
 }
 
 export function leafInfo(fields: Fields): LeafInfo {
@@ -79,7 +79,7 @@ export function leafInfo(fields: Fields): LeafInfo {
     jetStream: flag(fields, "jetstream"),
     domain: text(fields, "domain"),
     gateway: text(fields, "gateway"),
-    streamVersion: streamVersion(fields),
+    resumableVersion: resumableVersion(fields),
   };
 }
 
@@ -111,8 +111,8 @@ export interface LeafConnect {
   account: string;
   jetStream: boolean;
   domain: string;
-  /** The version of the stream that begins behind the line; 0: none does. */
-  streamVersion: number;
+  /** The version of the resumable link that begins behind the line; 0: none does. */
+  resumableVersion: number;
 }
 
 export function leafConnect(fields: Fields): LeafConnect {
@@ -139,7 +139,7 @@ export function leafConnect(fields: Fields): LeafConnect {
     account: text(fields, "account") || (flag(fields, "new_account") ? "new" : ""),
     jetStream: flag(fields, "jetstream"),
     domain: text(fields, "domain"),
-    streamVersion: streamVersion(fields),
+    resumableVersion: resumableVersion(fields),
   };
 }
 

@@ -2,7 +2,7 @@
 // function, may send a given line. Source: leafnode.md §2.1, §2.2, §3, §9.2.
 
 import type { LeafPermission } from "./leaf-documents.ts";
-import { streamField } from "./resumable-field.ts";
+import { resumableField } from "./resumable-field.ts";
 
 /** The fields that describe an acceptor on one connection. */
 export interface LeafServerInfo {
@@ -27,8 +27,8 @@ export interface LeafServerInfo {
   readonly tlsVerify: boolean;
   /** The configured mode. Null omits the field, which means that compression is not supported. */
   readonly compression: string | null;
-  /** The acceptor can carry the connection in a stream. */
-  readonly offersStream: boolean;
+  /** The acceptor can carry the connection in a resumable link. */
+  readonly offersResumable: boolean;
 }
 
 /** The additional fields of the INFO that answers CONNECT. */
@@ -82,13 +82,13 @@ function listenerFields(info: LeafServerInfo): object {
 
 /** Acceptor only. Returns the first INFO of a connection. */
 export function leafInfoLine(info: LeafServerInfo): string {
-  const { clientId, nonce, compression, offersStream } = info;
+  const { clientId, nonce, compression, offersResumable } = info;
   return line("INFO", {
     ...listenerFields(info),
     client_id: clientId,
     nonce: some(nonce),
     compression: compression ?? undefined,
-    ...streamField(offersStream),
+    ...resumableField(offersResumable),
   });
 }
 
@@ -158,8 +158,8 @@ export interface LeafConnectFields {
   readonly compressMode: string;
   /** The name of the local account. */
   readonly remoteAccount: string;
-  /** Everything behind the line is a stream. Only for an acceptor that offered it. */
-  readonly beginsStream: boolean;
+  /** Everything behind the line is a resumable link. Only for an acceptor that offered it. */
+  readonly beginsResumable: boolean;
 }
 
 /** Solicitor only. Returns the CONNECT. It never contains `lang`, `account` or `gateway`, because acceptors
@@ -184,6 +184,6 @@ export function leafConnectLine(fields: LeafConnectFields): string {
     protocol: 3, // As in INFO.
     compress_mode: some(fields.compressMode),
     remote_account: some(fields.remoteAccount),
-    ...streamField(fields.beginsStream),
+    ...resumableField(fields.beginsResumable),
   });
 }

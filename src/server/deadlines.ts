@@ -6,10 +6,10 @@ import type { Session } from "../sessions/common/session.ts";
 import type { Core } from "./core.ts";
 import type { CoreOptions } from "./options.ts";
 
-/** Maximum time a write to this connection may block. A stream notices itself that its peer takes nothing,
- *  and goes on over another connection. */
-function writeDeadlineOf(options: CoreOptions, { kind, stream }: Session): Millis {
-  if (stream !== null) return NEVER;
+/** Maximum time a write to this connection may block. A resumable link notices itself that its peer takes
+ *  nothing, and goes on over another connection. */
+function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Millis {
+  if (resumable !== null) return NEVER;
   const { client, gateway, leaf, route } = options;
   if (kind === Kind.Client) return client.writeDeadlineMillis;
   const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : gateway;

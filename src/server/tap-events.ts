@@ -70,9 +70,9 @@ function readMessage({ kind }: Session, frame: Frame, own: string): TapEvent {
 
 const LINE_END = bytesOf("\r\n");
 
-/** `piece` contains one or more whole lines. */
-export function* writtenEvents({ kind }: Session, piece: Uint8Array, own: string): Generator<TapEvent> {
-  const bytes = Buffer.from(piece.buffer, piece.byteOffset, piece.length);
+/** `chunk` contains one or more whole lines. */
+export function* writtenEvents({ kind }: Session, chunk: Uint8Array, own: string): Generator<TapEvent> {
+  const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
   for (let at = 0; at < bytes.length; ) {
     const end = bytes.indexOf(LINE_END, at);
     if (end < 0) return;

@@ -8,7 +8,7 @@ import { createUser } from "@nats-io/nkeys";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
 import { linkOf } from "../../src/config/blocks/link.ts";
-import { streamOf } from "../../src/config/blocks/link-resumable.ts";
+import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { withPorts } from "../../src/config/running.ts";
 
@@ -56,7 +56,7 @@ leafnodes: {listen: '127.0.0.1:-1', max_pending: 8MB, min_version: 2.10.0, isola
       link: linkOf(undefined),
       maxControlLine: 131_072,
     },
-    stream: streamOf(),
+    resumable: resumableOf(),
     writeDeadlineMillis: 10_000,
     listen: {
       host: "127.0.0.1",

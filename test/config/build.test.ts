@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { linkOf } from "../../src/config/blocks/link.ts";
-import { streamOf } from "../../src/config/blocks/link-resumable.ts";
+import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { configuration, findings } from "./support.ts";
 
@@ -173,7 +173,7 @@ test("a nats-server configuration written as JSON works unchanged", () => {
     writeDeadlineMillis: 3_000,
     pendingMax: 67_108_864,
     links: { others: linkOf(undefined), remotes: new Map() },
-    streams: { others: streamOf(undefined), remotes: new Map() },
+    resumable: { others: resumableOf(undefined), remotes: new Map() },
     interestOnlyThreshold: 0,
     remotes: [
       {

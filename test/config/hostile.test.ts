@@ -68,7 +68,7 @@ describe("random input gives a configuration or findings", () => {
   });
 
   test("for text of YAML syntax elements", () => {
-    const piece = fc.constantFrom(
+    const chunk = fc.constantFrom(
       ...[
         "a",
         "port",
@@ -107,7 +107,7 @@ describe("random input gives a configuration or findings", () => {
         "1",
       ],
     );
-    const text = fc.array(piece, { maxLength: 30 }).map((pieces) => pieces.join(""));
+    const text = fc.array(chunk, { maxLength: 30 }).map((chunks) => chunks.join(""));
     fc.assert(fc.property(text, isJudged), { numRuns: 2_000 });
   });
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
 import { linkOf } from "../../src/config/blocks/link.ts";
-import { streamOf } from "../../src/config/blocks/link-resumable.ts";
+import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
 import { configuration, findings } from "./support.ts";
 
 const AUTO = { mode: "s2_auto", rttThresholdsMillis: [10, 50, 100] } as const;
@@ -47,7 +47,7 @@ test("remotes without a listener have nats-server's defaults", () => {
     remotes: [REMOTE],
     writeDeadlineMillis: 10_000,
     limits: { ...LIMITS, pendingMax: 67_108_864 },
-    stream: streamOf(),
+    resumable: resumableOf(),
   });
   expect(webSocket).toBeNull();
 });
@@ -82,7 +82,7 @@ test("a port alone opens a listener on loopback, where leaf nodes log in like cl
     remotes: [],
     writeDeadlineMillis: 4_000,
     limits: { ...LIMITS, pendingMax: 8_388_608 },
-    stream: streamOf(),
+    resumable: resumableOf(),
   });
 });
 

@@ -196,7 +196,7 @@ describe("recursive and expanding input is refused", () => {
   });
 
   test("any text gives a value or a finding", () => {
-    const pieces = [
+    const chunks = [
       "a",
       ":",
       "=",
@@ -224,7 +224,7 @@ describe("recursive and expanding input is refused", () => {
       "\0",
     ];
     const text = fc.oneof(
-      fc.array(fc.constantFrom(...pieces), { maxLength: 40 }).map((parts) => parts.join("")),
+      fc.array(fc.constantFrom(...chunks), { maxLength: 40 }).map((parts) => parts.join("")),
       fc.string({ unit: "binary", maxLength: 60 }),
     );
     fc.assert(

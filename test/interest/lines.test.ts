@@ -165,9 +165,9 @@ test("a list contains all plain interest, except subjects reserved for servers",
       const cursor = store.cursor(account);
       const lines: string[] = [];
       while (!cursor.isDone) {
-        const piece = textOf(store.writeList(cursor, bytesOf(NAME), TOLD, room));
-        expect(piece.length).toBeLessThan(room + "RS+ ACC a.eightbyt.c\r\n".length);
-        lines.push(...piece.split(/(?<=\n)/).filter((line) => line !== ""));
+        const chunk = textOf(store.writeList(cursor, bytesOf(NAME), TOLD, room));
+        expect(chunk.length).toBeLessThan(room + "RS+ ACC a.eightbyt.c\r\n".length);
+        lines.push(...chunk.split(/(?<=\n)/).filter((line) => line !== ""));
       }
       cursor.close();
       expect(lines.length).toBe(expected.size);

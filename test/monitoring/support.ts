@@ -12,7 +12,7 @@ import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
 import { ONE_LANE } from "../../src/sessions/common/lanes/options.ts";
-import { NO_STREAM } from "../../src/sessions/common/resumable.ts";
+import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { SessionTransport } from "../../src/sessions/common/transport.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
@@ -89,7 +89,7 @@ const LEAF: NonNullable<CoreOptions["leaf"]> = {
     maxPayload: 1_048_576,
   },
   limits: { pingMillis: 120_000, pingMax: 2, pendingMax: 67_108_864, link: ONE_LANE, maxControlLine: 65_536 },
-  stream: NO_STREAM,
+  resumable: PLAIN_LINK,
   listen: LISTEN,
   remotes: [],
 };
@@ -146,7 +146,7 @@ export const OPTIONS: CoreOptions = {
     pingMillis: 15_000,
     pingMax: 2,
     connectRetries: 0,
-    streams: { others: NO_STREAM, remotes: new Map() },
+    resumable: { others: PLAIN_LINK, remotes: new Map() },
     connectBackoff: false,
     pendingMax: 67_108_864,
     links: { others: ONE_LANE, remotes: new Map() },

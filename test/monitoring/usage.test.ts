@@ -50,7 +50,7 @@ const message = (size: number): string => `PUB orders ${size}\r\n${"x".repeat(si
 
 /** As if every byte became half a byte. */
 const HALF: Encoder = {
-  pieceBytes: 2 ** 20,
+  chunkBytes: 2 ** 20,
   maxBytes: (length) => length,
   encode: (buf, from, to, target, at) => {
     const half = (to - from) >> 1;

@@ -9,7 +9,7 @@ export interface SoakMutation extends Mutation {
   readonly finding: RegExp;
 }
 
-/** Changes what a stream does with the first piece that arrives on a later connection. */
+/** Changes what a resumable link does with the first chunk that arrives on a later connection. */
 const afterResumption = (code: string) => ({
   file: "src/net/resumable/resumable-transport.ts",
   from: "if (plain !== null) this.events.data(plain);",
@@ -19,18 +19,18 @@ const afterResumption = (code: string) => ({
 
 export const SOAK_MUTATIONS: readonly SoakMutation[] = [
   {
-    what: "lost: a stream skips a piece when it is continued",
+    what: "lost: a resumable link skips a chunk when it is continued",
     ...afterResumption("if (!isFirst) this.events.data(plain);"),
     finding: /messages from .* were lost,/,
   },
   {
-    what: "doubled: it delivers that piece twice",
+    what: "doubled: it delivers that chunk twice",
     ...afterResumption("if (isFirst) this.events.data(plain.slice()); this.events.data(plain);"),
     finding: /arrived twice/,
   },
   {
-    what: "overtaken: from then on, it delivers one piece after the other 0.3 s late",
-    // One piece may have no message whose order is promised, and a long one may end within a message.
+    what: "overtaken: from then on, it delivers one chunk after the other 0.3 s late",
+    // One chunk may have no message whose order is promised, and a long one may end within a message.
     ...afterResumption(`this.isResumed ||= isFirst;
       const wasShort = this.isShort; this.isShort = plain.length < 4000;
       if (this.isResumed && wasShort && this.isShort && !this.held) {

@@ -24,12 +24,12 @@ export class MemorySocket implements Transport {
     readonly session: Session,
   ) {
     this.link = new Link(driver.clock, this);
-    this.link.startStream = () => driver.streams.begin(this.link);
+    this.link.startResumable = () => driver.resumableLinks.begin(this.link);
     this.link.isAccepted = true;
     driver.bind(this.link, session);
   }
 
-  /** The peer sends these bytes, and the server reads them in one piece. */
+  /** The peer sends these bytes, and the server reads them at once. */
   send(...parts: readonly (string | Uint8Array)[]): void {
     const chunk = new Uint8Array(Buffer.concat(parts.map((part) => Buffer.from(part))));
     this.link.data(chunk);
@@ -67,7 +67,7 @@ export class MemorySocket implements Transport {
 export class DrivenServer {
   readonly server: TestServer;
   readonly driver: Driver;
-  #streams = 0;
+  #resumable = 0;
 
   constructor(options: TestServerOptions = {}) {
     this.server = new TestServer({ maxConnections: 10_000, ...options });
@@ -100,20 +100,20 @@ export class DrivenServer {
     return new MemorySocket(this.driver, this.server.core.acceptLeaf(ADDRESS, this.server.now, CLEAR));
   }
 
-  /** The bytes with which a leaf node logs in, begins a stream and sends these lines in it. */
-  streamLogin(lines: string, login: object = {}): Buffer {
-    const id = String(++this.#streams).padStart(32, "0");
+  /** The bytes with which a leaf node logs in, begins a resumable link and sends these lines in it. */
+  resumableLogin(lines: string, login: object = {}): Buffer {
+    const id = String(++this.#resumable).padStart(32, "0");
     return Buffer.concat([
-      Buffer.from(`${connectOf(`L${this.#streams}`, { isthmus_stream: 2, ...login })}\r\n`),
+      Buffer.from(`${connectOf(`L${this.#resumable}`, { isthmus_resumable: 2, ...login })}\r\n`),
       openFrame({ id, exists: false, received: 0 }),
       Uint8Array.of(Frame.Plain, lines.length >> 8, lines.length),
       Buffer.from(lines),
     ]);
   }
 
-  /** A leaf node whose stream has begun with these lines. */
-  stream(lines = "PING\r\n", login: object = {}, socket = this.leaf()): MemorySocket {
-    socket.send(this.streamLogin(lines, login));
+  /** A leaf node whose resumable link has begun with these lines. */
+  resumable(lines = "PING\r\n", login: object = {}, socket = this.leaf()): MemorySocket {
+    socket.send(this.resumableLogin(lines, login));
     this.settle();
     return socket;
   }

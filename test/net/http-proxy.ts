@@ -15,7 +15,7 @@ export interface ProxyRules {
   readonly tls?: { cert: string; key: string };
   /** Sends this response instead. */
   readonly answer?: string;
-  /** How the response is sent: in one piece, byte by byte, or in one piece with the hub's first data. */
+  /** How the response is sent: at once, byte by byte, or at once with the hub's first data. */
   readonly manner?: "whole" | "bytes" | "joined";
 }
 

@@ -1,5 +1,5 @@
-// Whatever the transport and the kind of a connection, thousands of messages in one piece are not read in one
-// piece, nothing is lost or moved, and the end of the connection comes after them. Real core, real sockets.
+// Whatever the transport and the kind of a connection, thousands of messages at once are not read in one
+// chunk, nothing is lost or moved, and the end of the connection comes after them. Real core, real sockets.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -102,7 +102,7 @@ const upgradeAt = (path: string): string =>
 
 let driver: Driver;
 let isthmus: TestServer;
-/** The most messages that were read in one piece. */
+/** The most messages that were read at once. */
 let most = 0;
 const read = (): number => isthmus.core.totals().all[Count.InMessages]!;
 
@@ -165,7 +165,7 @@ async function hears(socket: Duplex, text: string): Promise<void> {
   socket.resume();
 }
 
-/** Logs in, sends everything in one piece, and closes. `isOne`: as one frame or block. */
+/** Logs in, sends everything at once, and closes. `isOne`: as one frame or block. */
 async function flood(socket: Duplex, kind: Kind, code: Code, isOne = false): Promise<void> {
   const allRead = subscriber();
   socket.write(code([KINDS[kind].hello.map((line) => `${line}\r\n`).join("")]));

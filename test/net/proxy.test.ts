@@ -35,10 +35,10 @@ describe("a proxy response", () => {
       const reply = new ProxyReply();
       let rest = "";
       let answer: ProxyAnswer | null = null;
-      for (const piece of [good.slice(0, cut), good.slice(cut)]) {
-        if (answer !== null) rest += piece;
+      for (const chunk of [good.slice(0, cut), good.slice(cut)]) {
+        if (answer !== null) rest += chunk;
         else {
-          answer = reply.feed(bytes(piece));
+          answer = reply.feed(bytes(chunk));
           if (answer !== null) rest += text(answer.rest);
         }
       }

@@ -47,10 +47,10 @@ describe("TCP sockets", () => {
     let sent = 0;
     const push = (socket: Socket): void => {
       while (sent < total) {
-        const piece = patterned(sent, Math.min(MIB, total - sent));
-        const taken = socket.write(piece, 0, piece.length);
+        const part = patterned(sent, Math.min(MIB, total - sent));
+        const taken = socket.write(part, 0, part.length);
         sent += taken;
-        if (taken < piece.length) {
+        if (taken < part.length) {
           seen.partial++;
           return;
         }

@@ -13,13 +13,13 @@ import { DrivenServer, MemorySocket } from "./driven-server.ts";
 
 const PAYLOAD = "0123456789".repeat(100_000);
 const PUBLISH = `PUB big ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`;
-const STREAM = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression: 1, isMetered: false };
+const RESUMABLE = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression: 1, isMetered: false };
 
 class SlowServer extends DrivenServer {
   readonly #work = (): void => void this.server.now++;
 
   constructor() {
-    super({ leaf: { stream: STREAM } });
+    super({ leaf: { resumable: RESUMABLE } });
   }
 
   slowWrites(socket: MemorySocket): MemorySocket {
@@ -72,9 +72,9 @@ test("so does a short message to more than a thousand connections", () => {
   expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
 });
 
-test("so do streams", () => {
+test("so do resumable links", () => {
   const hub = new SlowServer();
-  const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.stream("LS+ big\r\n"))];
+  const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
   expect(hub.longestTurn(() => publisher.send(PUBLISH, PUBLISH))).toBe(4);
   expect(leaf.session.egress.pendingBytes).toBe(0);
 });
@@ -141,12 +141,12 @@ test("however many connections have deferred input, each reads one slow line bey
   expect(other.take()).toBe("PONG\r\nPONG\r\n");
 });
 
-test("logins wait for a turn that has time, and their streams miss nothing", () => {
+test("logins wait for a turn that has time, and their resumable links miss nothing", () => {
   const hub = new SlowServer();
   const leafs = Array.from({ length: 60 }, () => hub.slowLines(hub.leaf()));
   const subject = "a".repeat(3_000);
   const logIn = (): void => {
-    for (const leaf of leafs) leaf.send(hub.streamLogin(`LS+ ${subject}\r\n`));
+    for (const leaf of leafs) leaf.send(hub.resumableLogin(`LS+ ${subject}\r\n`));
   };
   const rows = hub.server.core.store.rows();
   expect(hub.longestTurn(logIn)).toBeLessThanOrEqual(20);
@@ -158,7 +158,7 @@ test("a login that arrived in time does not time out while it waits for its turn
   const hub = new SlowServer();
   const leafs = Array.from({ length: 40 }, () => hub.slowWrites(hub.slowLines(hub.leaf())));
   const chatty = hub.leaf();
-  for (const leaf of leafs) leaf.send(hub.streamLogin("PING\r\n"));
+  for (const leaf of leafs) leaf.send(hub.resumableLogin("PING\r\n"));
   hub.server.now += 3_000;
   chatty.send("PING\r\n");
   hub.server.core.tick(hub.server.now);
@@ -176,8 +176,8 @@ test("at most 100 connections keep much input for later before they log in", () 
   expect(strangers.filter(({ session }) => session.closing === null).length).toBe(100);
 });
 
-test("a stream ends if its peer floods it with acknowledgements of nothing", () => {
-  const leaf = new SlowServer().stream();
+test("a resumable link ends if its peer floods it with acknowledgements of nothing", () => {
+  const leaf = new SlowServer().resumable();
   const repeated = (count: number): Buffer => Buffer.alloc(count * 9, acknowledgeFrame(0));
   for (let i = 0; i < 3; i++) leaf.send(repeated(1_000));
   expect(leaf.session.closing).toBeNull();
@@ -187,7 +187,7 @@ test("a stream ends if its peer floods it with acknowledgements of nothing", () 
 
 test("removing the interest of a closed connection stops when it has taken 2 ms", () => {
   const hub = new SlowServer();
-  const leaf = hub.stream();
+  const leaf = hub.resumable();
   const client = hub.client(Array.from({ length: 50 }, (_, i) => `SUB s.${i} ${i}\r\n`).join(""));
   leaf.session.observe({ read() {}, written: () => void hub.server.now++ });
   const rows = hub.server.core.store.rows();

@@ -66,9 +66,9 @@ test.skipIf(process.platform !== "linux")(
         socket: { data: () => {} },
       });
       if (isLimited) SocketOptions.open()!.limitUnsent(fdOf(socket), 16 * KIB);
-      const piece = new Uint8Array(16 * KIB);
+      const chunk = new Uint8Array(16 * KIB);
       let sum = 0;
-      for (let wrote = piece.length; wrote === piece.length; sum += wrote) wrote = socket.write(piece);
+      for (let wrote = chunk.length; wrote === chunk.length; sum += wrote) wrote = socket.write(chunk);
       taken.push(sum);
       socket.terminate();
       listener.stop(true);

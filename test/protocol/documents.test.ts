@@ -25,7 +25,7 @@ test("all fields of nats-server's INFO are parsed", () => {
     urls: ["127.0.0.1:21202"],
     newReplyPrefix: true,
     interestOnly: true,
-    streamVersion: 0,
+    resumableVersion: 0,
     command: 0,
     commandPayload: "",
   });
@@ -95,7 +95,7 @@ test("all fields of CONNECT are parsed", () => {
     account: "",
     gateway: "A",
     cluster: "C",
-    streamVersion: 0,
+    resumableVersion: 0,
   });
   expect(connect(fieldsOf('{"account":"X"}')!, false).account).toBe("X");
   expect(connect(fieldsOf('{"new_account":true}')!, true).account).not.toBe("");

@@ -55,7 +55,7 @@ test("the first INFO contains our identity", () => {
     urls: ["127.0.0.1:7222"],
     newReplyPrefix: true,
     interestOnly: true,
-    streamVersion: 0,
+    resumableVersion: 0,
     command: 0,
     commandPayload: "",
   });

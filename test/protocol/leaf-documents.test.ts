@@ -36,7 +36,7 @@ const SAYS_NOTHING: LeafInfo = {
   jetStream: false,
   domain: "",
   gateway: "",
-  streamVersion: 0,
+  resumableVersion: 0,
 };
 
 /** In the format of 2.15.2. */
@@ -273,7 +273,7 @@ test("all fields of nats-server's CONNECT are parsed", () => {
     account: "X",
     jetStream: true,
     domain: "d",
-    streamVersion: 0,
+    resumableVersion: 0,
   });
   expect(leafConnect(fieldsOf('{"new_account":true}')).account).not.toBe("");
 });

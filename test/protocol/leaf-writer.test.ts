@@ -40,7 +40,7 @@ const HUB: LeafServerInfo = {
   tlsRequired: false,
   tlsVerify: false,
   compression: "s2_auto",
-  offersStream: false,
+  offersResumable: false,
 };
 
 const BINDING: LeafBinding = { remoteAccount: "ACC", isSystem: false, import: null, export: null };
@@ -62,7 +62,7 @@ const SPOKE: LeafConnectFields = {
   isolate: false,
   compressMode: "off",
   remoteAccount: "$G",
-  beginsStream: false,
+  beginsResumable: false,
 };
 
 /** Parses one line, whole and byte by byte. */
@@ -108,7 +108,7 @@ const NOTHING_SAID: LeafInfo = {
   jetStream: false,
   domain: "",
   gateway: "",
-  streamVersion: 0,
+  resumableVersion: 0,
 };
 
 /** The fields of each of our INFOs. */
@@ -262,7 +262,7 @@ test("all fields of CONNECT are parsed back", () => {
     account: "",
     jetStream: false,
     domain: "no.jetstream",
-    streamVersion: 0,
+    resumableVersion: 0,
   });
 });
 

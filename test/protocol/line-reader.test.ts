@@ -28,8 +28,8 @@ const FIRST = {
 /** Parses the chunks with a new reader. */
 function read(protocol: Protocol, ...chunks: (string | Uint8Array)[]): Reading[] {
   const take = protocol === "client" ? takeClient : takeServer;
-  const pieces = chunks.map((chunk) => (typeof chunk === "string" ? bytes(chunk) : chunk));
-  return readAll(new Desk()[protocol](), take, pieces);
+  const parts = chunks.map((chunk) => (typeof chunk === "string" ? bytes(chunk) : chunk));
+  return readAll(new Desk()[protocol](), take, parts);
 }
 
 /** The reading in the form of the vectors' results; `text` is the stream that was parsed. */
@@ -61,11 +61,11 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
   });
 
   test("a valid stream gives the frames that were written, however its bytes are split", () => {
-    const cutStreams = anyLines(protocol).chain((lines) =>
+    const cutLinks = anyLines(protocol).chain((lines) =>
       fc.tuple(fc.constant(lines), anyCuts(lines.reduce((sum, { bytes }) => sum + bytes.length, 0))),
     );
     fc.assert(
-      fc.property(cutStreams, ([lines, cuts]) => {
+      fc.property(cutLinks, ([lines, cuts]) => {
         const whole = joined(lines.map(({ bytes }) => bytes));
         const expected = lines.map(({ expected }) => expected);
         for (const chunks of [[whole], cutAt(whole, cuts), byteByByte(whole)])

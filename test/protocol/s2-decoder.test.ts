@@ -6,7 +6,7 @@ import { S2_BLOCK_BYTES_MAX, S2_FEED_BYTES_MAX } from "../../src/lib/limits.ts";
 import { maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
 import { S2Buffers } from "../../src/protocol/s2/s2-buffers.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
-import { anyCuts, byteByByte, cutAt, everyCut, inPiecesOf, joined } from "../support/bytes.ts";
+import { anyCuts, byteByByte, cutAt, everyCut, inChunksOf, joined } from "../support/bytes.ts";
 import { CODECS, chunk, chunksOf, decodeAll, sha256, vector, vectors } from "./s2-support.ts";
 
 const S2 = chunk(0xff, Buffer.from("S2sTwO"));
@@ -61,7 +61,7 @@ describe.each([...CODECS])("%s", (_name, codec) => {
   test("a stream gives the same result in segments of any size", () => {
     for (const { name, stream, plainHash } of vectors()) {
       for (const bytes of [7, 1_460, 65_536]) {
-        const { plain, reason } = decodeAll(whole(), inPiecesOf(stream, bytes));
+        const { plain, reason } = decodeAll(whole(), inChunksOf(stream, bytes));
         expect([name, bytes, reason, sha256(plain)]).toEqual([name, bytes, null, plainHash]);
       }
     }
@@ -102,7 +102,7 @@ describe.each([...CODECS])("%s", (_name, codec) => {
     const stream = joined([S2, hello, ...skipped, hello, chunk(0xfe, [])]);
     for (const bytes of [1, 3, 4_096, stream.length]) {
       const decoder = whole();
-      const { plain, reason } = decodeAll(decoder, inPiecesOf(stream, bytes));
+      const { plain, reason } = decodeAll(decoder, inChunksOf(stream, bytes));
       expect([Buffer.from(plain).toString(), reason, decoder.heldBytes]).toEqual(["hellohello", null, 0]);
     }
     const types = [...chunksOf(vector("index").stream), ...chunksOf(vector("padded").stream)];
@@ -208,8 +208,8 @@ describe.each([...CODECS])("%s", (_name, codec) => {
     const decoder = whole();
     const block = stored(new Uint8Array(3_000_000));
     let most = 0;
-    for (const piece of inPiecesOf(joined([S2, block, block, block]), 10_000)) {
-      expect(decoder.feed(piece, () => {})).toBeNull();
+    for (const part of inChunksOf(joined([S2, block, block, block]), 10_000)) {
+      expect(decoder.feed(part, () => {})).toBeNull();
       most = Math.max(most, decoder.heldBytes);
     }
     expect(most).toBeGreaterThan(2_900_000);
@@ -244,13 +244,13 @@ describe.each([...CODECS])("%s", (_name, codec) => {
     const used = new Set<ArrayBufferLike>();
     const { stream, plainHash } = vector("better-1m");
     for (let i = 0; i < 20; i++) {
-      const pieces: Uint8Array[] = [];
+      const parts: Uint8Array[] = [];
       const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX, codec, buffers);
       decoder.feed(stream, (plain) => {
         used.add(plain.buffer);
-        pieces.push(plain.slice());
+        parts.push(plain.slice());
       });
-      expect(sha256(Buffer.concat(pieces))).toBe(plainHash);
+      expect(sha256(Buffer.concat(parts))).toBe(plainHash);
     }
     expect(used.size).toBe(1);
   });

@@ -19,17 +19,15 @@ const NAMES = [
 ] as const;
 
 /** The uncompressed data, split at the ends of its blocks. */
-function piecesOf(stream: Uint8Array): Uint8Array[] {
-  const pieces: Uint8Array[] = [];
-  new S2Decoder(S2_BLOCK_BYTES_MAX, CODECS.get("fallback")!).feed(stream, (piece) =>
-    pieces.push(piece.slice()),
-  );
-  return pieces;
+function partsOf(stream: Uint8Array): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  new S2Decoder(S2_BLOCK_BYTES_MAX, CODECS.get("fallback")!).feed(stream, (part) => parts.push(part.slice()));
+  return parts;
 }
 
 const originals = NAMES.map((name) => {
   const { stream } = vector(name);
-  return { name, stream, pieces: piecesOf(stream) };
+  return { name, stream, parts: partsOf(stream) };
 });
 
 /** Bits to flip, as positions relative to the length of the stream; most are near the start, where the heads
@@ -51,11 +49,11 @@ describe.each([...CODECS])("%s", (_name, codec) => {
   test("a stream with flipped bits gives only blocks that it contained", () => {
     let broken = 0;
     fc.assert(
-      fc.property(fc.constantFrom(...originals), flips, anyCuts(20_000), ({ stream, pieces }, bits, cuts) => {
-        const known = new Set(pieces.map((piece) => Bun.hash(piece)));
+      fc.property(fc.constantFrom(...originals), flips, anyCuts(20_000), ({ stream, parts }, bits, cuts) => {
+        const known = new Set(parts.map((part) => Bun.hash(part)));
         const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX, codec);
         for (const chunk of cutAt(flipped(stream, bits), cuts)) {
-          const reason = decoder.feed(chunk, (piece) => expect(known.has(Bun.hash(piece))).toBe(true));
+          const reason = decoder.feed(chunk, (part) => expect(known.has(Bun.hash(part))).toBe(true));
           if (reason === null) continue;
           broken++;
           break;
@@ -68,7 +66,7 @@ describe.each([...CODECS])("%s", (_name, codec) => {
   });
 
   test("a flipped bit in a block or checksum is detected, and earlier blocks are correct", () => {
-    for (const { stream, pieces } of originals.filter(({ name }) => name.endsWith("-4k"))) {
+    for (const { stream, parts } of originals.filter(({ name }) => name.endsWith("-4k"))) {
       let at = 0;
       let block = 0;
       for (const { type, body } of chunksOf(stream)) {
@@ -78,13 +76,13 @@ describe.each([...CODECS])("%s", (_name, codec) => {
             damaged[at + 4 + i]! ^= 1 << (i % 8);
             const { plain, reason } = decodeAll(new S2Decoder(S2_BLOCK_BYTES_MAX, codec), [damaged]);
             expect(reason).not.toBeNull();
-            expect(Buffer.compare(plain, Buffer.concat(pieces.slice(0, block)))).toBe(0);
+            expect(Buffer.compare(plain, Buffer.concat(parts.slice(0, block)))).toBe(0);
           }
           block++;
         }
         at += 4 + body.length;
       }
-      expect(block).toBe(pieces.length);
+      expect(block).toBe(parts.length);
     }
   });
 

@@ -47,12 +47,12 @@ export interface Decoded {
 
 /** Feeds the chunks until one makes the stream invalid. */
 export function decodeAll(decoder: S2Decoder, chunks: Iterable<Uint8Array>): Decoded {
-  const pieces: Uint8Array[] = [];
+  const parts: Uint8Array[] = [];
   for (const chunk of chunks) {
-    const reason = decoder.feed(chunk, (piece) => pieces.push(piece.slice()));
-    if (reason !== null) return { plain: Buffer.concat(pieces), reason };
+    const reason = decoder.feed(chunk, (part) => parts.push(part.slice()));
+    if (reason !== null) return { plain: Buffer.concat(parts), reason };
   }
-  return { plain: Buffer.concat(pieces), reason: null };
+  return { plain: Buffer.concat(parts), reason: null };
 }
 
 export const ELEMENTS = ["literal", "copy-1", "copy-2", "copy-4", "repeat"] as const;

@@ -4,7 +4,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { LineReader } from "../../src/protocol/line-reader.ts";
-import { anyCuts, byteByByte, bytes, cutAt, inPiecesOf, joined, latin } from "../support/bytes.ts";
+import { anyCuts, byteByByte, bytes, cutAt, inChunksOf, joined, latin } from "../support/bytes.ts";
 import { anyLines } from "../support/protocol-lines.ts";
 import {
   Desk,
@@ -47,7 +47,7 @@ test("a message larger than the receive window arrives whole, and its memory is 
   const line = bytes(`RMSG ACC big ${body.length}\r\n`);
   const whole = joined([bytes("PING\r\n"), line, body, bytes("\r\nPING\r\nRMSG ACC a 2\r\nhi\r\n")]);
   const reader = new Desk().gateway();
-  const { readings, most } = readHolding(reader, takeServer, inPiecesOf(whole, 64 * KIB));
+  const { readings, most } = readHolding(reader, takeServer, inChunksOf(whole, 64 * KIB));
   expect(readings.map(({ op }) => op)).toEqual(["Ping", "Message", "Ping", "Message"]);
   expect((readings[1] as Message).payload.length).toBe(body.length);
   expect((readings[1] as Message).payload === latin(body)).toBe(true);
@@ -60,7 +60,7 @@ test("a message larger than the receive window arrives whole, and its memory is 
 test("a connection that is idle after a large message uses no memory for it", () => {
   const reader = new Desk().gateway();
   const whole = joined([bytes("RMSG ACC big 2000000\r\n"), pattern(2_000_000), bytes("\r\n")]);
-  expect(readHolding(reader, takeServer, inPiecesOf(whole, 100_000)).readings).toHaveLength(1);
+  expect(readHolding(reader, takeServer, inChunksOf(whole, 100_000)).readings).toHaveLength(1);
   expect(reader.heldBytes).toBeLessThanOrEqual(QUIET_BYTES);
 });
 
@@ -75,11 +75,11 @@ test("frames of about the window size arrive whole however they are split", () =
   for (const size of [window - 40, window - 20, window - 18, window - 17, window - 16, window, window + 1]) {
     const body = pattern(size);
     const whole = joined([bytes(`RMSG ACC a ${size}\r\n`), body, bytes("\r\nPING\r\n")]);
-    for (const piece of [100_000, 512 * KIB, 700_001, whole.length]) {
-      const [message, ping] = readAll(new Desk().gateway(), takeServer, inPiecesOf(whole, piece));
-      expect([size, piece, (message as Message).payload === latin(body), ping?.op]).toEqual([
+    for (const part of [100_000, 512 * KIB, 700_001, whole.length]) {
+      const [message, ping] = readAll(new Desk().gateway(), takeServer, inChunksOf(whole, part));
+      expect([size, part, (message as Message).payload === latin(body), ping?.op]).toEqual([
         size,
-        piece,
+        part,
         true,
         "Ping",
       ]);
@@ -161,18 +161,18 @@ test("a server's line may have the maximum length and no more, whatever its form
 });
 
 test("an endless line is refused at the limit and uses little more memory than that", () => {
-  for (const piece of [1, 100, 5_000]) {
+  for (const part of [1, 100, 5_000]) {
     const reader = new Desk().client();
     let fed = 0;
     let broken: Fault | undefined;
     let most = 0;
     while (broken === undefined && fed < 20_000) {
-      broken = readChunk(reader, takeClient, new Uint8Array(piece).fill(0x61))[0] as Fault | undefined;
+      broken = readChunk(reader, takeClient, new Uint8Array(part).fill(0x61))[0] as Fault | undefined;
       most = Math.max(most, reader.heldBytes);
-      fed += piece;
+      fed += part;
     }
     expect(broken).toEqual({ op: "Broken", fault: "line-too-long", offset: 0 });
-    expect(fed).toBeLessThanOrEqual(4096 + Math.max(piece, 1));
+    expect(fed).toBeLessThanOrEqual(4096 + Math.max(part, 1));
     expect(most).toBeLessThanOrEqual(2 * 4097 + 1);
   }
 });
@@ -180,7 +180,7 @@ test("an endless line is refused at the limit and uses little more memory than t
 test("an endless line is refused even if its limit is larger than the window", () => {
   const reader = new Desk().client();
   reader.lineMax = 2 ** 31 - 1;
-  const readings = readAll(reader, takeClient, inPiecesOf(new Uint8Array(3_000_000).fill(0x61), 500_000));
+  const readings = readAll(reader, takeClient, inChunksOf(new Uint8Array(3_000_000).fill(0x61), 500_000));
   expect(readings).toEqual([{ op: "Broken", fault: "line-too-long", offset: 0 }]);
   const words = readAll(reader, takeClient, [bytes(`PUB ${"a ".repeat(200_000)}5\r\n`)]);
   expect(words[0]).toMatchObject({ op: "Broken" });
@@ -222,9 +222,9 @@ test("two streams that share a receive window do not affect each other", () => {
 test("the offset of a fault counts from the start of the stream, however it is split", () => {
   const before = `PING\r\n${"RMSG ACC a 3\r\nabc\r\n".repeat(200)}`;
   const whole = bytes(`${before}NONSENSE here\r\n`);
-  for (const piece of [1, 7, 100, 1_000, whole.length]) {
+  for (const part of [1, 7, 100, 1_000, whole.length]) {
     const reader = new Desk().gateway();
-    const readings = readAll(reader, takeServer, inPiecesOf(whole, piece));
+    const readings = readAll(reader, takeServer, inChunksOf(whole, part));
     expect(readings.at(-1)).toEqual({ op: "Broken", fault: "verb-unknown", offset: before.length });
     expect(reader.where("peer").near).toStartWith("NONSENSE here");
   }
@@ -234,8 +234,8 @@ test("the offset of a fault is correct after large messages", () => {
   const big = joined([bytes("RMSG ACC a 1500000\r\n"), pattern(1_500_000), bytes("\r\n")]);
   const whole = joined([big, bytes("PING\r\n"), big, bytes("RMSG ACC a 2\r\nhi!!")]);
   const offset = whole.length - 2;
-  for (const piece of [64 * KIB, 1_000_000, whole.length]) {
-    expect(readAll(new Desk().gateway(), takeServer, inPiecesOf(whole, piece)).at(-1)).toEqual({
+  for (const part of [64 * KIB, 1_000_000, whole.length]) {
+    expect(readAll(new Desk().gateway(), takeServer, inChunksOf(whole, part)).at(-1)).toEqual({
       op: "Broken",
       fault: "payload-unterminated",
       offset,

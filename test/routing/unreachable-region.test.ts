@@ -1,7 +1,7 @@
 // A region whose connection is away and may come back: messages wait for it, requests don't.
 
 import { expect, test } from "bun:test";
-import { SessionStream } from "../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../src/sessions/common/resumable.ts";
 import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
@@ -28,14 +28,14 @@ test("requests fail at once after a second, and messages are still written", () 
     return reached === 4;
   };
   expect(answerTo("PUB service inbox")).toBe(true);
-  region.session.stream ??= new SessionStream();
-  region.session.streamPaused("", server.now);
+  region.session.resumable ??= new ResumableState();
+  region.session.linkPaused("", server.now);
   server.wait(900);
   expect(answerTo("PUB service inbox")).toBe(true);
   server.wait(200);
   expect(answerTo("PUB service inbox")).toBe(false);
   expect(answerTo("PUB service")).toBe(true);
-  region.session.streamResumed(server.now);
+  region.session.linkResumed(server.now);
   expect(answerTo("PUB service inbox")).toBe(true);
 });
 
@@ -49,8 +49,8 @@ test("another region serves a queue group that both have", () => {
     return [near, far].map((region) => region.received().filter((line) => line.startsWith("RMSG")).length);
   };
   expect(served()).toEqual([4, 0]);
-  near.session.stream ??= new SessionStream();
-  near.session.streamPaused("", server.now);
+  near.session.resumable ??= new ResumableState();
+  near.session.linkPaused("", server.now);
   server.wait(1_100);
   expect(served()).toEqual([0, 4]);
 });

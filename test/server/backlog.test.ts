@@ -24,7 +24,7 @@ const publish = (client: { send(...lines: string[]): void }): void => {
 const short = (lines: readonly string[]): string[] =>
   lines.filter((line) => line !== BODY).map((line) => line.replace(/^([A-Z]?MSG) .*/, "$1"));
 
-/** Reads everything in pieces of different sizes. */
+/** Reads everything in chunks of different sizes. */
 function reads(peer: Peer<Session>): string[] {
   let heard = "";
   for (let i = 1; peer.session.egress.pendingBytes > 0; i++) {

@@ -1,7 +1,7 @@
 // Thousands of isolated leaf nodes in one account: what one of them does costs no work for each other one.
 
 import { expect, spyOn, test } from "bun:test";
-import { SessionStream } from "../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../src/sessions/common/resumable.ts";
 import { interest } from "../support/leaf-peer.ts";
 import { connectOf, TestServer } from "../support/test-server.ts";
 
@@ -52,12 +52,12 @@ test("the number of an account's leaf nodes leaves out those that are away or cl
   const count = () => server.core.leafs!.linkedCount(server.account("$G"));
   const [back, gone] = others.map(({ session }) => session);
   for (const session of [back!, gone!]) {
-    session.stream ??= new SessionStream();
-    session.streamPaused("Read Error", server.now);
+    session.resumable ??= new ResumableState();
+    session.linkPaused("Read Error", server.now);
   }
   expect(count()).toBe(2);
   gone!.close("Not Resumed");
   expect(count()).toBe(2);
-  back!.streamResumed(server.now);
+  back!.linkResumed(server.now);
   expect(count()).toBe(3);
 });

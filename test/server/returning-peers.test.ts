@@ -2,25 +2,25 @@
 // with another login.
 
 import { expect, test } from "bun:test";
-import { SessionStream } from "../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../src/sessions/common/resumable.ts";
 import { infoOf, TestServer } from "../support/test-server.ts";
 
 const users = ["owner", "other"].map((user) => ({ user, password: user, account: "$G" }));
 const accounts = { users, noAuthUser: "owner" };
 const as = (user: string) => ({ user, pass: user });
 
-test("the stream of a leaf node that is away ends only when the same user takes its name", () => {
+test("the resumable link of a leaf node that is away ends only when the same user takes its name", () => {
   const server = new TestServer({ accounts });
   const away = server.spoke("edge", as("owner"));
-  away.session.stream ??= new SessionStream();
-  away.session.streamPaused("Read Error", server.now);
+  away.session.resumable ??= new ResumableState();
+  away.session.linkPaused("Read Error", server.now);
   server.spoke("edge", as("other"));
   expect(away.ended).toBeNull();
   server.spoke("edge", as("owner"));
   expect(away.ended).toBe("Not Resumed");
 });
 
-test("the stream of a gateway that is away ends only when the same certificate takes its name", () => {
+test("the link of a gateway that is away ends only when the same certificate takes its name", () => {
   const server = new TestServer();
   const connect = (holder: string, id: string) => {
     const peer = server.rawInbound({ hosts: [holder], all: [holder] });
@@ -28,8 +28,8 @@ test("the stream of a gateway that is away ends only when the same certificate t
     return peer;
   };
   const away = connect("owner", "N1");
-  away.session.stream ??= new SessionStream();
-  away.session.streamPaused("Read Error", server.now);
+  away.session.resumable ??= new ResumableState();
+  away.session.linkPaused("Read Error", server.now);
   connect("other", "N2");
   expect(away.ended).toBeNull();
   connect("owner", "N3");

@@ -2,7 +2,7 @@
 
 import type { CompressionMode } from "../../src/sessions/common/compression.ts";
 import { DEFAULT_LANE, type LinkOptions } from "../../src/sessions/common/lanes/options.ts";
-import { NO_STREAM } from "../../src/sessions/common/resumable.ts";
+import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import type { LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LinkPlan } from "./plan.ts";
 import { LEAF_PORT } from "./server.ts";
@@ -72,7 +72,7 @@ export function leafOptions(
   return {
     identity,
     limits: { pingMillis, pingMax: 2, pendingMax, link: SIMULATED_LINK, maxControlLine: 65_536 },
-    stream: NO_STREAM,
+    resumable: PLAIN_LINK,
     listen: links.some((link) => dialerOf(link) !== place) ? listen : null,
     remotes,
   };

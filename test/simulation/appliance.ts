@@ -2,7 +2,7 @@
 
 import { LARGE_BLOCK_BYTES, LISTING_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
-import type { StreamOptions } from "../../src/sessions/common/resumable.ts";
+import type { ResumableOptions } from "../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../src/sessions/gateway/options.ts";
 import { type ApplianceLeafOptions, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
 import { serverName } from "./plan.ts";
@@ -28,7 +28,7 @@ export interface ApplianceOptions {
   readonly writeDeadlineMillis: number;
   readonly leaf: ApplianceLeafOptions;
   readonly fastPath: boolean;
-  readonly stream: StreamOptions;
+  readonly resumable: ResumableOptions;
   readonly hasLittleMemory: boolean;
 }
 
@@ -147,7 +147,7 @@ function gatewayOptions(options: ApplianceOptions, identity: Identity): GatewayO
     pingMax: 2,
     // Enough for all faults of a run: regions that know each other by gossip would give up.
     connectRetries: 20,
-    streams: { others: options.stream, remotes: new Map() },
+    resumable: { others: options.resumable, remotes: new Map() },
     connectBackoff: false,
     pendingMax,
     links: { others: SIMULATED_LINK, remotes: new Map() },

@@ -43,7 +43,7 @@ export class Deployment extends World {
         const path = this.network.path(one.host, other.host);
         if (one !== other) path.delayMillis = one.region === other.region ? 0.5 : 5 + this.below(35);
         path.jitterMillis = path.delayMillis / 10;
-        path.pieceBytes = [65_536];
+        path.chunkBytes = [65_536];
       }
     }
   }

@@ -41,7 +41,7 @@ const KINDS: readonly FaultKind[] = [
 ];
 /** For worlds with leaf node links. */
 const LEAF_KINDS: readonly FaultKind[] = [...KINDS, "forsake", "forsake"];
-/** Faults that a stream survives. */
+/** Faults that a resumable link survives. */
 const LINK_KINDS: readonly FaultKind[] = ["cut", "stall", "partition"];
 const BETWEEN = new Set<FaultKind>(["cut", "stall", "partition", "forsake"]);
 const PAUSE_MILLIS = 3_000;

@@ -22,8 +22,8 @@ const CONNECT_MILLIS = 1_000;
 /** How long the system tries to send the rest of a closed socket. */
 const ORPHAN_MILLIS = 5_000;
 const THROTTLED_WINDOW_BYTES = 128;
-/** Maximum size of the pieces in which bytes arrive; each connection uses one of these values. */
-const PIECE_BYTES = [7, 100, 1_500, 65_536, 65_536] as const;
+/** Maximum size of the chunks in which bytes arrive; each connection uses one of these values. */
+const CHUNK_BYTES = [7, 100, 1_500, 65_536, 65_536] as const;
 
 /** All connections between two places, or within one place. */
 export class Path {
@@ -33,8 +33,8 @@ export class Path {
   readonly troubles: [Millis, Millis][] = [];
   /** The same for faults that only delay messages, since the connections are streams. */
   readonly pauses: [Millis, Millis][] = [];
-  hasStreams = false;
-  pieceBytes: readonly number[] = PIECE_BYTES;
+  isResumable = false;
+  chunkBytes: readonly number[] = CHUNK_BYTES;
   readonly connections = new Set<Connection>();
 
   constructor(
@@ -129,9 +129,9 @@ export class Connection {
     readonly path: Path,
     readonly port: number,
   ) {
-    const pieceMax = path.pieceBytes[below(random, path.pieceBytes.length)]!;
-    this.#toAcceptor = this.#stream(pieceMax, "dialer", "acceptor");
-    this.#toDialer = this.#stream(pieceMax, "acceptor", "dialer");
+    const chunkMax = path.chunkBytes[below(random, path.chunkBytes.length)]!;
+    this.#toAcceptor = this.#stream(chunkMax, "dialer", "acceptor");
+    this.#toDialer = this.#stream(chunkMax, "acceptor", "dialer");
     this.dialer = new End(this, "dialer", this.#toAcceptor, this.#toDialer);
     this.acceptor = new End(this, "acceptor", this.#toDialer, this.#toAcceptor);
     path.connections.add(this);
@@ -195,8 +195,8 @@ export class Connection {
     });
   }
 
-  #stream(pieceMax: number, from: Side, to: Side): Stream {
-    return new Stream(this.clock, this.random, this.path, pieceMax, {
+  #stream(chunkMax: number, from: Side, to: Side): Stream {
+    return new Stream(this.clock, this.random, this.path, chunkMax, {
       arrived: (chunk) => {
         const receiver = this[to];
         if (receiver.isGone) return;
@@ -253,9 +253,9 @@ export class Network {
     return this.paths.flatMap(({ pauses }) => pauses);
   }
 
-  #troubled({ hasStreams, pauses, troubles }: Path, millis: Millis): void {
+  #troubled({ isResumable, pauses, troubles }: Path, millis: Millis): void {
     const now = this.clock.now();
-    (hasStreams ? pauses : troubles).push([now, now + millis]);
+    (isResumable ? pauses : troubles).push([now, now + millis]);
   }
 
   get paths(): Path[] {

@@ -38,8 +38,8 @@ export interface Plan extends Habits {
   readonly ring?: boolean;
   /** Whether appliances use the fast path. */
   readonly fastPath: boolean;
-  /** Whether gateway connections between appliances are streams that survive them. */
-  readonly streams?: boolean;
+  /** Whether gateway connections between appliances are resumable links that survive them. */
+  readonly resumable?: boolean;
   /** links: only faults between regions. */
   readonly faults: boolean | "links";
   /** Duration of the load without faults, in milliseconds; it follows the period with faults. */

@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../src/lib/clock.ts";
 import { below } from "../../src/lib/random.ts";
-import { NO_STREAM } from "../../src/sessions/common/resumable.ts";
+import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import type { Actor } from "./actor.ts";
 import { SimulatedAppliance } from "./appliance.ts";
 import type { ApplianceLeafOptions } from "./appliance-leaf.ts";
@@ -38,7 +38,7 @@ export interface Report {
   readonly trace: Trace;
 }
 
-const STREAM = {
+const RESUMABLE = {
   awayMillisMax: 30_000,
   keptBytesMax: 1_048_576,
   compression: "auto",
@@ -91,8 +91,8 @@ export class PlannedWorld extends World {
     const { faults, isthmusThreshold } = this.plan;
     const { meshed } = this.topology;
     const others = meshed.filter((other) => other !== name);
-    const hasStreams = this.plan.streams === true;
-    for (const other of this.appliances.keys()) this.network.path(name, other).hasStreams = hasStreams;
+    const isResumable = this.plan.resumable === true;
+    for (const other of this.appliances.keys()) this.network.path(name, other).isResumable = isResumable;
     const options = {
       region: name,
       cluster: this.topology.clusterOf(name),
@@ -101,11 +101,11 @@ export class PlannedWorld extends World {
       // All regions know the first one and discover the others through it.
       remotes: name === meshed[0] ? others : meshed.slice(0, 1),
       interestOnlyThreshold: isthmusThreshold,
-      pendingMax: (faults && !hasStreams ? 384 : 65_536) * 1024,
+      pendingMax: (faults && !isResumable ? 384 : 65_536) * 1024,
       writeDeadlineMillis: below(this.random, 2) === 0 ? 2_000 : 10_000,
       leaf: this.#leafOptions(name),
       fastPath: this.plan.fastPath,
-      stream: hasStreams ? STREAM : NO_STREAM,
+      resumable: isResumable ? RESUMABLE : PLAIN_LINK,
       hasLittleMemory: below(this.random, 4) === 0,
     };
     const { clock, network, ledger } = this;

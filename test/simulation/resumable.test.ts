@@ -1,4 +1,4 @@
-// Streams between instances: a link that breaks, stalls or is away for a while loses nothing.
+// Resumable links between instances: a link that breaks, stalls or is away for a while loses nothing.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { GATEWAYS } from "./scenarios.ts";
@@ -7,11 +7,11 @@ import { runAll, sum } from "./support.ts";
 setDefaultTimeout(120_000);
 
 test("nothing is lost, doubled or reordered while the link between two instances breaks again and again", () => {
-  const reports = runAll(GATEWAYS.streams, [1, 2]);
+  const reports = runAll(GATEWAYS.resumable, [1, 2]);
   expect(sum(reports, ({ owed }) => owed.delayed)).toBeGreaterThan(1_000);
 });
 
 test("instances that stop, crash and lose links find each other again, each with one connection", () => {
-  const reports = runAll(GATEWAYS.streamFaults, [3]);
+  const reports = runAll(GATEWAYS.resumableFaults, [3]);
   expect(sum(reports, ({ owed }) => owed.plain)).toBeGreaterThan(100);
 });

@@ -17,9 +17,9 @@ export interface ServerPlan {
   readonly gateway?: string;
   /** It is a leaf node of this cluster, in each account. */
   readonly hub?: string;
-  /** Its gateway connections are no streams, like those of a nats-server. */
+  /** Its gateway connections are no resumable links, like those of a nats-server. */
   readonly isPlain?: boolean;
-  /** It compresses its streams to other regions. */
+  /** It compresses its resumable links to other regions. */
   readonly compresses?: boolean;
   /** It hides its leaf nodes from each other. */
   readonly isolates?: boolean;

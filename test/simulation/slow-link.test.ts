@@ -15,13 +15,13 @@ const DELAY_MILLIS = 1_000;
 test("messages of several lanes that wait for a link all arrive, in order on their subject", () => {
   let waited = 0;
   const reports = seeds([7]).map((seed) => {
-    const world = new PlannedWorld({ ...GATEWAYS.streams, streams: false, faults: false, seed });
+    const world = new PlannedWorld({ ...GATEWAYS.resumable, resumable: false, faults: false, seed });
     world.start();
     const { clock, network } = world;
     const path = network.path("a", "b");
     path.window = 8_000;
     // The checker knows of the stalls as faults that delay messages and lose none.
-    path.hasStreams = true;
+    path.isResumable = true;
     for (let at = 6_000; at < 12_000; at += DELAY_MILLIS) {
       clock.after(at, () => {
         network.stall(path, STALL_MILLIS);

@@ -13,18 +13,18 @@ export interface StreamPath {
   readonly stalledUntil: Millis;
 }
 
-interface Piece {
+interface Chunk {
   readonly bytes: Uint8Array;
   readonly due: Millis;
 }
 
 /** One in this many writes is accepted only in part although the window has room. */
 const PARTIAL_ONE_IN = 12;
-/** About half the maximum number of pieces per write. */
-const WRITE_PIECES = 16;
+/** About half the maximum number of chunks per write. */
+const WRITE_CHUNKS = 16;
 
 export class Stream {
-  #queue: Piece[] = [];
+  #queue: Chunk[] = [];
   #queuedBytes = 0;
   #lastDue: Millis = 0;
   #pumping = false;
@@ -37,8 +37,8 @@ export class Stream {
     private readonly clock: VirtualClock,
     private readonly random: Random,
     private readonly path: StreamPath,
-    /** Maximum piece size in bytes; larger if a large write would otherwise be split into too many pieces. */
-    private readonly pieceMax: number,
+    /** Maximum chunk size in bytes; larger if a large write would otherwise be split into too many chunks. */
+    private readonly chunkMax: number,
     private readonly ears: { arrived(chunk: Uint8Array): void; drained(): void },
   ) {}
 
@@ -47,9 +47,9 @@ export class Stream {
     let taken = Math.min(length, Math.max(0, this.path.window - this.#queuedBytes));
     if (taken > 1 && below(this.random, PARTIAL_ONE_IN) === 0) taken = 1 + below(this.random, taken);
     if (taken < length) this.#wantsDrain = true;
-    const pieceMax = Math.max(this.pieceMax, taken / WRITE_PIECES);
+    const chunkMax = Math.max(this.chunkMax, taken / WRITE_CHUNKS);
     for (let at = 0; at < taken; ) {
-      const size = Math.min(taken - at, 1 + below(this.random, pieceMax));
+      const size = Math.min(taken - at, 1 + below(this.random, chunkMax));
       this.#push(buf.slice(from + at, from + at + size));
       at += size;
     }

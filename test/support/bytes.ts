@@ -12,12 +12,12 @@ export function latin(buf: Uint8Array, from = 0, to = buf.length): string {
   return Buffer.from(buf.buffer, buf.byteOffset + from, to - from).toString("latin1");
 }
 
-export function joined(pieces: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
+export function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
   let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
+  for (const chunk of chunks) {
+    whole.set(chunk, at);
+    at += chunk.length;
   }
   return whole;
 }
@@ -34,13 +34,13 @@ export function* everyCut(whole: Uint8Array): Generator<Uint8Array[]> {
 }
 
 export function byteByByte(whole: Uint8Array): Uint8Array[] {
-  return inPiecesOf(whole, 1);
+  return inChunksOf(whole, 1);
 }
 
-export function inPiecesOf(whole: Uint8Array, size: number): Uint8Array[] {
-  const pieces: Uint8Array[] = [];
-  for (let from = 0; from < whole.length; from += size) pieces.push(whole.slice(from, from + size));
-  return pieces;
+export function inChunksOf(whole: Uint8Array, size: number): Uint8Array[] {
+  const chunks: Uint8Array[] = [];
+  for (let from = 0; from < whole.length; from += size) chunks.push(whole.slice(from, from + size));
+  return chunks;
 }
 
 /** Random positions for cutAt, for a stream of `length` bytes. */

@@ -14,7 +14,7 @@ import type { ClientSession } from "../../src/sessions/client/session.ts";
 import { Count } from "../../src/sessions/common/counters.ts";
 import type { Egress } from "../../src/sessions/common/egress.ts";
 import { ONE_LANE } from "../../src/sessions/common/lanes/options.ts";
-import { NO_STREAM } from "../../src/sessions/common/resumable.ts";
+import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../../src/sessions/common/transport.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
@@ -116,7 +116,7 @@ const GATEWAY: GatewayOptions = {
   pingMillis: 15_000,
   pingMax: 2,
   connectRetries: 0,
-  streams: { others: NO_STREAM, remotes: new Map() },
+  resumable: { others: PLAIN_LINK, remotes: new Map() },
   connectBackoff: false,
   pendingMax: 64 * 1024 * 1024,
   links: { others: ONE_LANE, remotes: new Map() },
@@ -216,7 +216,7 @@ function leafOptions(given: TestServerOptions["leaf"] = {}): LeafOptions {
       link: ONE_LANE,
       maxControlLine: 65_536,
     },
-    stream: NO_STREAM,
+    resumable: PLAIN_LINK,
     ...given,
     listen: { ...LEAF_LISTEN, ...given.listen },
     remotes: (given.remotes ?? []).map((remote, index) => ({ ...LEAF_REMOTE, index, ...remote })),

@@ -21,7 +21,7 @@ import {
   urlsOf,
 } from "./gateway-remotes.ts";
 import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
-import { streamOf } from "./link-resumable.ts";
+import { resumableOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 
@@ -208,7 +208,7 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
     writeDeadlineMillis: gateway.write_deadline ?? settings.write_deadline,
     pendingMax: gateway.max_pending ?? settings.max_pending,
     links: byRemote(gateway, entries, linkOf),
-    streams: byRemote(gateway, entries, streamOf),
+    resumable: byRemote(gateway, entries, resumableOf),
     interestOnlyThreshold: gateway.interest_only_threshold,
     remotes: remotes.map((remote) => buildRemote(gateway, remote)),
   };

@@ -23,7 +23,7 @@ import { checkImporters, checkRepeatedRemotes } from "./leaf-duplicates.ts";
 import { WAIT } from "./leaf-proxy.ts";
 import { buildRemote, checkIsolation, checkRemotes, hubName, REMOTE } from "./leaf-remotes.ts";
 import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
-import { streamOf } from "./link-resumable.ts";
+import { resumableOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import {
@@ -303,7 +303,7 @@ export function buildLeaf(settings: Settings, leaf: LeafSettings) {
       link: linkOf(leaf.link),
       maxControlLine: CONTROL_LINE_FACTOR * settings.max_control_line,
     },
-    stream: streamOf(leaf.link),
+    resumable: resumableOf(leaf.link),
   };
 }
 

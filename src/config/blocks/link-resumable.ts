@@ -1,7 +1,7 @@
 // The keys of a `link` block that have an effect between two Isthmus servers only:
 // compression, and what happens when a connection breaks.
 
-import type { StreamCompression, StreamOptions } from "../../sessions/common/resumable.ts";
+import type { LinkCompression, ResumableOptions } from "../../sessions/common/resumable.ts";
 import type { Parsed } from "../schema/address.ts";
 import { duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
 import { block, choice, key, scalar, type ValueOf } from "../schema/schema.ts";
@@ -15,7 +15,7 @@ const LEVEL_MAX = 19;
 function compression() {
   const wants = "auto, off, or a level of zstd from 1 to 19";
   const note = { wants, example: "auto", values: ["auto", "off"] };
-  return scalar(["string", "number", "boolean"], note, (value): Parsed<StreamCompression> => {
+  return scalar(["string", "number", "boolean"], note, (value): Parsed<LinkCompression> => {
     if (value === "auto" || value === true) return { value: "auto" };
     if (value === "off" || value === false) return { value: "off" };
     const level = Number(value);
@@ -35,7 +35,7 @@ const RESUME = block({
   ),
 });
 
-export const STREAM_KEYS = {
+export const RESUMABLE_KEYS = {
   compression: key(
     compression(),
     "Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.",
@@ -46,16 +46,16 @@ export const STREAM_KEYS = {
   ),
 };
 
-interface StreamSettings {
+interface ResumableSettings {
   readonly price_per_gb?: number | undefined;
-  readonly compression?: StreamCompression | undefined;
-  readonly resume?: ValueOf<typeof STREAM_KEYS.resume.kind> | undefined;
+  readonly compression?: LinkCompression | undefined;
+  readonly resume?: ValueOf<typeof RESUMABLE_KEYS.resume.kind> | undefined;
 }
 
 const RESUME_MILLIS = 30_000;
 const RESUME_BYTES = 64 * 1_024 ** 2;
 
-export function streamOf(written: StreamSettings = {}): StreamOptions {
+export function resumableOf(written: ResumableSettings = {}): ResumableOptions {
   const { compression = "auto", resume = true, price_per_gb: price = 0 } = written;
   const { max_time = RESUME_MILLIS, max_bytes = RESUME_BYTES } = typeof resume === "object" ? resume : {};
   const awayMillisMax = resume === false ? 0 : max_time;

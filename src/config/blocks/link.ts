@@ -8,7 +8,7 @@ import { count, duration, HOUR_MILLIS, name, size, subjects } from "../schema/ki
 import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
-import { STREAM_KEYS } from "./link-resumable.ts";
+import { RESUMABLE_KEYS } from "./link-resumable.ts";
 import { listOf } from "./permissions.ts";
 import { isOperated, knownAccounts } from "./users.ts";
 
@@ -84,7 +84,7 @@ function price() {
 export const LEAF_LINK = block({
   max_age: MAX_AGE,
   lanes: key(list(lane({}), "a list of lanes", LANES_EXAMPLE), LANES_HELP),
-  ...STREAM_KEYS,
+  ...RESUMABLE_KEYS,
 });
 
 export const GATEWAY_LINK = block({
@@ -94,7 +94,7 @@ export const GATEWAY_LINK = block({
     table(count("shares", WEIGHT), { wants: "accounts by name, each with its weight", example: "ACME: 3" }),
     "Shares of accounts in a link that is full. An account without an entry has the weight 1.",
   ),
-  ...STREAM_KEYS,
+  ...RESUMABLE_KEYS,
   price_per_gb: key(
     price(),
     "Price of 1,000,000,000 bytes sent, in the currency of your bill. /gatewayz then has the cost (default: none).",

@@ -5,7 +5,7 @@
 import { ptr } from "bun:ffi";
 import type { Arena } from "../../lib/arena.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
-import { FIRST_PIECE_BYTES, PIECE_BYTES } from "../deferred-input.ts";
+import { CHUNK_BYTES, FIRST_CHUNK_BYTES } from "../deferred-input.ts";
 import { INPUT_MILLIS, type InputBudget } from "../input-budget.ts";
 import type { Link } from "../link.ts";
 import type { SocketPoll, Sockets } from "../sockets.ts";
@@ -63,7 +63,7 @@ export class DirectSocketReader {
   readonly #lowPriority: Link[] = [];
   /** Where among the ready sockets the short reads of the last round began. The next round begins there. */
   #firstReady = 0;
-  #pieceBytes = FIRST_PIECE_BYTES;
+  #chunkBytes = FIRST_CHUNK_BYTES;
   /** When another link last had data. */
   #otherInputAt: Millis = 0;
 
@@ -83,7 +83,8 @@ export class DirectSocketReader {
   received(link: Link, bytes: number): void {
     const before = this.#receivedAt;
     this.#receivedAt = this.clock.now();
-    // Bytes that came although the link is paused may have requested a stream or TLS, which Bun reads.
+    // Bytes that came although the link is paused may have requested a resumable link or TLS, which Bun
+    // reads.
     if (link.room < 0) return this.remove(link);
     if (bytes >= BUSY_BYTES && !this.isActive) this.#beginBurst();
     if (bytes >= BUSY_BYTES) this.#bursting.add(link);
@@ -179,13 +180,13 @@ export class DirectSocketReader {
     this.#epoll = null;
   }
 
-  /** Reads a piece of each low-priority link. While other links send now and then, the piece is small,
+  /** Reads a chunk of each low-priority link. While other links send now and then, the chunk is small,
    *  because their next message waits for it. Under constant load that delay does not matter. */
   #readLowPriority(turns: TurnHost, isFlood: boolean): number {
     const isTalk = !isFlood && this.clock.now() - this.#otherInputAt < CONVERSATION_MILLIS;
-    this.#pieceBytes = isTalk ? FIRST_PIECE_BYTES : Math.min(this.#pieceBytes * 2, PIECE_BYTES);
+    this.#chunkBytes = isTalk ? FIRST_CHUNK_BYTES : Math.min(this.#chunkBytes * 2, CHUNK_BYTES);
     let bytes = 0;
-    for (const link of this.#lowPriority) bytes += this.#readLink(link, turns, this.#pieceBytes);
+    for (const link of this.#lowPriority) bytes += this.#readLink(link, turns, this.#chunkBytes);
     this.#lowPriority.length = 0;
     return bytes;
   }

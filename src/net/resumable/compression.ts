@@ -1,26 +1,26 @@
-// Compresses the pieces of a stream where that is worth its processor time.
+// Compresses the chunks of a resumable link where that is worth its processor time.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { StreamCompression } from "../../sessions/common/resumable.ts";
+import type { LinkCompression } from "../../sessions/common/resumable.ts";
 import type { Predictor, Predictors } from "./compiled/predictor.ts";
 import { PLAIN_BYTES } from "./compiled/predictor-layout.ts";
-import { Frame, type PieceFrame } from "./frame.ts";
+import { type ChunkFrame, Frame } from "./frame.ts";
 import { ZstdEncoder } from "./zstd.ts";
 
-/** Shorter pieces, such as a PING, do not become shorter. */
+/** Shorter chunks, such as a PING, do not become shorter. */
 const LEAST_BYTES = 32;
 
-/** A piece that keeps more than this part of its size was not worth it: it holds compressed or random
+/** A chunk that keeps more than this part of its size was not worth it: it holds compressed or random
  *  data. */
 const USEFUL_RATIO = 0.9;
-/** After two of them the same data probably follows, so that many pieces are sent as they are before the next
- *  attempt. The first piece of a stream is often useless alone. */
-const SKIPPED_PIECES = 32;
+/** After two of them the same data probably follows, so that many chunks are sent as they are before the next
+ *  attempt. The first chunk of a link is often useless alone. */
+const SKIPPED_CHUNKS = 32;
 
 /** With `auto`, links with a shorter round trip are not compressed: their bytes cost less than our time,
  *  unless they have a price. */
 const NEAR_MILLIS: Millis = 5;
-/** The level of `auto`: pieces become a tenth smaller than with level 1, for 30 µs more. */
+/** The level of `auto`: chunks become a tenth smaller than with level 1, for 30 µs more. */
 const AUTO_LEVEL = 9;
 const FAST_LEVEL = 1;
 
@@ -36,19 +36,19 @@ const LOWERED_MILLIS: Millis = 60_000;
 /** Maximum plain bytes that are predicted in each second, at 0.1 µs a byte for both ends. It makes single
  *  messages half as large as zstd does, but costs three times as much. */
 const PREDICTED_BYTES_MAX = 128 * 1024;
-/** The first version of streams with predicted pieces. */
+/** The first version of links with predicted chunks. */
 const PREDICTION_VERSION = 2;
 
 /** What the decision depends on. */
 export interface LinkState {
-  readonly setting: StreamCompression;
+  readonly setting: LinkCompression;
   readonly rttMillis: Millis;
   /** Its bytes have a price. */
   readonly isMetered: boolean;
 }
 
-/** What all streams of a server share. */
-export interface StreamContext {
+/** What all links of a server share. */
+export interface ResumableContext {
   now(): Millis;
   readonly predictors: Predictors;
 }
@@ -65,32 +65,32 @@ export class Compression {
   #busyMillis = 0;
   /** Bytes predicted since the last choice. */
   #predictedBytes = 0;
-  #skipped = SKIPPED_PIECES;
+  #skipped = SKIPPED_CHUNKS;
   #wasUseless = false;
 
   constructor(
-    private readonly context: StreamContext,
-    /** The version of the stream. */
+    private readonly context: ResumableContext,
+    /** The version of the link. */
     private readonly version: number,
   ) {}
 
-  /** The current level; 0: pieces are sent as they are. */
+  /** The current level; 0: chunks are sent as they are. */
   get level(): number {
     return this.#level;
   }
 
-  /** Returns the piece as it is sent, and its kind of frame. Valid until the next call. */
-  encode(piece: Uint8Array, link: LinkState): readonly [PieceFrame, Uint8Array] {
+  /** Returns the chunk as it is sent, and its kind of frame. Valid until the next call. */
+  encode(chunk: Uint8Array, link: LinkState): readonly [ChunkFrame, Uint8Array] {
     const before = this.context.now();
     if (this.#busyMillis > BUSY_MILLIS_MAX || before - this.#chosenAt >= CHOICE_MILLIS)
       this.#choose(link, before);
-    if (this.#level === 0 || piece.length < LEAST_BYTES || this.#skipped < SKIPPED_PIECES) {
+    if (this.#level === 0 || chunk.length < LEAST_BYTES || this.#skipped < SKIPPED_CHUNKS) {
       this.#skipped++;
-      return [Frame.Plain, piece];
+      return [Frame.Plain, chunk];
     }
-    const encoded = this.#mayPredict(piece) ? this.#predict(piece) : this.#compress(piece);
+    const encoded = this.#mayPredict(chunk) ? this.#predict(chunk) : this.#compress(chunk);
     this.#busyMillis += this.context.now() - before;
-    const isUseless = encoded[1].length > piece.length * USEFUL_RATIO;
+    const isUseless = encoded[1].length > chunk.length * USEFUL_RATIO;
     if (isUseless && this.#wasUseless) this.#skipped = 0;
     this.#wasUseless = isUseless;
     return encoded;
@@ -121,18 +121,18 @@ export class Compression {
     return isAllowed && this.#predictedBytes + length <= PREDICTED_BYTES_MAX;
   }
 
-  #predict(piece: Uint8Array): readonly [PieceFrame, Uint8Array] {
-    this.#predictedBytes += piece.length;
+  #predict(chunk: Uint8Array): readonly [ChunkFrame, Uint8Array] {
+    this.#predictedBytes += chunk.length;
     this.#predictor ??= this.context.predictors.open();
-    if (this.#predictor === null) return this.#compress(piece);
-    return [Frame.Predicted, this.#predictor.encode(piece)];
+    if (this.#predictor === null) return this.#compress(chunk);
+    return [Frame.Predicted, this.#predictor.encode(chunk)];
   }
 
-  #compress(piece: Uint8Array): readonly [PieceFrame, Uint8Array] {
-    if (this.#encoder?.level === this.#level) return [Frame.Compressed, this.#encoder.encode(piece)];
+  #compress(chunk: Uint8Array): readonly [ChunkFrame, Uint8Array] {
+    if (this.#encoder?.level === this.#level) return [Frame.Compressed, this.#encoder.encode(chunk)];
     this.#encoder?.close();
     this.#encoder = new ZstdEncoder(this.#level);
-    return [Frame.CompressedAnew, this.#encoder.encode(piece)];
+    return [Frame.CompressedAnew, this.#encoder.encode(chunk)];
   }
 }
 

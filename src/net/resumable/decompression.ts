@@ -1,9 +1,9 @@
-// Decompresses the pieces that a stream receives.
+// Decompresses the chunks that a resumable link receives.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Predictor } from "./compiled/predictor.ts";
-import type { StreamContext } from "./compression.ts";
-import { Frame, type PieceFrame } from "./frame.ts";
+import type { ResumableContext } from "./compression.ts";
+import { type ChunkFrame, Frame } from "./frame.ts";
 import { ZstdDecoder } from "./zstd.ts";
 
 /** Maximum number of zstd contexts that the peer may begin in this time. Each costs as much as a hundred
@@ -18,22 +18,22 @@ export class Decompression {
   #begun = 0;
   #begunSince = Number.NEGATIVE_INFINITY;
 
-  constructor(private readonly context: StreamContext) {}
+  constructor(private readonly context: ResumableContext) {}
 
-  /** Returns the plain piece, valid until the next call; null if it is damaged, or there is no memory to
+  /** Returns the plain chunk, valid until the next call; null if it is damaged, or there is no memory to
    *  decode it. */
-  decode(frame: PieceFrame, piece: Uint8Array): Uint8Array | null {
-    if (frame === Frame.Plain) return piece;
+  decode(frame: ChunkFrame, chunk: Uint8Array): Uint8Array | null {
+    if (frame === Frame.Plain) return chunk;
     if (frame === Frame.Predicted) {
       this.#predictor ??= this.context.predictors.open();
-      return this.#predictor?.decode(piece) ?? null;
+      return this.#predictor?.decode(chunk) ?? null;
     }
     if (frame === Frame.CompressedAnew) {
       if (!this.#mayBeginContext()) return null;
       this.#decoder?.close();
       this.#decoder = new ZstdDecoder();
     }
-    return this.#decoder?.decode(piece) ?? null;
+    return this.#decoder?.decode(chunk) ?? null;
   }
 
   close(): void {

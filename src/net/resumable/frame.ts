@@ -1,58 +1,58 @@
-// The frames of a resumable stream. Specification: docs/develop/protocol/resumable-link.md.
+// The frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
 
 export const Frame = {
-  /** A piece of the stream: a length of two bytes, then as many bytes. */
+  /** A chunk of the link: a length of two bytes, then as many bytes. */
   Plain: 1,
-  /** The same, compressed in the context of the compressed pieces before. */
+  /** The same, compressed in the context of the compressed chunks before. */
   Compressed: 2,
-  /** The same; a new context begins with this piece. */
+  /** The same; a new context begins with this chunk. */
   CompressedAnew: 3,
   /** How many bytes of such frames were received in all: eight bytes. */
   Acknowledge: 4,
-  /** Only the dialer's first frame: the stream's id, whether it exists already, and how many bytes of it were
+  /** Only the dialer's first frame: the link's id, whether it exists already, and how many bytes of it were
    *  received. */
   Open: 5,
-  /** The stream is over: one byte with the reason. */
+  /** The link is over: one byte with the reason. */
   End: 6,
-  /** A piece like the first ones, compressed with the predictions of the earlier ones of its kind. Since
+  /** A chunk like the first ones, compressed with the predictions of the earlier ones of its kind. Since
    *  version 2. */
   Predicted: 7,
 } as const;
 
 /** The frames that are kept and sent again. */
-export type PieceFrame =
+export type ChunkFrame =
   | typeof Frame.Plain
   | typeof Frame.Compressed
   | typeof Frame.CompressedAnew
   | typeof Frame.Predicted;
 
-/** Why a stream is over, as sent. */
+/** Why a link is over, as sent. */
 export const End = {
   /** Its session is closed. */
   Closed: 0,
-  /** The acceptor does not have this stream, or it belongs to somebody else. */
+  /** The acceptor does not have this link, or it belongs to somebody else. */
   Unknown: 1,
   /** The peer sent something that the protocol does not allow. */
   Violation: 2,
 } as const;
 
 const ID_BYTES = 16;
-export const PIECE_HEAD_BYTES = 3;
-/** Maximum bytes of a piece in its frame. */
-export const PIECE_BYTES_MAX = 65_535;
+export const CHUNK_HEAD_BYTES = 3;
+/** Maximum bytes of a chunk in its frame. */
+export const CHUNK_BYTES_MAX = 65_535;
 const ACKNOWLEDGE_BYTES = 9;
 export const OPEN_BYTES = 2 + ID_BYTES + 8;
 
-/** The length of each frame without its piece, by its first byte. */
+/** The length of each frame without its chunk, by its first byte. */
 export const HEAD_BYTES: readonly (number | undefined)[] = [
   undefined,
-  PIECE_HEAD_BYTES,
-  PIECE_HEAD_BYTES,
-  PIECE_HEAD_BYTES,
+  CHUNK_HEAD_BYTES,
+  CHUNK_HEAD_BYTES,
+  CHUNK_HEAD_BYTES,
   ACKNOWLEDGE_BYTES,
   OPEN_BYTES,
   2,
-  PIECE_HEAD_BYTES,
+  CHUNK_HEAD_BYTES,
 ];
 
 /** The content of an Open frame. */
@@ -95,7 +95,7 @@ function writeCount(target: Uint8Array, at: number, count: number): void {
   for (let i = 7, left = count; i >= 0; i--, left = Math.floor(left / 256)) target[at + i] = left % 256;
 }
 
-/** Counts above 2^53 lose their last digits. No stream gets there, so they are refused as wrong anyway. */
+/** Counts above 2^53 lose their last digits. No link gets there, so they are refused as wrong anyway. */
 export function readCount(buf: Uint8Array, at: number): number {
   let count = 0;
   for (let i = 0; i < 8; i++) count = count * 256 + buf[at + i]!;

@@ -1,11 +1,11 @@
-// The part of a stream that was sent and may have to be sent again.
+// The part of a resumable link that was sent and may have to be sent again.
 
 /** Memory is allocated and released in blocks of this size. */
 const BLOCK_BYTES = 65_536;
 /** Released blocks that are kept for the next bytes: allocating one takes longer than filling it. */
 const SPARE_BLOCKS = 4;
 
-/** Positions count from the begin of the stream. */
+/** Positions count from the begin of the link. */
 export class KeptBytes {
   readonly #blocks: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
@@ -48,7 +48,7 @@ export class KeptBytes {
   /** Forgets everything before the position. */
   release(position: number): void {
     this.from = position;
-    // Of an idle stream, no block is in use.
+    // Of an idle link, no block is in use.
     const isEmpty = this.length === 0;
     const count = isEmpty ? this.#blocks.length : Math.floor((position - this.#base) / BLOCK_BYTES);
     const released = this.#blocks.splice(0, count);

@@ -1,17 +1,17 @@
-// One end of a stream that survives its connection: it keeps the pieces that it sent until the peer has them,
-// and goes on over the next connection. Knows no sockets and no clock. Specification:
+// One end of a resumable link that survives its connection: it keeps the chunks that it sent until the peer
+// has them, and goes on over the next connection. Knows no sockets and no clock. Specification:
 // docs/develop/protocol/resumable-link.md.
 
 import {
   acknowledgeFrame,
+  CHUNK_BYTES_MAX,
+  CHUNK_HEAD_BYTES,
+  type ChunkFrame,
   End,
   endFrame,
   Frame,
   HEAD_BYTES,
   openFrame,
-  PIECE_BYTES_MAX,
-  PIECE_HEAD_BYTES,
-  type PieceFrame,
   readCount,
 } from "./frame.ts";
 import { KeptBytes } from "./kept-bytes.ts";
@@ -23,41 +23,41 @@ const ACKNOWLEDGED_BYTES = 131_072;
 const IDLE_ACKNOWLEDGEMENTS_MAX = 1_024;
 
 /** Room for the largest frame and a few small ones. */
-const OUT_BYTES = PIECE_BYTES_MAX + 64;
+const OUT_BYTES = CHUNK_BYTES_MAX + 64;
 
 const NOTHING = new Uint8Array(0);
 
-/** What ended a connection or the whole stream. */
+/** What ended a connection or the whole link. */
 export const ENDINGS = {
   closed: "the peer closed the session",
-  unknown: "the peer does not have the stream anymore",
-  refused: "the peer found a violation of the stream's protocol",
+  unknown: "the peer does not have the link anymore",
+  refused: "the peer found a violation of the link's protocol",
   frame: "the peer sent an unexpected frame",
   count: "the peer acknowledged bytes that were not sent, or fewer than before",
   flood: "the peer repeats an acknowledgement without end",
-  piece: "the peer sent a damaged piece",
+  chunk: "the peer sent a damaged chunk",
 } as const;
 
 export type Ending = keyof typeof ENDINGS;
 
 const ENDING_OF_CODE: Readonly<Record<number, Ending>> = { [End.Closed]: "closed", [End.Unknown]: "unknown" };
 
-/** closed: there is no connection. asking: the dialer waits to hear from where to go on. open: pieces may be
+/** closed: there is no connection. asking: the dialer waits to hear from where to go on. open: chunks may be
  *  sent. */
 type State = "closed" | "asking" | "open";
 
-/** Takes a whole piece and copies what it keeps. Returns false if the piece is damaged. */
-export type Deliver = (frame: PieceFrame, piece: Uint8Array) => boolean;
+/** Takes a whole chunk and copies what it keeps. Returns false if the chunk is damaged. */
+export type Deliver = (frame: ChunkFrame, chunk: Uint8Array) => boolean;
 
-/** Positions count the bytes of whole frames with pieces, from the begin of the stream. */
-export class ResumableStream {
+/** Positions count the bytes of whole frames with chunks, from the begin of the link. */
+export class ResumableLink {
   readonly #kept = new KeptBytes();
   #state: State = "closed";
   /** The position of the next frame for this connection. */
   #next = 0;
   /** The highest such position of all connections: the peer cannot have more. */
   #sent = 0;
-  /** The session is closed: End follows the last piece. */
+  /** The session is closed: End follows the last chunk. */
   #isEnding = false;
   /** The position up to which everything was received, and what the peer knows of it. */
   #received = 0;
@@ -67,12 +67,12 @@ export class ResumableStream {
   #outFrom = 0;
   #outTo = 0;
   /** The begin of a frame that has not arrived completely. */
-  readonly #part = new Uint8Array(PIECE_HEAD_BYTES + PIECE_BYTES_MAX);
+  readonly #part = new Uint8Array(CHUNK_HEAD_BYTES + CHUNK_BYTES_MAX);
   #partBytes = 0;
-  readonly #pieceHead = new Uint8Array(PIECE_HEAD_BYTES);
-  /** The receiver takes no more pieces for now. */
+  readonly #chunkHead = new Uint8Array(CHUNK_HEAD_BYTES);
+  /** The receiver takes no more chunks for now. */
   isPaused = false;
-  /** Input that arrived with the last piece before the pause. It does not count as received. */
+  /** Input that arrived with the last chunk before the pause. It does not count as received. */
   #unread: Uint8Array = NOTHING;
   /** Counts connections, so that input of an earlier one is noticed. */
   #connection = 0;
@@ -98,7 +98,7 @@ export class ResumableStream {
     return this.#state === "open";
   }
 
-  /** Whether the next piece would be sent at once. */
+  /** Whether the next chunk would be sent at once. */
   get isIdle(): boolean {
     return this.isOpen && this.#outFrom === this.#outTo && this.#next === this.#kept.to;
   }
@@ -107,19 +107,19 @@ export class ResumableStream {
     return this.#kept.length >= this.keptBytesMax;
   }
 
-  /** Adds a piece of 1 to 65,535 bytes. It is copied. */
-  write(frame: PieceFrame, piece: Uint8Array): void {
-    const head = this.#pieceHead;
+  /** Adds a chunk of 1 to 65,535 bytes. It is copied. */
+  write(frame: ChunkFrame, chunk: Uint8Array): void {
+    const head = this.#chunkHead;
     head[0] = frame;
-    head[1] = piece.length >> 8;
-    head[2] = piece.length & 0xff;
+    head[1] = chunk.length >> 8;
+    head[2] = chunk.length & 0xff;
     this.#kept.push(head);
-    this.#kept.push(piece);
+    this.#kept.push(chunk);
   }
 
   // ---- connections ----
 
-  /** The dialer has its first connection: begins the stream on it. */
+  /** The dialer has its first connection: begins the link on it. */
   dialed(): void {
     this.#connect("open");
     this.#put(openFrame({ id: this.id, exists: false, received: 0 }));
@@ -147,7 +147,7 @@ export class ResumableStream {
   }
 
   /** The acceptor has a connection whose dialer received this many bytes. Returns false, and changes nothing,
-   *  if the stream cannot go on from there. */
+   *  if the link cannot go on from there. */
   accepted(received: number): boolean {
     if (!this.#isEndOfFrame(received)) return false;
     this.#connect("open");
@@ -178,8 +178,8 @@ export class ResumableStream {
   #isEndOfFrame(position: number): boolean {
     if (position > this.#sent) return false;
     let end = this.#kept.from;
-    for (const head = new Uint8Array(PIECE_HEAD_BYTES); end < position; end += frameBytes(head, head.length))
-      this.#kept.copy(end, head, 0, PIECE_HEAD_BYTES);
+    for (const head = new Uint8Array(CHUNK_HEAD_BYTES); end < position; end += frameBytes(head, head.length))
+      this.#kept.copy(end, head, 0, CHUNK_HEAD_BYTES);
     return end === position;
   }
 
@@ -227,9 +227,9 @@ export class ResumableStream {
   #fill(): void {
     this.#outFrom = this.#outTo = 0;
     while (this.#next < this.#kept.to) {
-      this.#kept.copy(this.#next, this.#out, this.#outTo, PIECE_HEAD_BYTES);
-      const bytes = PIECE_HEAD_BYTES + this.#out[this.#outTo + 1]! * 256 + this.#out[this.#outTo + 2]!;
-      if (this.#outTo + bytes + PIECE_HEAD_BYTES > OUT_BYTES) break;
+      this.#kept.copy(this.#next, this.#out, this.#outTo, CHUNK_HEAD_BYTES);
+      const bytes = CHUNK_HEAD_BYTES + this.#out[this.#outTo + 1]! * 256 + this.#out[this.#outTo + 2]!;
+      if (this.#outTo + bytes + CHUNK_HEAD_BYTES > OUT_BYTES) break;
       this.#kept.copy(this.#next, this.#out, this.#outTo, bytes);
       this.#outTo += bytes;
       this.#next += bytes;
@@ -250,10 +250,10 @@ export class ResumableStream {
   }
 
   /** Reads bytes of the connection until the receiver pauses. Returns what ended the connection or the
-   *  stream; null while both go on. */
-  feed(chunk: Uint8Array, deliver: Deliver): Ending | null {
-    if (!this.isPaused) return this.#read(chunk, deliver);
-    this.#unread = Buffer.concat([this.#unread, chunk]);
+   *  link; null while both go on. */
+  feed(input: Uint8Array, deliver: Deliver): Ending | null {
+    if (!this.isPaused) return this.#read(input, deliver);
+    this.#unread = Buffer.concat([this.#unread, input]);
     return null;
   }
 
@@ -264,23 +264,23 @@ export class ResumableStream {
     return this.#read(unread, deliver, true);
   }
 
-  /** `isOwn`: the chunk stays valid after the call. */
-  #read(chunk: Uint8Array, deliver: Deliver, isOwn = false): Ending | null {
+  /** `isOwn`: the input stays valid after the call. */
+  #read(input: Uint8Array, deliver: Deliver, isOwn = false): Ending | null {
     const connection = this.#connection;
     this.#idleAcknowledgements = 0;
-    for (let at = 0; at < chunk.length && connection === this.#connection; ) {
-      // A few bytes can become many: pieces are decompressed only when the receiver takes them.
+    for (let at = 0; at < input.length && connection === this.#connection; ) {
+      // A few bytes can become many: chunks are decompressed only when the receiver takes them.
       if (this.isPaused) {
-        this.#unread = isOwn ? chunk.subarray(at) : chunk.slice(at);
+        this.#unread = isOwn ? input.subarray(at) : input.slice(at);
         break;
       }
       const isWhole = this.#partBytes === 0;
-      const head = isWhole ? chunk.subarray(at) : this.#part;
+      const head = isWhole ? input.subarray(at) : this.#part;
       const bytes = frameBytes(head, isWhole ? head.length : this.#partBytes);
       if (bytes < 0) return "frame";
       const missing = bytes - this.#partBytes;
-      if (!isWhole || missing > chunk.length - at) {
-        const part = chunk.subarray(at, at + missing);
+      if (!isWhole || missing > input.length - at) {
+        const part = input.subarray(at, at + missing);
         this.#part.set(part, this.#partBytes);
         this.#partBytes += part.length;
         at += part.length;
@@ -298,14 +298,14 @@ export class ResumableStream {
     const kind = frame[0]!;
     if (kind === Frame.End) return ENDING_OF_CODE[frame[1]!] ?? "refused";
     if (kind === Frame.Acknowledge) return this.#acknowledged(readCount(frame, 1));
-    // A piece before the answer would belong to a stream that the acceptor has not found yet.
+    // A chunk before the answer would belong to a link that the acceptor has not found yet.
     if (kind === Frame.Open || !this.isOpen) return "frame";
     if (this.#repeated > 0) {
       this.#repeated -= frame.length;
       return this.#repeated < 0 ? "frame" : null;
     }
     this.#received += frame.length;
-    return deliver(kind as PieceFrame, frame.subarray(PIECE_HEAD_BYTES)) ? null : "piece";
+    return deliver(kind as ChunkFrame, frame.subarray(CHUNK_HEAD_BYTES)) ? null : "chunk";
   }
 
   #acknowledged(count: number): Ending | null {
@@ -323,6 +323,6 @@ export class ResumableStream {
 function frameBytes(head: Uint8Array, known: number): number {
   const headBytes = HEAD_BYTES[head[0]!];
   if (headBytes === undefined) return -1;
-  if (headBytes !== PIECE_HEAD_BYTES || known < PIECE_HEAD_BYTES) return headBytes;
-  return PIECE_HEAD_BYTES + head[1]! * 256 + head[2]!;
+  if (headBytes !== CHUNK_HEAD_BYTES || known < CHUNK_HEAD_BYTES) return headBytes;
+  return CHUNK_HEAD_BYTES + head[1]! * 256 + head[2]!;
 }

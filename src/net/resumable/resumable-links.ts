@@ -1,44 +1,44 @@
-// All resumable streams of this process: begins them on the connections of sessions, and gives the next
-// connection of a stream to the session that the stream belongs to.
+// All resumable links of this process: begins them on the connections of sessions, and gives the next
+// connection of a link to the session that the link belongs to.
 
 import type { Millis } from "../../lib/clock.ts";
 import { Kind } from "../../sessions/common/kind.ts";
-import type { StreamRequest } from "../../sessions/common/resumable.ts";
+import type { ResumableRequest } from "../../sessions/common/resumable.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { Driver } from "../driver.ts";
 import { Link } from "../link.ts";
 import { Predictors } from "./compiled/predictor.ts";
-import type { StreamContext } from "./compression.ts";
+import type { ResumableContext } from "./compression.ts";
 import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./frame.ts";
-import { StreamTransport } from "./resumable-transport.ts";
+import { ResumableTransport } from "./resumable-transport.ts";
 
-type Accepting = Extract<StreamRequest, { side: "acceptor" }>;
-type Dialing = Extract<StreamRequest, { side: "dialer" }>;
+type Accepting = Extract<ResumableRequest, { side: "acceptor" }>;
+type Dialing = Extract<ResumableRequest, { side: "dialer" }>;
 
-/** Maximum number of accepted streams that wait for their next connection. Each may hold the whole interest
+/** Maximum number of accepted links that wait for their next connection. Each may hold the whole interest
  *  of a region. */
 const AWAY_COUNT_MAX = 1_000;
 /** Maximum bytes that they hold together. The largest does not count, so that a single one can use all that
  *  the configuration allows it. Checked at each tick. */
 const AWAY_BYTES_MAX = 128 * 1024 * 1024;
 
-/** Maximum number of streams of leaf nodes. A hub stops offering them at half as many, but any number of
+/** Maximum number of links of leaf nodes. A hub stops offering them at half as many, but any number of
  *  connections may have the offer by then. A refused leaf node dials again and gets a plain connection. */
-const LEAF_STREAMS_MAX = 1_000;
+const LEAF_LINKS_MAX = 1_000;
 
 interface Entry {
-  readonly transport: StreamTransport;
+  readonly transport: ResumableTransport;
   readonly session: Session;
   /** Between the two. */
   readonly link: Link;
-  /** See StreamRequest; null if this server dialed. */
+  /** See ResumableRequest; null if this server dialed. */
   readonly login: string | null;
 }
 
-export class Streams {
-  /** By stream id. */
+export class ResumableLinks {
+  /** By link id. */
   readonly #entries = new Map<string, Entry>();
-  readonly #context: StreamContext = { now: () => this.driver.clock.now(), predictors: new Predictors() };
+  readonly #context: ResumableContext = { now: () => this.driver.clock.now(), predictors: new Predictors() };
 
   constructor(private readonly driver: Driver) {}
 
@@ -51,12 +51,12 @@ export class Streams {
     if (isAnyAway) this.#limitAway();
   }
 
-  /** The session of this connection requested a stream, and everything before it is sent. */
+  /** The session of this connection requested a link, and everything before it is sent. */
   begin(link: Link): void {
     const session = link.session!;
-    const stream = session.stream!;
-    const request = stream.request!;
-    stream.request = null;
+    const resumable = session.resumable!;
+    const request = resumable.request!;
+    resumable.request = null;
     const input = session.release();
     if (request.side === "dialer") this.#dialed(link, session, request);
     else this.#awaitOpening(link, session, request);
@@ -74,7 +74,7 @@ export class Streams {
     session.close("Not Resumed", null, true);
   }
 
-  /** The dialer's first frame says which stream it is. */
+  /** The dialer's first frame says which link it is. */
   #awaitOpening(link: Link, session: Session, request: Accepting): void {
     let first: Uint8Array = new Uint8Array(0);
     link.input = (chunk) => {
@@ -82,7 +82,7 @@ export class Streams {
       if (first[0] === Frame.Open && first.length < OPEN_BYTES) return;
       link.input = null;
       const opening = readOpening(first);
-      if (opening === null) return session.transportFault("a stream that does not begin with its id");
+      if (opening === null) return session.transportFault("a link that does not begin with its id");
       this.#opened(link, session, request, opening);
       if (first.length > OPEN_BYTES) link.data(first.subarray(OPEN_BYTES));
     };
@@ -105,12 +105,12 @@ export class Streams {
   }
 
   #hasRoomFor({ kind }: Session): boolean {
-    if (kind !== Kind.Leaf || this.#entries.size < LEAF_STREAMS_MAX) return true;
+    if (kind !== Kind.Leaf || this.#entries.size < LEAF_LINKS_MAX) return true;
     const leafs = [...this.#entries.values()].filter(({ session }) => session.kind === Kind.Leaf);
-    return leafs.length < LEAF_STREAMS_MAX;
+    return leafs.length < LEAF_LINKS_MAX;
   }
 
-  /** Peers choose how many streams this server accepts. The configuration limits those that it dials. */
+  /** Peers choose how many links this server accepts. The configuration limits those that it dials. */
   #limitAway(): void {
     const away = (): Entry[] =>
       [...this.#entries.values()].filter(({ transport, login }) => transport.isAway && login !== null);
@@ -121,7 +121,7 @@ export class Streams {
       transport.giveUp("too many bytes wait for peers that are away");
   }
 
-  /** The connection belongs to the stream of an earlier session now. */
+  /** The connection belongs to the link of an earlier session now. */
   #replace(link: Link, session: Session, { link: above, session: earlier }: Entry): void {
     const { clock } = this.driver;
     above.tls = link.tls;
@@ -132,11 +132,11 @@ export class Streams {
     session.lost("Client Closed", clock.now());
   }
 
-  /** Puts a new stream between the connection and its session. */
-  #add(link: Link, session: Session, id: string, owner: string, request: StreamRequest) {
+  /** Puts a new link between the connection and its session. */
+  #add(link: Link, session: Session, id: string, owner: string, request: ResumableRequest) {
     const { driver } = this;
     const { clock } = driver;
-    const transport = new StreamTransport(id, owner, request, this.#context, {
+    const transport = new ResumableTransport(id, owner, request, this.#context, {
       data: (bytes) => {
         above.dataPart(bytes);
         driver.received(above, bytes.length);
@@ -146,27 +146,27 @@ export class Streams {
         driver.planTurn();
       },
       paused: (why) => {
-        session.streamPaused(why, clock.now());
+        session.linkPaused(why, clock.now());
         driver.planTurn();
       },
       refused: (why) => {
-        session.streamRefused(why, clock.now());
+        session.linkRefused(why, clock.now());
         driver.planTurn();
       },
       resumed: () => {
-        session.streamResumed(clock.now());
+        session.linkResumed(clock.now());
         driver.planTurn();
       },
-      overdue: (isOverdue) => session.streamOverdue(isOverdue),
+      overdue: (isOverdue) => session.linkOverdue(isOverdue),
       rttMillis: () => session.heartbeat.distanceMillis || clock.now() - session.startedAt,
       over: (reason, why) => {
         this.#entries.delete(id);
         if (why !== "") {
           const fields = { ...session.fields, reason };
-          driver.core.world.log.warn(`${session.name} - Stream given up: ${why}`, fields);
+          driver.core.world.log.warn(`${session.name} - Link given up: ${why}`, fields);
           session.lastError = why;
         }
-        session.stream!.unconfirmedBytes = transport.unconfirmedBytes;
+        session.resumable!.unconfirmedBytes = transport.unconfirmedBytes;
         driver.linkClosed(above, reason);
       },
     });
@@ -178,7 +178,7 @@ export class Streams {
     const login = request.side === "acceptor" ? (request.login ?? owner) : null;
     this.#entries.set(id, { transport, session, link: above, login });
     driver.bind(above, session);
-    session.streamBegins(clock.now());
+    session.resumableBegins(clock.now());
     return transport;
   }
 }
@@ -187,8 +187,8 @@ function heldBytes({ transport, session }: Entry): number {
   return transport.unconfirmedBytes + session.egress.pendingBytes;
 }
 
-/** Returns the streams that must go so that the sizes of the others add up to `max` at most. The login that
- *  holds most loses first, so it cannot push out the streams of others: its largest, then its oldest. */
+/** Returns the links that must go so that the sizes of the others add up to `max` at most. The login that
+ *  holds most loses first, so it cannot push out the links of others: its largest, then its oldest. */
 function excessOf(entries: readonly Entry[], sizeOf: (entry: Entry) => number, max: number): Entry[] {
   const sumOf = (some: readonly Entry[]): number => some.reduce((sum, entry) => sum + sizeOf(entry), 0);
   let over = sumOf(entries) - max;

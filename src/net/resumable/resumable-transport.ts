@@ -1,16 +1,16 @@
-// The transport of a session whose connection may be replaced: a resumable stream over one connection after
+// The transport of a session whose connection may be replaced: a resumable link over one connection after
 // the other.
 
 import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import type { StreamRequest } from "../../sessions/common/resumable.ts";
+import type { ResumableRequest } from "../../sessions/common/resumable.ts";
 import type { Carried, Link } from "../link.ts";
 import type { Transport } from "../transport.ts";
-import { Compression, type LinkState, type StreamContext } from "./compression.ts";
+import { Compression, type LinkState, type ResumableContext } from "./compression.ts";
 import { Decompression } from "./decompression.ts";
-import { End, endFrame, type PieceFrame } from "./frame.ts";
-import { ENDINGS, type Ending, ResumableStream } from "./resumable-link.ts";
+import { type ChunkFrame, End, endFrame } from "./frame.ts";
+import { ENDINGS, type Ending, ResumableLink } from "./resumable-link.ts";
 import { PLAIN_BYTES_MAX } from "./zstd.ts";
 
 /** The peer hears at least this often how much arrived, so that it can release memory. */
@@ -27,21 +27,21 @@ const DOUBT_MILLIS: Millis = 2_000;
 const MINUS = 0x2d;
 
 /** What the session's side learns. */
-export interface StreamEvents {
+export interface ResumableEvents {
   data(bytes: Uint8Array): void;
   /** More bytes can be written again. */
   writable(): void;
-  /** The connection is lost, and another one may continue the stream; or an attempt to do so failed. `why`: a
+  /** The connection is lost, and another one may continue the link; or an attempt to do so failed. `why`: a
    *  reason, or the text of the peer's error. */
   paused(why: string): void;
-  /** The peer refused another connection, and the stream goes on over the one that it has. */
+  /** The peer refused another connection, and the link goes on over the one that it has. */
   refused(why: string): void;
   resumed(): void;
   /** An acknowledgement has become overdue, or no longer is. */
   overdue(isOverdue: boolean): void;
   /** The last round trip, for the choice of compression. */
   rttMillis(): Millis;
-  /** The stream is over. `why`: "" if an end closed it on purpose, else why it was given up. */
+  /** The link is over. `why`: "" if an end closed it on purpose, else why it was given up. */
   over(reason: CloseReason, why: string): void;
 }
 
@@ -51,8 +51,8 @@ interface Asked {
   readonly since: Millis;
 }
 
-export class StreamTransport implements Transport, Carried {
-  readonly #stream: ResumableStream;
+export class ResumableTransport implements Transport, Carried {
+  readonly #resumable: ResumableLink;
   readonly #compression: Compression;
   readonly #decompression: Decompression;
   #link: Link | null = null;
@@ -61,7 +61,7 @@ export class StreamTransport implements Transport, Carried {
   #lostFor: CloseReason | null = null;
   #isEnding = false;
   #isOver = false;
-  /** We ended the stream, behind everything that was written. */
+  /** We ended the link, behind everything that was written. */
   #hasSentAll = false;
   /** A write was refused or taken in part. */
   #isFull = false;
@@ -73,69 +73,69 @@ export class StreamTransport implements Transport, Carried {
   #acknowledgedAt: Millis = 0;
   /** We dialed the first connection, and have not received anything yet. */
   #isUnanswered: boolean;
-  /** With frames, and with pieces that were sent again. */
+  /** With frames, and with chunks that were sent again. */
   wireBytes = 0;
-  readonly pieceBytes = PLAIN_BYTES_MAX;
+  readonly chunkBytes = PLAIN_BYTES_MAX;
 
   constructor(
     id: string,
-    /** Who may continue the stream; "" if this end dials. */
+    /** Who may continue the link; "" if this end dials. */
     readonly owner: string,
-    private readonly request: Pick<StreamRequest, "options" | "version">,
-    private readonly context: StreamContext,
-    private readonly events: StreamEvents,
+    private readonly request: Pick<ResumableRequest, "options" | "version">,
+    private readonly context: ResumableContext,
+    private readonly events: ResumableEvents,
   ) {
-    this.#stream = new ResumableStream(id, request.options().keptBytesMax);
+    this.#resumable = new ResumableLink(id, request.options().keptBytesMax);
     this.#compression = new Compression(context, request.version);
     this.#decompression = new Decompression(context);
     this.#isUnanswered = owner === "";
   }
 
   get id(): string {
-    return this.#stream.id;
+    return this.#resumable.id;
   }
 
   /** Bytes that were sent and may not have arrived. */
   get unconfirmedBytes(): number {
-    return this.#hasSentAll ? 0 : this.#stream.keptBytes;
+    return this.#hasSentAll ? 0 : this.#resumable.keptBytes;
   }
 
   // ---- connections ----
 
-  /** We dialed this connection, and the stream begins on it. */
+  /** We dialed this connection, and the link begins on it. */
   begin(link: Link): void {
     this.#attach(link);
-    this.#stream.dialed();
+    this.#resumable.dialed();
     this.#opened();
   }
 
-  /** We dialed this connection: asks the peer to continue the stream on it. The one before may still work, if
+  /** We dialed this connection: asks the peer to continue the link on it. The one before may still work, if
    *  we only log in again, and is used until the peer answers. */
   ask(link: Link): void {
     this.#forgetAsked();
     this.#asked = { link, since: this.context.now() };
     link.carried = { drained() {}, disconnected: (reason) => this.#refused(reason) };
-    link.input = (chunk) => this.#answered(link, chunk);
-    const opening = this.#stream.ask();
+    link.input = (input) => this.#answered(link, input);
+    const opening = this.#resumable.ask();
     this.wireBytes += opening.length;
     if (link.write(opening, 0, opening.length) < opening.length) link.close("Write Error");
   }
 
-  #answered(link: Link, chunk: Uint8Array): void {
+  #answered(link: Link, input: Uint8Array): void {
     // Instead of a frame, the peer sent a line that says why it refuses the login.
-    if (chunk[0] === MINUS) return this.#refused(textOf(chunk).trim());
+    if (input[0] === MINUS) return this.#refused(textOf(input).trim());
     this.#asked = null;
     this.#awaySince = Math.min(this.#awaySince, this.context.now());
     this.#attach(link);
-    this.#stream.answered();
+    this.#resumable.answered();
     this.#silentSince = this.context.now();
-    this.#feed(chunk);
+    this.#feed(input);
   }
 
   /** The connection that we dialed last is refused or lost. */
   #refused(why: string): void {
     this.#forgetAsked();
-    this.#stream.refused();
+    this.#resumable.refused();
     if (this.#link !== null) this.events.refused(why);
     else if (this.#lostFor === null) this.events.paused(why);
   }
@@ -146,10 +146,10 @@ export class StreamTransport implements Transport, Carried {
     if (link !== undefined) release(link);
   }
 
-  /** We accepted this connection, and its dialer has received as many bytes. Returns false if the stream
+  /** We accepted this connection, and its dialer has received as many bytes. Returns false if the link
    *  cannot continue from there; it then stays as it is. */
   accepted(link: Link, received: number): boolean {
-    if (!this.#stream.accepted(received)) return false;
+    if (!this.#resumable.accepted(received)) return false;
     this.#attach(link);
     this.#opened();
     return true;
@@ -159,9 +159,9 @@ export class StreamTransport implements Transport, Carried {
     if (this.#link !== null) release(this.#link);
     this.#link = link;
     link.carried = this;
-    link.input = (chunk) => this.#feed(chunk);
+    link.input = (input) => this.#feed(input);
     this.#lostFor = null;
-    if (this.#stream.isPaused) link.transport.pause?.();
+    if (this.#resumable.isPaused) link.transport.pause?.();
   }
 
   #opened(): void {
@@ -170,9 +170,9 @@ export class StreamTransport implements Transport, Carried {
     this.#continued();
   }
 
-  /** Tells the session once that the stream goes on. */
+  /** Tells the session once that the link goes on. */
   #continued(): void {
-    if (this.#awaySince === NEVER || !this.#stream.isOpen) return;
+    if (this.#awaySince === NEVER || !this.#resumable.isOpen) return;
     this.#awaySince = NEVER;
     this.events.resumed();
     this.#hasRoom();
@@ -181,10 +181,10 @@ export class StreamTransport implements Transport, Carried {
   disconnected(reason: CloseReason): void {
     if (this.#isOver) return;
     this.#link = null;
-    // The unread input may say that the peer ended the stream. If this end did, the session reads no more.
-    this.#lostFor = this.#stream.hasUnread && !this.#isEnding ? reason : null;
+    // The unread input may say that the peer ended the link. If this end did, the session reads no more.
+    this.#lostFor = this.#resumable.hasUnread && !this.#isEnding ? reason : null;
     if (this.#lostFor !== null) return;
-    this.#stream.disconnected();
+    this.#resumable.disconnected();
     this.#silentSince = NEVER;
     if (this.#isEnding || this.request.options().awayMillisMax === 0) return this.giveUp("");
     if (this.#awaySince === NEVER) this.#awaySince = this.context.now();
@@ -195,7 +195,7 @@ export class StreamTransport implements Transport, Carried {
     return this.#awaySince !== NEVER;
   }
 
-  /** Ends the stream. `why`: "" on purpose, else why it is given up. */
+  /** Ends the link. `why`: "" on purpose, else why it is given up. */
   giveUp(why: string, reason: CloseReason = why === "" ? "Client Closed" : "Not Resumed"): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -211,10 +211,10 @@ export class StreamTransport implements Transport, Carried {
   tick(now: Millis): void {
     const { awayMillisMax: awayMax, keptBytesMax } = this.request.options();
     if (now - this.#awaySince >= awayMax) return this.giveUp(`not resumed within ${awayMax / 1_000} s`);
-    this.#stream.keptBytesMax = keptBytesMax;
+    this.#resumable.keptBytesMax = keptBytesMax;
     if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
       this.#asked.link.close("Stale Connection");
-    const isOwed = this.#stream.keptBytes > 0 || !this.#stream.isOpen;
+    const isOwed = this.#resumable.keptBytes > 0 || !this.#resumable.isOpen;
     if (!isOwed) this.#silentSince = NEVER;
     else if (this.#silentSince === NEVER) this.#silentSince = now;
     // Closing the silent connection does not bring the acknowledgement.
@@ -222,24 +222,24 @@ export class StreamTransport implements Transport, Carried {
     if (isOverdue !== this.#isOverdue) this.events.overdue(isOverdue);
     this.#isOverdue = isOverdue;
     if (now - this.#silentSince >= SILENCE_MILLIS) this.#link?.close("Stale Connection");
-    else if (this.#stream.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
+    else if (this.#resumable.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
       this.#acknowledgedAt = now;
-      this.#stream.acknowledge();
+      this.#resumable.acknowledge();
       this.#pump();
     }
   }
 
   // ---- input ----
 
-  #feed(chunk: Uint8Array): void {
+  #feed(input: Uint8Array): void {
     const link = this.#link;
     // Instead of the first frame, the peer sent a line that says why it refuses the login.
-    if (this.#isUnanswered && chunk[0] === MINUS && link !== null) {
+    if (this.#isUnanswered && input[0] === MINUS && link !== null) {
       link.input = this.events.data;
-      return this.events.data(chunk);
+      return this.events.data(input);
     }
     this.#isUnanswered = false;
-    this.#fed(link, this.#stream.feed(chunk, this.#deliver));
+    this.#fed(link, this.#resumable.feed(input, this.#deliver));
   }
 
   #fed(link: Link | null, ending: Ending | null): void {
@@ -254,10 +254,10 @@ export class StreamTransport implements Transport, Carried {
     this.#hasRoom();
   }
 
-  readonly #deliver = (frame: PieceFrame, piece: Uint8Array): boolean => {
+  readonly #deliver = (frame: ChunkFrame, chunk: Uint8Array): boolean => {
     // Input may follow the end, and nothing would close the decoders that it opens.
     if (this.#isOver) return false;
-    const plain = this.#decompression.decode(frame, piece);
+    const plain = this.#decompression.decode(frame, chunk);
     if (plain !== null) this.events.data(plain);
     return plain !== null;
   };
@@ -268,9 +268,9 @@ export class StreamTransport implements Transport, Carried {
     if (this.#isOver || this.#isEnding) return -1;
     let taken = 0;
     while (taken < length && this.#takesMore) {
-      const piece = buf.subarray(from + taken, from + Math.min(length, taken + PLAIN_BYTES_MAX));
-      this.#stream.write(...this.#compression.encode(piece, this.#linkState()));
-      taken += piece.length;
+      const chunk = buf.subarray(from + taken, from + Math.min(length, taken + PLAIN_BYTES_MAX));
+      this.#resumable.write(...this.#compression.encode(chunk, this.#linkState()));
+      taken += chunk.length;
       this.#pump();
     }
     this.#isFull = taken < length;
@@ -289,7 +289,7 @@ export class StreamTransport implements Transport, Carried {
 
   /** The rest stays in the session's output, where urgent lines can still overtake it. */
   get #takesMore(): boolean {
-    return !this.#isOver && this.#stream.isIdle && !this.#stream.isFull;
+    return !this.#isOver && this.#resumable.isIdle && !this.#resumable.isFull;
   }
 
   #hasRoom(): void {
@@ -301,12 +301,12 @@ export class StreamTransport implements Transport, Carried {
   #pump(): void {
     const link = this.#link;
     if (link === null) return;
-    for (let head = this.#stream.head(); head !== null; head = this.#stream.head()) {
+    for (let head = this.#resumable.head(); head !== null; head = this.#resumable.head()) {
       const taken = link.write(head, 0, head.length);
       // The socket reports its end by an event of its own.
       if (taken < 0) return;
       this.wireBytes += taken;
-      this.#stream.consumed(taken);
+      this.#resumable.consumed(taken);
       if (taken < head.length) return;
     }
     if (!this.#isEnding) return;
@@ -323,7 +323,7 @@ export class StreamTransport implements Transport, Carried {
   end(): void {
     if (this.#isEnding || this.#isOver) return;
     this.#isEnding = true;
-    this.#stream.end();
+    this.#resumable.end();
     if (this.#link === null) this.giveUp("");
     else this.#pump();
   }
@@ -335,21 +335,21 @@ export class StreamTransport implements Transport, Carried {
   }
 
   pause(): void {
-    this.#stream.isPaused = true;
+    this.#resumable.isPaused = true;
     this.#link?.transport.pause?.();
   }
 
   resume(): void {
-    this.#stream.isPaused = false;
-    // While a piece is delivered nothing is unread, and its caller goes on.
-    if (this.#stream.hasUnread) this.#fed(this.#link, this.#stream.readOn(this.#deliver));
-    if (this.#stream.isPaused) return;
+    this.#resumable.isPaused = false;
+    // While a chunk is delivered nothing is unread, and its caller goes on.
+    if (this.#resumable.hasUnread) this.#fed(this.#link, this.#resumable.readOn(this.#deliver));
+    if (this.#resumable.isPaused) return;
     this.#link?.transport.resume?.();
     if (this.#lostFor !== null) this.disconnected(this.#lostFor);
   }
 }
 
-/** Closes a connection that the stream no longer uses. */
+/** Closes a connection that the link no longer uses. */
 function release(link: Link): void {
   link.carried = null;
   link.input = () => {};

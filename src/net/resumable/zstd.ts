@@ -4,22 +4,22 @@
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
 import { assert } from "../../lib/assert.ts";
 import type { ZlibCodec } from "../zlib-codec.ts";
-import { PIECE_BYTES_MAX } from "./frame.ts";
+import { CHUNK_BYTES_MAX } from "./frame.ts";
 
-/** Maximum plain bytes of a piece. Compressed they fit in a frame, even if they cannot be compressed. */
+/** Maximum plain bytes of a chunk. Compressed they fit in a frame, even if they cannot be compressed. */
 export const PLAIN_BYTES_MAX = 60 * 1024;
 
-/** How far a piece may refer back, as a power of two: 1 MiB. The receiver reserves as much. */
+/** How far a chunk may refer back, as a power of two: 1 MiB. The receiver reserves as much. */
 const WINDOW_LOG = 20;
 /** Size of the encoder's tables from this level on, as a power of two. They would take 10 MB for each
  *  connection at level 9 and 70 MB at level 19, and compress no better. Lower levels have smaller ones. */
 const TABLE_LOG = 18;
 const TABLE_LEVEL = 5;
 
-/** Compresses the pieces of one context. */
+/** Compresses the chunks of one context. */
 export class ZstdEncoder {
   readonly #codec: ZlibCodec;
-  readonly #out = new Uint8Array(PIECE_BYTES_MAX);
+  readonly #out = new Uint8Array(CHUNK_BYTES_MAX);
 
   /** `level`: 1 to 19. */
   constructor(readonly level: number) {
@@ -33,13 +33,13 @@ export class ZstdEncoder {
     this.#codec = createZstdCompress({ params }) as unknown as ZlibCodec;
   }
 
-  /** Returns the compressed piece, which the decoder can read without the next one. Valid until the next
+  /** Returns the compressed chunk, which the decoder can read without the next one. Valid until the next
    *  call. */
-  encode(piece: Uint8Array): Uint8Array {
+  encode(chunk: Uint8Array): Uint8Array {
     const { _handle: handle, _writeState: state } = this.#codec;
     const out = this.#out;
-    handle.writeSync(constants.ZSTD_e_flush, piece, 0, piece.length, out, 0, out.length);
-    assert(state[0]! > 0 && state[1] === 0, "a compressed piece fits in its frame");
+    handle.writeSync(constants.ZSTD_e_flush, chunk, 0, chunk.length, out, 0, out.length);
+    assert(state[0]! > 0 && state[1] === 0, "a compressed chunk fits in its frame");
     return out.subarray(0, out.length - state[0]!);
   }
 
@@ -48,7 +48,7 @@ export class ZstdEncoder {
   }
 }
 
-/** Reads the pieces of one context. */
+/** Reads the chunks of one context. */
 export class ZstdDecoder {
   readonly #codec: ZlibCodec;
   /** One byte more than allowed, to notice too many. */
@@ -63,11 +63,11 @@ export class ZstdDecoder {
     };
   }
 
-  /** Returns the plain piece; null if it is damaged or too large. Valid until the next call. */
-  decode(piece: Uint8Array): Uint8Array | null {
+  /** Returns the plain chunk; null if it is damaged or too large. Valid until the next call. */
+  decode(chunk: Uint8Array): Uint8Array | null {
     const { _handle: handle, _writeState: state } = this.#codec;
     const out = this.#out;
-    handle.writeSync(constants.ZSTD_e_continue, piece, 0, piece.length, out, 0, out.length);
+    handle.writeSync(constants.ZSTD_e_continue, chunk, 0, chunk.length, out, 0, out.length);
     const isWhole = state[0]! > 0 && state[1] === 0;
     return this.#isBroken || !isWhole ? null : out.subarray(0, out.length - state[0]!);
   }

@@ -27,18 +27,18 @@ export class Inflater {
   /** Compressed bytes so far. */
   inBytes = 0;
   #outBytes = 0;
-  /** One buffer: a list of pieces would grow with the number of frames, which may be empty. */
+  /** One buffer: a list of chunks would grow with the number of frames, which may be empty. */
   #collected = NOTHING;
   #codec: ZlibCodec | null = null;
   #out = NOTHING;
   #isBroken = false;
 
-  /** Takes the next compressed piece. Returns the plain bytes that are ready, valid until the next call; null
+  /** Takes the next compressed chunk. Returns the plain bytes that are ready, valid until the next call; null
    *  if the message is invalid or inflates to more than `bytesMax`. */
-  add(piece: Uint8Array, isLast: boolean, bytesMax: number): Uint8Array | null {
+  add(chunk: Uint8Array, isLast: boolean, bytesMax: number): Uint8Array | null {
     const start = this.inBytes;
-    this.inBytes += piece.length;
-    const parts = [this.#collected.subarray(0, start), piece];
+    this.inBytes += chunk.length;
+    const parts = [this.#collected.subarray(0, start), chunk];
     if (Math.min(this.inBytes, bytesMax / RATIO_MAX) > INFLATE_STEP_BYTES) {
       this.#collected = NOTHING;
       const plain = this.#step(Buffer.concat(isLast ? [...parts, TAIL] : parts), isLast, bytesMax);
@@ -47,7 +47,7 @@ export class Inflater {
     }
     if (isLast) return inflated(parts, bytesMax);
     if (this.inBytes > this.#collected.length) this.#collected = grown(this.#collected, this.inBytes);
-    this.#collected.set(piece, start);
+    this.#collected.set(chunk, start);
     return NOTHING;
   }
 

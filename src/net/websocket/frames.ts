@@ -21,8 +21,8 @@ const TOP_BIT = 0x80;
 const HEADER_BYTES_MAX = 14;
 
 export interface FrameEvents {
-  /** A piece of the byte stream. It is valid only during this call. */
-  data(piece: Uint8Array): void;
+  /** A part of the byte stream. It is valid only during this call. */
+  data(part: Uint8Array): void;
   ping(payload: Uint8Array): void;
   close(): void;
   /** Maximum size of a compressed message, before and after inflating. */
@@ -70,12 +70,12 @@ export class FrameReader {
       }
       const step = this.#inflater === null ? this.#left : Math.min(this.#left, INFLATE_STEP_BYTES);
       const to = Math.min(chunk.length, at + step);
-      const piece = chunk.subarray(at, to);
-      unmask(piece, this.#mask, this.#at);
-      this.#left -= piece.length;
-      const fault = this.#take(piece);
+      const part = chunk.subarray(at, to);
+      unmask(part, this.#mask, this.#at);
+      this.#left -= part.length;
+      const fault = this.#take(part);
       if (fault !== null) return fault;
-      this.#at += piece.length;
+      this.#at += part.length;
       at = to;
       if ((this.#left > 0 && at === chunk.length) || this.events.mayContinue()) continue;
       this.unread = chunk.length - at;
@@ -126,23 +126,23 @@ export class FrameReader {
     return length === 126 ? view.getUint16(2) : Number(view.getBigUint64(2));
   }
 
-  /** Takes an unmasked piece of the current frame's payload. */
-  #take(piece: Uint8Array): string | null {
+  /** Takes an unmasked part of the current frame's payload. */
+  #take(part: Uint8Array): string | null {
     if (this.#opcode >= Opcode.Close) {
-      this.#control.set(piece, this.#at);
-      if (this.#left === 0) this.#controlled(this.#control.subarray(0, this.#at + piece.length));
+      this.#control.set(part, this.#at);
+      if (this.#left === 0) this.#controlled(this.#control.subarray(0, this.#at + part.length));
       return null;
     }
     const inflater = this.#inflater;
     if (inflater === null) {
-      if (piece.length > 0) this.events.data(piece);
+      if (part.length > 0) this.events.data(part);
       return null;
     }
     const bytesMax = this.events.messageBytesMax();
-    if (inflater.inBytes + piece.length > bytesMax) return "compressed message is too long";
+    if (inflater.inBytes + part.length > bytesMax) return "compressed message is too long";
     const isLast = this.#isFinal && this.#left === 0;
     if (isLast) this.#inflater = null;
-    const plain = inflater.add(piece, isLast, bytesMax);
+    const plain = inflater.add(part, isLast, bytesMax);
     if (plain === null) return "compressed message is invalid or too long";
     if (plain.length > 0) this.events.data(plain);
     return null;
@@ -183,11 +183,11 @@ function frame(first: number, payload: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** `at`: position of the piece in the payload. Unmasks four bytes at a time where they are aligned. */
-function unmask(piece: Uint8Array, mask: Uint8Array, at: number): void {
-  const { length, buffer, byteOffset } = piece;
+/** `at`: position of the part in the payload. Unmasks four bytes at a time where they are aligned. */
+function unmask(part: Uint8Array, mask: Uint8Array, at: number): void {
+  const { length, buffer, byteOffset } = part;
   let i = 0;
-  for (; i < length && (byteOffset + i) % 4 !== 0; i++) piece[i]! ^= mask[(at + i) & 3]!;
+  for (; i < length && (byteOffset + i) % 4 !== 0; i++) part[i]! ^= mask[(at + i) & 3]!;
   const count = (length - i) >> 2;
   if (count > 0) {
     const turned = Uint8Array.from([0, 1, 2, 3], (k) => mask[(at + i + k) & 3]!);
@@ -196,5 +196,5 @@ function unmask(piece: Uint8Array, mask: Uint8Array, at: number): void {
     for (let k = 0; k < count; k++) words[k]! ^= word;
     i += count * 4;
   }
-  for (; i < length; i++) piece[i]! ^= mask[(at + i) & 3]!;
+  for (; i < length; i++) part[i]! ^= mask[(at + i) & 3]!;
 }

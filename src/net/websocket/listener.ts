@@ -188,7 +188,7 @@ class WebSocketLink extends Link {
     this.transport = framed;
     this.input = null;
     this.#frames = new FrameReader(deflate, {
-      data: (piece) => session.receive(piece, clock.now()),
+      data: (part) => session.receive(part, clock.now()),
       ping: (payload) => framed.pong(payload),
       close: () => session.close("Client Closed"),
       // Each frame costs as much as a line, even an empty one.

@@ -37,7 +37,7 @@ export class AcceptedWebSocket implements Transport {
     private readonly deflate: boolean,
   ) {}
 
-  get pieceBytes(): number | undefined {
+  get chunkBytes(): number | undefined {
     return this.deflate ? MESSAGE_BYTES : undefined;
   }
 
@@ -109,7 +109,7 @@ export class AcceptedWebSocket implements Transport {
 /** A dialed WebSocket. It has no drain event, so a timer checks for room while bytes are pending. */
 export class DialedWebSocket implements Transport {
   /** Bun masks each message, and may compress it. */
-  readonly pieceBytes = MESSAGE_BYTES;
+  readonly chunkBytes = MESSAGE_BYTES;
   #timer: Timer | null = null;
 
   constructor(

@@ -1,4 +1,4 @@
-// Decoder for S2 and Snappy streams that arrive in pieces of any size. The peer is not trusted: every length
+// Decoder for S2 and Snappy streams that arrive in chunks of any size. The peer is not trusted: every length
 // is checked before memory is allocated, and an invalid stream is reported with a reason. Source: leafnode.md
 // §9.3.
 
@@ -135,7 +135,7 @@ export class S2Decoder {
     return size - CHECKSUM_BYTES > sizeMax ? this.#tooLarge() : null;
   }
 
-  /** Reads bytes of a chunk. A chunk that arrived in one piece is decoded without a copy. */
+  /** Reads bytes of a chunk. A chunk that arrived at once is decoded without a copy. */
   #readBody(chunk: Uint8Array, from: number, to: number, sink: Sink): string | null {
     const isWhole = this.#taken === 0 && to - from === this.#size;
     const isSkipped = this.#type >= CHUNK_SKIPPABLE_FROM && this.#type !== CHUNK_IDENTIFIER;

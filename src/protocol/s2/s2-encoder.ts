@@ -13,8 +13,8 @@ import {
   writeHead,
 } from "./s2-frame.ts";
 
-/** s2_best takes up to 0.1 µs a byte. In these pieces, JSON stays 3 % larger than in those of 512 KiB. */
-const BEST_PIECE_BYTES = 128 * 1024;
+/** s2_best takes up to 0.1 µs a byte. In these chunks, JSON stays 3 % larger than in those of 512 KiB. */
+const BEST_CHUNK_BYTES = 128 * 1024;
 
 export class S2Encoder {
   /** Plain bytes received. */
@@ -30,8 +30,8 @@ export class S2Encoder {
   ) {}
 
   /** Bytes that take about ten milliseconds at most. */
-  get pieceBytes(): number {
-    return this.level === "s2_best" ? BEST_PIECE_BYTES : S2_BLOCK_BYTES;
+  get chunkBytes(): number {
+    return this.level === "s2_best" ? BEST_CHUNK_BYTES : S2_BLOCK_BYTES;
   }
 
   /** Returns the maximum encoded size of `length` bytes. */

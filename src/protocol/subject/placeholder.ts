@@ -161,20 +161,20 @@ function partition(key: string, buckets: number): string {
 /** Splits the token into slices of `size` bytes. A `first` other than 0 is the length of the first slice. The
  *  last slice may be shorter. */
 function slices(token: string, size: number, first: number): string {
-  const pieces: string[] = [];
-  if (first > 0) pieces.push(token.slice(0, first));
-  for (let at = first; at < token.length; at += size) pieces.push(token.slice(at, at + size));
-  return pieces.join(".");
+  const parts: string[] = [];
+  if (first > 0) parts.push(token.slice(0, first));
+  for (let at = first; at < token.length; at += size) parts.push(token.slice(at, at + size));
+  return parts.join(".");
 }
 
-/** Splits like nats-server: empty pieces do not become tokens, and there is no dot before the first piece. */
+/** Splits like nats-server: empty parts do not become tokens, and there is no dot before the first part. */
 function splitAt(token: string, delimiter: string): string {
-  const pieces = token.split(delimiter);
+  const parts = token.split(delimiter);
   let out = "";
-  for (const [at, piece] of pieces.entries()) {
-    out += piece;
-    const next = pieces[at + 1];
-    if (next !== undefined && next !== "" && !(at === 0 && piece === "")) out += ".";
+  for (const [at, part] of parts.entries()) {
+    out += part;
+    const next = parts[at + 1];
+    if (next !== undefined && next !== "" && !(at === 0 && part === "")) out += ".";
   }
   return out;
 }

@@ -11,16 +11,16 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 const DUPLICATE = "Duplicate Remote LeafNode Connection";
 
 /** Closes the older connections of a leaf node, among the `others` with its name and account. As in
- *  nats-server, the name is enough for a plain connection. A stream keeps messages, so only the same login
- *  ends it. Source: leafnode.md §7. */
+ *  nats-server, the name is enough for a plain connection. A resumable link keeps messages, so only the same
+ *  login ends it. Source: leafnode.md §7. */
 export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSession[], log: Log): void {
   const { remoteName, cluster, remoteAccount } = session;
   if (remoteAccount === "") return;
   for (const other of others) {
     if (other.cluster !== cluster || other.remoteAccount !== remoteAccount) continue;
-    if (other.stream !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
+    if (other.resumable !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
     if (other.awaySince !== NEVER) {
-      // The leaf node has restarted, and does not continue the stream that it lost.
+      // The leaf node has restarted, and does not continue the resumable link that it lost.
       other.close("Not Resumed", null, true);
       continue;
     }
@@ -30,7 +30,7 @@ export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSess
   }
 }
 
-/** A gateway that begins a new session has restarted: ends the streams that wait for it. */
+/** A gateway that begins a new session has restarted: ends the resumable links that wait for it. */
 export function closeOlderInbounds(session: GatewayInbound, others: Iterable<GatewayInbound>): void {
   const keyOf = ({ gateway, serverName, login }: GatewayInbound): string =>
     JSON.stringify([gateway, serverName, login && loginOf(login.asked.user, login.certificate)]);

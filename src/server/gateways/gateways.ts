@@ -7,10 +7,11 @@ import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
+import { PLAIN_LINK, type ResumableOptions } from "../../sessions/common/resumable.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway/admission.ts";
 import type { GatewayHost, OwnInfo } from "../../sessions/gateway/host.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { type GatewayOptions, offersStreams, optionsOf, urlKey } from "../../sessions/gateway/options.ts";
+import { type GatewayOptions, offersResumable, optionsOf, urlKey } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
 import type { RegionQuota } from "../../sessions/gateway/remote-rows.ts";
@@ -20,7 +21,6 @@ import type { RouteSession } from "../../sessions/route/session.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
 import type { Core, OpenSocket } from "../core.ts";
 import { BRIDGE_WAITS } from "../routes/bridge.ts";
-import { NO_STREAM, type StreamOptions } from "../sessions/common/resumable.ts";
 import { WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { RegionStateLog } from "./region-states.ts";
@@ -163,7 +163,12 @@ export class Gateways implements GatewayHost {
       const all = [options.identity.url, ...routes.map(({ addresses }) => addresses.gateway)];
       const urls = [...new Set(all)].filter((url) => url !== "");
       const line = (offers: boolean) => bytesOf(infoLine(options.identity, offers, urls));
-      this.#info = { options, routes, greeting: line(offersStreams(options.streams)), plain: line(false) };
+      this.#info = {
+        options,
+        routes,
+        greeting: line(offersResumable(options.resumable)),
+        plain: line(false),
+      };
     }
     return this.#info;
   }
@@ -173,10 +178,10 @@ export class Gateways implements GatewayHost {
     return this.core.leafs?.accountsInUse() ?? [];
   }
 
-  streamOptions(cluster: string): StreamOptions {
+  resumableOptions(cluster: string): ResumableOptions {
     // The end of a partner's connection must be noticed, and old beats must not be sent again.
-    if (isOwnRegion(this.options.identity.gateway, cluster)) return NO_STREAM;
-    return optionsOf(this.options.streams, cluster);
+    if (isOwnRegion(this.options.identity.gateway, cluster)) return PLAIN_LINK;
+    return optionsOf(this.options.resumable, cluster);
   }
 
   beatReceived(session: GatewayInbound | GatewayOutbound, beat: unknown, now: Millis): void {

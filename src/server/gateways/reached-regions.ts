@@ -6,6 +6,7 @@ import { RETURN_MILLIS } from "../../failover/times.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
+import { UNREACHABLE_MILLIS } from "../../sessions/common/resumable.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -13,7 +14,6 @@ import type { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { Core } from "../core.ts";
-import { UNREACHABLE_MILLIS } from "../sessions/common/resumable.ts";
 
 /** A mark must fit into a protocol line. */
 const MARKED_REGIONS_MAX = 128;

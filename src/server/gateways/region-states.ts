@@ -36,7 +36,7 @@ export function regionStates(core: Core): Map<string, RegionState> {
   return states;
 }
 
-/** Leaves out streams that wait for their next connection. */
+/** Leaves out resumable links that wait for their next connection. */
 function liveNames(sessions: readonly { gateway: string; awaySince: Millis }[]): Set<string> {
   return new Set(sessions.filter(({ awaySince }) => awaySince === NEVER).map(({ gateway }) => gateway));
 }

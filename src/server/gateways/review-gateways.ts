@@ -38,7 +38,7 @@ export function reviewGateways(
     if (isForgotten || isRemoved(before, after, session.gateway) || reconnects(session, change))
       session.close("Configuration Changed");
   }
-  // Without a new login, the region would close the stream as soon as it drops our old password.
+  // Without a new login, the region would close the resumable link as soon as it drops our old password.
   for (const remote of remotes.all.values()) {
     if (remote.state === "connected" && hasNewLogin(remote, change)) remotes.renew(remote, now);
   }
@@ -73,9 +73,9 @@ export function reconnects(
   return !isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(after.rules, gateway, way));
 }
 
-/** Only a stream can log in again without losing messages. */
+/** Only a resumable link can log in again without losing messages. */
 function hasNewLogin({ name, session, urls }: GatewayRemote, { before, after }: OptionsChange): boolean {
-  if (session === null || session.stream === null || session.closing !== null) return false;
+  if (session === null || session.resumable === null || session.closing !== null) return false;
   const url = urls.all.find((each) => urlKey(each) === urlKey(session.url)) ?? session.url;
   return !isDeepStrictEqual(loginFor(session.url, before), loginFor(withLogin(after, name, url), after));
 }

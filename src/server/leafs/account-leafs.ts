@@ -8,7 +8,7 @@ const PASS_ISOLATION: Holders = RECEIVERS.isolatedSpoke.interest | RECEIVERS.iso
 
 export class AccountLeafs {
   readonly all = new Set<LeafSession>();
-  /** Those whose stream has no connection. */
+  /** Those whose resumable link has no connection. */
   readonly away = new Set<LeafSession>();
   readonly #unisolated = new Set<LeafSession>();
   /** Only the accepted ones. The lists are replaced, because one may be iterated when its member closes. */

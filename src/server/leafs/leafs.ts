@@ -11,6 +11,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { base62 } from "../../lib/random.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
+import { isPlain, type ResumableOptions } from "../../sessions/common/resumable.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../../sessions/leaf/host.ts";
 import { InspectSession } from "../../sessions/leaf/inspect-session.ts";
@@ -24,15 +25,14 @@ import { admitted, boundsOf } from "../auth/logins.ts";
 import type { AskPassword } from "../auth/password-checks.ts";
 import { closeOlderLeafs, peerOf } from "../common/returning-peers.ts";
 import type { Core, OpenSocket } from "../core.ts";
-import { isPlain, type StreamOptions } from "../sessions/common/resumable.ts";
 import { AccountLeafs } from "./account-leafs.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 
 /** Characters after `$LDS.`. */
 const LOOP_CHARACTERS = 22;
 
-/** With more leaf nodes, new connections are plain: each stream can take 2 MB for its compression. */
-const STREAM_LEAFS_MAX = 500;
+/** With more leaf nodes, new connections are plain: each resumable link can take 2 MB for its compression. */
+const RESUMABLE_LEAFS_MAX = 500;
 
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
@@ -56,15 +56,15 @@ export class Leafs implements LeafHost {
     this.duplicates = new DuplicateLinks(core, this.remotes);
   }
 
-  get streamOptions(): StreamOptions {
-    return this.options.stream;
+  get resumableOptions(): ResumableOptions {
+    return this.options.resumable;
   }
 
-  get offersStream(): boolean {
-    if (isPlain(this.streamOptions)) return false;
+  get offersResumable(): boolean {
+    if (isPlain(this.resumableOptions)) return false;
     let count = 0;
     for (const { all } of this.#ready.values()) count += all.size;
-    return count <= STREAM_LEAFS_MAX;
+    return count <= RESUMABLE_LEAFS_MAX;
   }
 
   // ---- called by the network driver, through the core ----

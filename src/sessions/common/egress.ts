@@ -1,5 +1,5 @@
 // The output buffer of one peer: messages are written once, in order, into blocks of the arena. The socket
-// gets them in as few and as large pieces as possible. Between servers, what waits for a slow link moves to
+// gets them in as few and as large chunks as possible. Between servers, what waits for a slow link moves to
 // lanes, from which urgent messages and protocol lines are sent first: a PONG that waits behind a long
 // backlog comes too late, and the peer closes the connection as stale.
 
@@ -24,7 +24,7 @@ export const OFFERED_BYTES_MAX = 64 * 1024;
 /** An encoder between an output buffer and its transport, such as compression. */
 export interface Encoder {
   /** Maximum bytes to encode in one step, during which all other connections wait. */
-  readonly pieceBytes: number;
+  readonly chunkBytes: number;
   /** Returns the maximum encoded size of `length` bytes. */
   maxBytes(length: number): number;
   /** Encodes buf[from, to) into target at `at`, where there is room for maxBytes, and returns the new end.
@@ -151,10 +151,10 @@ export class Egress implements ArenaBlock {
   }
 
   /** Writes whole protocol lines. Not for the data path. */
-  bytes(piece: Uint8Array): void {
-    const at = this.reserve(piece.length);
-    this.buf.set(piece, at);
-    this.commitLines(at + piece.length);
+  bytes(chunk: Uint8Array): void {
+    const at = this.reserve(chunk.length);
+    this.buf.set(chunk, at);
+    this.commitLines(at + chunk.length);
   }
 
   /** Commits protocol lines that the caller wrote into reserved room, up to `end`. */
@@ -317,7 +317,7 @@ export class Egress implements ArenaBlock {
     return this.#sealed.shift()!;
   }
 
-  /** Encodes the next block when the previous one is sent: the open block grows meanwhile, larger pieces
+  /** Encodes the next block when the previous one is sent: the open block grows meanwhile, larger chunks
    *  compress better, and protocol lines can still overtake what is not encoded. */
   #encodedHead(encoder: Encoder): ArenaBlock | null {
     const waiting = this.#encoded[0];
@@ -327,7 +327,7 @@ export class Egress implements ArenaBlock {
       this.#seal();
     }
     const block = this.#sealed[0]!;
-    const bytes = Math.min(block.to - block.from, encoder.pieceBytes);
+    const bytes = Math.min(block.to - block.from, encoder.chunkBytes);
     const out: ArenaBlock = { buf: NOTHING, base: -1, from: 0, to: 0, limit: 0 };
     const most = encoder.maxBytes(bytes);
     this.arena.acquire(out, most, most);

@@ -19,8 +19,8 @@ import type { SessionCore } from "./core.ts";
 import { Count } from "./counters.ts";
 import { FastPathBackoff } from "./fast-path-backoff.ts";
 import { HeldInput } from "./held-input.ts";
-import type { StreamRequest } from "./resumable.ts";
-import { SessionStream } from "./resumable.ts";
+import type { ResumableRequest } from "./resumable.ts";
+import { ResumableState } from "./resumable.ts";
 import { type Connection, type PingOptions, Session } from "./session.ts";
 
 /** A slow line counts as much as this many messages of the fast path, as a power of two. One read of the
@@ -129,10 +129,10 @@ export abstract class ProtocolSession extends Session {
     this.held = new HeldInput(this.reader.take(), bytesMax, decide);
   }
 
-  /** The rest of the connection is a stream. Input is kept for it. */
-  requestStream(request: StreamRequest): void {
+  /** The rest of the connection is a resumable link. Input is kept for it. */
+  requestResumable(request: ResumableRequest): void {
     this.hold();
-    this.stream = new SessionStream(request);
+    this.resumable = new ResumableState(request);
     this.egress.mark();
   }
 

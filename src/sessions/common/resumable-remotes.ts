@@ -1,9 +1,9 @@
 // Regions and hubs, whose sessions can outlast a connection: decides whether a new connection continues the
-// stream of the session before.
+// resumable link of the session before.
 //
-// When the connection of a stream breaks, `remote.session` stays, and the remote is dialed again. The new
+// When the connection of a link breaks, `remote.session` stays, and the remote is dialed again. The new
 // connection has a session of its own for the handshake, `remote.next`. If it reaches the same process, it
-// hands its connection to the stream and ends. If it reaches another one, it takes the place of the session.
+// hands its connection to the link and ends. If it reaches another one, it takes the place of the session.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
@@ -31,16 +31,16 @@ export interface ReachedServer {
   readonly address: string;
 }
 
-export abstract class StreamRemote<S, More extends string = never> extends Remote<S, More> {
-  /** The session that tries to continue the stream of `session`, until the peer has answered. The state is
-   *  "dialing" meanwhile. */
+export abstract class ResumableRemote<S, More extends string = never> extends Remote<S, More> {
+  /** The session that tries to continue the resumable link of `session`, until the peer has answered. The
+   *  state is "dialing" meanwhile. */
   next: S | null = null;
   /** Connections since the last cut that another process at the same address answered. */
   detours = 0;
   everConnected = false;
   /** Number of sessions after the first one. */
   reconnects = 0;
-  /** Number of connections that continued a stream. */
+  /** Number of connections that continued a resumable link. */
   resumptions = 0;
   /** Why and when the last session ended; "" if none has. */
   lastClose = "";
@@ -48,10 +48,10 @@ export abstract class StreamRemote<S, More extends string = never> extends Remot
   readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
 }
 
-export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S, string>> extends Remotes<
-  S,
-  R
-> {
+export abstract class ResumableRemotes<
+  S extends Session,
+  R extends ResumableRemote<S, string>,
+> extends Remotes<S, R> {
   protected abstract serverOf(session: S): ReachedServer;
   /** What the log calls the connection and its peer. */
   protected abstract wordsFor(session: S): { readonly connection: string; readonly peer: string };
@@ -72,21 +72,21 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
     else remote.enter("dialing");
   }
 
-  /** A dialed server has sent its INFO. Returns the session whose stream the connection continues; null if
-   *  it begins anew; "elsewhere" if another server has the stream, and `session` is now closed.
-   *  `hasStream`: both ends want a stream. */
-  earlierSession(session: S, hasStream: boolean, now: Millis): S | "elsewhere" | null {
+  /** A dialed server has sent its INFO. Returns the session whose resumable link the connection continues;
+   *  null if it begins anew; "elsewhere" if another server has the link, and `session` is now closed.
+   *  `isResumable`: both ends want a link. */
+  earlierSession(session: S, isResumable: boolean, now: Millis): S | "elsewhere" | null {
     const remote = this.remoteOf(session);
     if (remote?.next !== session) return null;
     const earlier = remote.session!;
     const [wanted, reached] = [this.serverOf(earlier), this.serverOf(session)];
-    if (hasStream && reached.id === wanted.id) return earlier;
+    if (isResumable && reached.id === wanted.id) return earlier;
     const hasRestarted = reached.name === wanted.name;
     const what = hasRestarted ? "was started again" : `does not answer, but "${reached.name}" does`;
     const why = `"${wanted.name}" ${what}`;
     const isDetour = !hasRestarted && reached.address === wanted.address && ++remote.detours <= DETOURS_MAX;
     remote.next = null;
-    // A stream that only needs a new login still has its connection, and keeps it.
+    // A resumable link that only needs a new login still has its connection, and keeps it.
     if (isDetour || earlier.awaySince === NEVER) {
       session.isReplaced = true;
       session.close("Not Resumed", null, true);
@@ -100,7 +100,7 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
     return null;
   }
 
-  /** The session's stream lost its connection, or an attempt to continue it failed. */
+  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
   paused(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     // A closed session, such as a refused one, has nothing to continue. Its end plans the next dial.
@@ -117,7 +117,8 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
     this.renew(remote, now);
   }
 
-  /** Dials the stream's server at once: after a cut, or to log in again while the connection works. */
+  /** Dials the resumable link's server at once: after a cut, or to log in again while the connection
+   *  works. */
   renew(remote: R, now: Millis): void {
     if (remote.state === "dialing") return;
     remote.detours = 0;
@@ -125,7 +126,7 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
     this.tick(now);
   }
 
-  /** The connection that was to continue a stream has failed. The stream stays as it is. */
+  /** The connection that was to continue a resumable link has failed. The link stays as it is. */
   refused(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
@@ -133,7 +134,7 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
     this.dialFailed(remote, why, now);
   }
 
-  /** The session's stream continues on a new connection. Call it before `awaySince` is reset. */
+  /** The session's resumable link continues on a new connection. Call it before `awaySince` is reset. */
   resumed(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote?.session !== session) return;
@@ -150,7 +151,7 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
     remote.history.pushOver({ at: now, what: "resumed", why: "" });
   }
 
-  /** A session has ended. Not for one that handed its connection to a stream (`isReplaced`). */
+  /** A session has ended. Not for one that handed its connection to a resumable link (`isReplaced`). */
   ended(session: S, reason: CloseReason, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
@@ -161,7 +162,7 @@ export abstract class StreamRemotes<S extends Session, R extends StreamRemote<S,
     remote.lastCloseAt = now;
     this.closed(remote, session, reason, now);
     // A dial or handshake that is under way now leads to a new session. A connection that was already handed
-    // to the stream has ended with it.
+    // to the resumable link has ended with it.
     if (state !== "dialing" || next?.isReplaced === true) this.lost(remote, session, now);
     else if (next !== null) this.opened(remote, next);
   }

@@ -1,19 +1,20 @@
-// What a session asks of its transport when the rest of its connection is a stream: one that compresses, and
-// that goes on over the next connection when this one breaks. Only between two Isthmus servers.
+// What a session asks of its transport when the rest of its connection is a resumable link: one that
+// compresses, and that goes on over the next connection when this one breaks. Only between two Isthmus
+// servers.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Session } from "./session.ts";
 
 /** `auto` follows the link; a number is the level of zstd, 1 to 19. */
-export type StreamCompression = "auto" | "off" | number;
+export type LinkCompression = "auto" | "off" | number;
 
-/** How streams are used. A reload changes this for open ones too. */
-export interface StreamOptions {
-  /** Time for which a stream waits for its next connection; 0: it ends with its connection. */
+/** How resumable links are used. A reload changes this for open ones too. */
+export interface ResumableOptions {
+  /** Time for which a resumable link waits for its next connection; 0: it ends with its connection. */
   readonly awayMillisMax: Millis;
   /** Maximum bytes that were sent and not acknowledged. */
   readonly keptBytesMax: number;
-  readonly compression: StreamCompression;
+  readonly compression: LinkCompression;
   /** The bytes of the link have a price. */
   readonly isMetered: boolean;
 }
@@ -22,43 +23,45 @@ export interface StreamOptions {
 export const UNREACHABLE_MILLIS: Millis = 1_000;
 
 /** Connections are plain, as with every other server. */
-export const NO_STREAM: StreamOptions = {
+export const PLAIN_LINK: ResumableOptions = {
   awayMillisMax: 0,
   keptBytesMax: 0,
   compression: "off",
   isMetered: false,
 };
 
-export function isPlain({ awayMillisMax, compression }: StreamOptions): boolean {
+export function isPlain({ awayMillisMax, compression }: ResumableOptions): boolean {
   return awayMillisMax === 0 && compression === "off";
 }
 
-/** What a session knows of its stream. */
-export class SessionStream {
-  /** Since when the stream is without a connection; NEVER while it has one. */
+/** What a session knows of its resumable link. */
+export class ResumableState {
+  /** Since when the resumable link is without a connection; NEVER while it has one. */
   awaySince: Millis = NEVER;
-  /** Bytes that may not have arrived when the stream was over. */
+  /** Bytes that may not have arrived when the resumable link was over. */
   unconfirmedBytes = 0;
 
-  /** While there is a `request`, the driver flushes pending bytes, starts the stream and calls the session's
-   *  streamBegins(). */
-  constructor(public request: StreamRequest | null = null) {}
+  /** While there is a `request`, the driver flushes pending bytes, starts the resumable link and calls the
+   *  session's resumableBegins(). */
+  constructor(public request: ResumableRequest | null = null) {}
 }
 
-/** How the stream begins. `options` returns them as they are now, and `version` is what both ends know. */
-export type StreamRequest = { readonly options: () => StreamOptions; readonly version: number } & (
+/** How the resumable link begins. `options` returns them as they are now, and `version` is what both ends
+ *  know. */
+export type ResumableRequest = { readonly options: () => ResumableOptions; readonly version: number } & (
   | {
       readonly side: "dialer";
-      /** The id of a new stream, 32 hexadecimal digits. */
+      /** The id of a new resumable link, 32 hexadecimal digits. */
       readonly id: string;
-      /** This session takes over the connection and continues its stream; null: a new stream begins. */
+      /** This session takes over the connection and continues its resumable link; null: a new link begins. */
       readonly earlier: Session | null;
     }
   | {
       readonly side: "acceptor";
-      /** The login or certificate. Only the same one may continue the stream later. */
+      /** The login or certificate. Only the same one may continue the resumable link later. */
       readonly owner: string;
-      /** Streams of one login share the limits of streams that are away. Absent: the same as `owner`. */
+      /** Resumable links of one login share the limits of links that are away. Absent: the same as
+       *  `owner`. */
       readonly login?: string;
     }
 );

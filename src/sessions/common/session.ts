@@ -14,7 +14,7 @@ import { Heartbeat } from "./heartbeat.ts";
 import type { HeldInput } from "./held-input.ts";
 import { KIND_WORDS, type Kind } from "./kind.ts";
 import { PendingAge } from "./pending-age.ts";
-import type { SessionStream } from "./resumable.ts";
+import type { ResumableState } from "./resumable.ts";
 import { RoutedReplies } from "./routed-replies.ts";
 import type { CertificateNames, SessionTransport } from "./transport.ts";
 
@@ -83,13 +83,13 @@ export abstract class Session {
   originKey = "";
   /** The session needs TLS: the driver flushes pending bytes, starts TLS and calls tlsEstablished(). */
   wantsTls = false;
-  /** The stream below the session, from its request on; null on a plain connection. */
-  stream: SessionStream | null = null;
+  /** The resumable link below the session, from its request on; null on a plain connection. */
+  resumable: ResumableState | null = null;
   /** An earlier session goes on over this connection. */
   isReplaced = false;
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
-  /** Input has low priority: it is read in pieces, and other connections get their turn in between. */
+  /** Input has low priority: it is read in chunks, and other connections get their turn in between. */
   readonly isLowPriority: boolean = false;
   /** How many more lines are read now. Only a caller that looks at `unread` and `undecoded` may set it. */
   linesLeft = Number.POSITIVE_INFINITY;
@@ -174,33 +174,34 @@ export abstract class Session {
   /** TLS is established. The certificate's names are null if the peer has no certificate. */
   tlsEstablished(_certificate: CertificateNames | null, _now: Millis): void {}
 
-  /** Since when the stream is without a connection; NEVER while it has one, and without a stream. */
+  /** Since when the resumable link is without a connection; NEVER while it has one, and without a link. */
   get awaySince(): Millis {
-    return this.stream?.awaySince ?? NEVER;
+    return this.resumable?.awaySince ?? NEVER;
   }
 
-  /** From now on, everything written goes into the stream. */
-  streamBegins(_now: Millis): void {}
+  /** From now on, everything written goes into the resumable link. */
+  resumableBegins(_now: Millis): void {}
 
-  /** The stream lost its connection, or an attempt to continue it failed. `why`: "" or a readable reason. */
-  streamPaused(_why: string, now: Millis): void {
-    this.stream!.awaySince = Math.min(this.awaySince, now);
+  /** The resumable link lost its connection, or an attempt to continue it failed. `why`: "" or a readable
+   *  reason. */
+  linkPaused(_why: string, now: Millis): void {
+    this.resumable!.awaySince = Math.min(this.awaySince, now);
     if (this.closing !== null) this.egress.mark(); // Its last bytes are not worth another connection.
   }
 
   /** The peer has owed an acknowledgement for seconds, or no longer does. */
-  streamOverdue(_isOverdue: boolean): void {}
+  linkOverdue(_isOverdue: boolean): void {}
 
-  /** We logged in again, and the peer refused it. The stream goes on over its connection. */
-  streamRefused(_why: string, _now: Millis): void {}
+  /** We logged in again, and the peer refused it. The resumable link goes on over its connection. */
+  linkRefused(_why: string, _now: Millis): void {}
 
-  /** The stream goes on, over a new connection. */
-  streamResumed(now: Millis): void {
-    this.stream!.awaySince = NEVER;
+  /** The resumable link goes on, over a new connection. */
+  linkResumed(now: Millis): void {
+    this.resumable!.awaySince = NEVER;
     this.lastActivity = now;
   }
 
-  /** The stream goes on over the connection of this later session, which logged in like this one. */
+  /** The resumable link goes on over the connection of this later session, which logged in like this one. */
   loggedInAgain(_later: Session): void {}
 
   /** Records what only monitoring and the log need. Must be called several times a second. */
@@ -224,7 +225,7 @@ export abstract class Session {
     this.held = null;
     // Cached results may refer to the session for a while, so its buffers are released now.
     this.reader?.drop();
-    this.lostBytes = this.egress.pendingBytes + (this.stream?.unconfirmedBytes ?? 0);
+    this.lostBytes = this.egress.pendingBytes + (this.resumable?.unconfirmedBytes ?? 0);
     this.egress.clear();
     this.onEnd(this.closing, now);
   }

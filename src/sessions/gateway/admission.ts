@@ -56,7 +56,7 @@ function nameFault(options: GatewayOptions, gateway: string): string | null {
 }
 
 /** Returns the same text for each connection that one gateway opens with the same login. Only it may continue
- *  a stream. */
+ *  a resumable link. */
 export function ownerOf({ asked, certificate }: GatewayLogin): string {
   return JSON.stringify([asked.gateway, asked.name, asked.user, certificate?.all ?? []]);
 }

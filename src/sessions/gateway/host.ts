@@ -4,7 +4,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { CloseReason } from "../common/close.ts";
-import type { StreamOptions } from "../common/resumable.ts";
+import type { ResumableOptions } from "../common/resumable.ts";
 import type { GatewayLogin, GatewayRefusal } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOutbound } from "./outbound.ts";
@@ -13,7 +13,7 @@ import type { GatewayRemotes } from "./remotes.ts";
 
 /** This server's INFO lines. They name the gateway listeners of all servers of this cluster. */
 export interface OwnInfo {
-  /** The first line of an accepted connection, which may offer a stream. */
+  /** The first line of an accepted connection, which may offer a resumable link. */
   readonly greeting: Uint8Array;
   readonly plain: Uint8Array;
 }
@@ -25,8 +25,8 @@ export interface GatewayHost {
   readonly info: OwnInfo;
   /** The system account's name, which is the same in all regions. */
   readonly systemAccount: string;
-  /** How the stream to this cluster is used now. */
-  streamOptions(cluster: string): StreamOptions;
+  /** How the resumable link to this cluster is used now. */
+  resumableOptions(cluster: string): ResumableOptions;
   /** Accounts in which other servers must be told all interest of regions. */
   accountsToAskFor(): Iterable<number>;
   /** Another server of our region sent an INFO with this value in its beat field. */
@@ -39,7 +39,7 @@ export interface GatewayHost {
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null;
   /** The connection has identified itself; interest is sent next. */
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
-  /** Its stream goes on over a new connection. */
+  /** Its resumable link goes on over a new connection. */
   inboundResumed(session: GatewayInbound, now: Millis): void;
   /** Whether responses from regions are for this server: not on a standby, except in the system account. */
   takesResponses(account: number): boolean;
@@ -59,9 +59,9 @@ export interface GatewayHost {
   readonly remotes: GatewayRemotes;
   /** Returns what the connections to this gateway's region share; undefined if there is none yet. */
   quotaOf(gateway: string): RegionQuota | undefined;
-  /** The session's stream lost its connection, or an attempt to continue it failed. */
+  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
   outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
-  /** Its stream continues on a new connection. */
+  /** Its resumable link continues on a new connection. */
   outboundResumed(session: GatewayOutbound, now: Millis): void;
   /** `isUnreachable` of a session changed. */
   reachabilityChanged(): void;

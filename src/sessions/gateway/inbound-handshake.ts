@@ -7,10 +7,10 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
 import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
-import type { StreamOptions } from "../common/resumable.ts";
+import type { ResumableOptions } from "../common/resumable.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
-import { offersStreams } from "./options.ts";
+import { offersResumable } from "./options.ts";
 import { limitsKeyOf } from "./region-limits.ts";
 import { rulesOf } from "./rules.ts";
 
@@ -60,14 +60,14 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
   admit(now: Millis): void {
     const { session } = this;
     const login = session.login!;
-    const { gateway, streamVersion: version } = login.asked;
+    const { gateway, resumableVersion: version } = login.asked;
     session.gateway = gateway;
     session.rules = rulesOf(session.options, gateway, session.core);
     session.startPings(now);
-    if (version === 0 || !offersStreams(session.options.streams)) return;
-    const options = (): StreamOptions => session.host.streamOptions(gateway);
+    if (version === 0 || !offersResumable(session.options.resumable)) return;
+    const options = (): ResumableOptions => session.host.resumableOptions(gateway);
     const entry = `gateway ${limitsKeyOf(session.options, gateway)}`;
-    session.requestStream({ side: "acceptor", version, owner: ownerOf(login), login: entry, options });
+    session.requestResumable({ side: "acceptor", version, owner: ownerOf(login), login: entry, options });
   }
 
   readBeat(now: Millis): void {

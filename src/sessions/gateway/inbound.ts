@@ -360,8 +360,8 @@ export class GatewayInbound extends ProtocolSession {
     this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
   }
 
-  override streamResumed(now: Millis): void {
-    super.streamResumed(now);
+  override linkResumed(now: Millis): void {
+    super.linkResumed(now);
     this.host.inboundResumed(this, now);
   }
 

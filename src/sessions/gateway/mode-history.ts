@@ -40,7 +40,7 @@ export class ModeHistory {
     }
   }
 
-  /** Records that the first interest list of an account was received in one piece. */
+  /** Records that the first interest list of an account was received at once. */
   listed(account: number, at: Millis): void {
     const change = changeOfList(account, at);
     this.recent.pushOver(change.before);

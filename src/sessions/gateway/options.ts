@@ -5,7 +5,7 @@ import { configuredFor, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
-import { isPlain, type StreamOptions } from "../common/resumable.ts";
+import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import type { GatewayRuleOptions } from "./rules.ts";
 
 /** The address of a server in a remote cluster. */
@@ -52,8 +52,8 @@ export interface GatewayOptions {
   /** Maximum pending bytes for one remote; further messages are dropped and counted. */
   readonly pendingMax: number;
   readonly links: ByRemote<LinkOptions>;
-  /** The streams that carry links to other Isthmus servers. */
-  readonly streams: ByRemote<StreamOptions>;
+  /** The resumable links that carry links to other Isthmus servers. */
+  readonly resumable: ByRemote<ResumableOptions>;
 }
 
 /** Options by remote name, and for all others. */
@@ -77,8 +77,8 @@ export function isRemoved(before: GatewayOptions, after: GatewayOptions, gateway
   return entryOf(before, gateway) !== undefined && entryOf(after, gateway) === undefined;
 }
 
-/** Whether an acceptor offers streams. It does not know yet who connects. */
-export function offersStreams({ others, remotes }: ByRemote<StreamOptions>): boolean {
+/** Whether an acceptor offers resumable links. It does not know yet who connects. */
+export function offersResumable({ others, remotes }: ByRemote<ResumableOptions>): boolean {
   return [others, ...remotes.values()].some((options) => !isPlain(options));
 }
 

@@ -5,19 +5,20 @@ import { loginFor } from "../../accounts/passwords.ts";
 import { BEAT_FIELD } from "../../failover/heartbeat.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
-import { makeStreamId } from "../../lib/random.ts";
+import { makeLinkId } from "../../lib/random.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine } from "../../protocol/gateway-writer.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
-import { isPlain, type StreamOptions } from "../common/resumable.ts";
+import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import { urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 
 type OutboundStep = "AwaitsInfo" | "Connecting" | "AwaitsAnswer" | "Done";
 
-/** Greeted: an INFO in which the right cluster describes itself. Open: our CONNECT is written, and the stream
- *  has begun if there is one. Answered: any line but -ERR, since the protocol does not confirm a login. */
+/** Greeted: an INFO in which the right cluster describes itself. Open: our CONNECT is written, and the
+ *  resumable link has begun if there is one. Answered: any line but -ERR, since the protocol does not confirm
+ *  a login. */
 type OutboundResult = "Greeted" | "Open" | "Answered";
 
 const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHandshake>> = {
@@ -95,22 +96,22 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     session.headers = info.headers;
     session.peerInterestOnly = info.interestOnly;
     session.newReplyPrefix = info.newReplyPrefix;
-    const isStream = info.streamVersion > 0 && !isPlain(session.host.streamOptions(session.gateway));
-    const earlier = session.host.remotes.earlierSession(session, isStream, now);
+    const isResumable = info.resumableVersion > 0 && !isPlain(session.host.resumableOptions(session.gateway));
+    const earlier = session.host.remotes.earlierSession(session, isResumable, now);
     if (earlier === "elsewhere") return;
     if (earlier === null && !session.host.outboundReady(session, info))
       return session.close("Duplicate Remote Gateway");
     const { url, options } = session;
-    session.egress.text(connectLine(options.identity, ...loginFor(url, options), isStream));
-    if (isStream) this.#requestStream(info.streamVersion, earlier);
+    session.egress.text(connectLine(options.identity, ...loginFor(url, options), isResumable));
+    if (isResumable) this.#requestResumable(info.resumableVersion, earlier);
     else this.on("Open", now);
   }
 
-  #requestStream(version: number, earlier: GatewayOutbound | null): void {
+  #requestResumable(version: number, earlier: GatewayOutbound | null): void {
     const { session } = this;
-    const options = (): StreamOptions => session.host.streamOptions(session.gateway);
-    const id = makeStreamId(session.core.random);
-    session.requestStream({ side: "dialer", version, id, earlier, options });
+    const options = (): ResumableOptions => session.host.resumableOptions(session.gateway);
+    const id = makeLinkId(session.core.random);
+    session.requestResumable({ side: "dialer", version, id, earlier, options });
   }
 
   introduce(now: Millis): void {

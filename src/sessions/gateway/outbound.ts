@@ -38,9 +38,10 @@ export class GatewayOutbound extends ProtocolSession {
   peerInterestOnly = false;
   newReplyPrefix = false;
   ready = false;
-  /** The stream has been without a connection for so long that requests to this cluster fail at once. */
+  /** The resumable link has been without a connection for so long that requests to this cluster fail at
+   *  once. */
   isUnreachable = false;
-  /** The peer has not acknowledged the stream's messages for seconds. */
+  /** The peer has not acknowledged the resumable link's messages for seconds. */
   isOverdue = false;
   /** Another server of its region has begun to carry, and this one has not answered since. */
   isDoubted = false;
@@ -234,12 +235,12 @@ export class GatewayOutbound extends ProtocolSession {
     this.host.reachabilityChanged();
   }
 
-  override streamBegins(now: Millis): void {
+  override resumableBegins(now: Millis): void {
     this.#handshake.on("Open", now);
   }
 
-  override streamPaused(why: string, now: Millis): void {
-    super.streamPaused(why, now);
+  override linkPaused(why: string, now: Millis): void {
+    super.linkPaused(why, now);
     this.host.outboundPaused(this, why, now);
   }
 
@@ -256,18 +257,18 @@ export class GatewayOutbound extends ProtocolSession {
     if (isNews) this.host.distanceMeasured();
   }
 
-  override streamOverdue(isOverdue: boolean): void {
+  override linkOverdue(isOverdue: boolean): void {
     this.isOverdue = isOverdue;
     this.host.distanceMeasured();
   }
 
-  override streamRefused(why: string, now: Millis): void {
+  override linkRefused(why: string, now: Millis): void {
     this.host.remotes.refused(this, why, now);
   }
 
-  override streamResumed(now: Millis): void {
+  override linkResumed(now: Millis): void {
     this.host.outboundResumed(this, now);
-    super.streamResumed(now);
+    super.linkResumed(now);
     if (this.isUnreachable) this.#reaches(true);
   }
 

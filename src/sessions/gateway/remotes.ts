@@ -15,8 +15,8 @@ import type { RemotesContext } from "../common/remotes.ts";
 import {
   type ReachedServer,
   type RemoteEvent,
-  StreamRemote,
-  StreamRemotes,
+  ResumableRemote,
+  ResumableRemotes,
 } from "../common/resumable-remotes.ts";
 import { entryOf, type GatewayOptions, type GatewayUrl, isRemoved, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
@@ -35,13 +35,13 @@ export interface DialRequest {
 }
 
 /** Pause after a connection that had lasted: to a discovered region (source: gateway.md §5.4), or with a
- *  stream that the peer no longer has. */
+ *  resumable link that the peer no longer has. */
 const REDIAL_SOON_MILLIS: Millis = 20;
 
-/** Pause between two rounds while a stream waits for its next connection. */
+/** Pause between two rounds while a resumable link waits for its next connection. */
 const RESUME_MILLIS: Millis = 150;
 
-export class GatewayRemote extends StreamRemote<GatewayOutbound> {
+export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   /** True if configured, false if discovered. */
   explicit = false;
   readonly urls = new RegionUrls();
@@ -61,7 +61,7 @@ export class GatewayRemote extends StreamRemote<GatewayOutbound> {
   }
 }
 
-export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote> {
+export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRemote> {
   /** By name. */
   readonly all = new Map<string, GatewayRemote>();
   protected readonly noun = "gateway";
@@ -227,7 +227,7 @@ export class GatewayRemotes extends StreamRemotes<GatewayOutbound, GatewayRemote
   }
 
   protected dialNext(remote: GatewayRemote, now: Millis): void {
-    // Only the same server can continue a stream, so it is tried first.
+    // Only the same server can continue a resumable link, so it is tried first.
     const first = remote.session && urlKey(remote.session.url);
     const rank = (url: GatewayUrl): number => Number(urlKey(url) === first);
     remote.round = shuffled(this.random, remote.urls.all).sort((a, b) => rank(a) - rank(b));

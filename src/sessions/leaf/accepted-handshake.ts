@@ -10,10 +10,10 @@ import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../comm
 import type { LeafAccepted } from "./accepted.ts";
 import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
 
-type AcceptedStep = "AwaitsConnect" | "AwaitsCompressedConnect" | "ChecksLogin" | "AwaitsStream" | "Done";
+type AcceptedStep = "AwaitsConnect" | "AwaitsCompressedConnect" | "ChecksLogin" | "AwaitsResumable" | "Done";
 
-/** StreamBegins does not come if the connection continues the stream of an earlier session. */
-type AcceptedResult = "Compressed" | "Admitted" | "AdmittedAsStream" | "StreamBegins";
+/** ResumableBegins does not come if the connection continues the resumable link of an earlier session. */
+type AcceptedResult = "Compressed" | "Admitted" | "AdmittedAsResumable" | "ResumableBegins";
 
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
   AwaitsConnect: {
@@ -26,9 +26,9 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
   ChecksLogin: {
     ...STRANGER,
     Admitted: ["Done", "begin"],
-    AdmittedAsStream: ["AwaitsStream", "requestStream"],
+    AdmittedAsResumable: ["AwaitsResumable", "requestResumable"],
   },
-  AwaitsStream: { ...STRANGER, StreamBegins: ["Done", "begin"] },
+  AwaitsResumable: { ...STRANGER, ResumableBegins: ["Done", "begin"] },
   Done: { INFO: ["Done", "none"], CONNECT: ["Done", "none"] },
 };
 
@@ -86,21 +86,21 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
     const refusal = connectRefusal(asked, session.own.cluster, session.options.minVersion);
     // Without this INFO, a current leaf node would not recognize a leaf node port and would reconnect too
     // early. Source: nats-server 2.15 server/leafnode.go, processLeafNodeConnect.
-    if (refusal?.[0] === "Minimum Version Required" && asked.streamVersion === 0) session.welcome(login);
+    if (refusal?.[0] === "Minimum Version Required" && asked.resumableVersion === 0) session.welcome(login);
     if (refusal !== null) return session.refuse(...refusal);
     this.#admitted = [asked, login];
-    this.on(asked.streamVersion > 0 && session.offersStream ? "AdmittedAsStream" : "Admitted", now);
+    this.on(asked.resumableVersion > 0 && session.offersResumable ? "AdmittedAsResumable" : "Admitted", now);
   }
 
-  requestStream(): void {
+  requestResumable(): void {
     const { session } = this;
     const [asked, login] = this.#admitted!;
-    session.requestStream({
+    session.requestResumable({
       side: "acceptor",
-      version: asked.streamVersion,
+      version: asked.resumableVersion,
       owner: ownerOf(asked, login, session.certificate),
       login: `${login.account} ${login.user}`,
-      options: () => session.host.streamOptions,
+      options: () => session.host.resumableOptions,
     });
   }
 

@@ -44,7 +44,7 @@ export class LeafAccepted extends LeafSession {
   certificate: CertificateNames | null;
   /** null: not a user of operator mode. */
   identity: Identity | null = null;
-  readonly offersStream = !this.transport.webSocket && this.host.offersStream;
+  readonly offersResumable = !this.transport.webSocket && this.host.offersResumable;
 
   constructor(
     connection: Connection,
@@ -132,8 +132,8 @@ export class LeafAccepted extends LeafSession {
     if (reason !== null) this.close(reason);
   }
 
-  override streamBegins(now: Millis): void {
-    this.handshake.on("StreamBegins", now);
+  override resumableBegins(now: Millis): void {
+    this.handshake.on("ResumableBegins", now);
   }
 
   /** The login is accepted: applies it, and ends the handshake. */
@@ -191,7 +191,7 @@ export class LeafAccepted extends LeafSession {
       tlsRequired: options.tlsRequired,
       tlsVerify: options.tlsVerify,
       compression: transport.webSocket ? "off" : mode === "not supported" ? null : mode,
-      offersStream: this.offersStream && this.encoder === null,
+      offersResumable: this.offersResumable && this.encoder === null,
     };
   }
 }

@@ -45,7 +45,7 @@ export function closeForEarlyFault(session: ProtocolSession, fault: FaultName): 
 }
 
 /** Returns the same text for each connection that one leaf node opens with the same login. Only it may
- *  continue a stream. */
+ *  continue a resumable link. */
 export function ownerOf(
   { name, remoteAccount }: LeafConnect,
   { account, user }: Login,

@@ -1,4 +1,4 @@
-// The queue groups of a peer whose stream has no connection: after a second, other members get their
+// The queue groups of a peer whose resumable link has no connection: after a second, other members get their
 // messages, here and on other servers. Requests that only this peer could answer fail.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";

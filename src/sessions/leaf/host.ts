@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
-import type { StreamOptions } from "../common/resumable.ts";
+import type { ResumableOptions } from "../common/resumable.ts";
 import type { LeafAccepted } from "./accepted.ts";
 import type { HubSession } from "./hub-session.ts";
 import type { LeafIdentity, LeafLimits } from "./options.ts";
@@ -24,13 +24,13 @@ export interface LeafContext {
 export interface LeafHost {
   readonly remotes: LeafRemotes;
   readonly sidecar: SidecarHost;
-  /** How streams are used now. */
-  readonly streamOptions: StreamOptions;
-  /** Whether a leaf node that connects now may use a stream. */
-  readonly offersStream: boolean;
-  /** The session's stream lost its connection, or an attempt to continue it failed. */
+  /** How resumable links are used now. */
+  readonly resumableOptions: ResumableOptions;
+  /** Whether a leaf node that connects now may use a resumable link. */
+  readonly offersResumable: boolean;
+  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
   leafPaused(session: LeafSession, why: string, now: Millis): void;
-  /** Its stream continues on a new connection. */
+  /** Its resumable link continues on a new connection. */
   leafResumed(session: LeafSession, now: Millis): void;
   /** The `$LDS.` subject that detects our own interest when it comes back. */
   loopSubject(account: number): Uint8Array;

@@ -3,7 +3,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { CompressionOptions } from "../common/compression.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
-import type { StreamOptions } from "../common/resumable.ts";
+import type { ResumableOptions } from "../common/resumable.ts";
 
 /** The URL of a hub. A user without a password is a token (leafnode.md §2.2). */
 export interface LeafUrl {
@@ -134,8 +134,8 @@ export interface LeafRemoteOptions {
 export interface LeafOptions {
   readonly identity: LeafIdentity;
   readonly limits: LeafLimits;
-  /** The streams that carry connections with other Isthmus servers. */
-  readonly stream: StreamOptions;
+  /** The resumable links that carry connections with other Isthmus servers. */
+  readonly resumable: ResumableOptions;
   /** null: leaf nodes are not accepted. */
   readonly listen: LeafListenOptions | null;
   readonly remotes: readonly LeafRemoteOptions[];

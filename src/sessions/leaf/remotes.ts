@@ -5,7 +5,7 @@ import type { Random } from "../../lib/random.ts";
 import type { CloseReason } from "../common/close.ts";
 import { pauseFactor } from "../common/outage.ts";
 import type { RemotesContext } from "../common/remotes.ts";
-import { type ReachedServer, StreamRemote, StreamRemotes } from "../common/resumable-remotes.ts";
+import { type ReachedServer, ResumableRemote, ResumableRemotes } from "../common/resumable-remotes.ts";
 import type { Session } from "../common/session.ts";
 import { tlsNameOf } from "../common/tls-name.ts";
 import { Fence, type FenceOrder } from "./fence.ts";
@@ -36,7 +36,7 @@ const OTHER_HUB_MILLIS: Millis = 50;
 const NAMED_URLS_MAX = 3;
 
 /** One entry of `leafnodes.remotes`. */
-export class LeafRemote extends StreamRemote<LeafSolicited, "disabled"> {
+export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
   readonly urls: HubUrls;
   /** The last connection ended because another one logged in with our names. */
   wasFenced = false;
@@ -68,7 +68,7 @@ export class LeafRemote extends StreamRemote<LeafSolicited, "disabled"> {
   }
 }
 
-export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
+export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   /** In the order of the configuration. */
   all: readonly LeafRemote[];
   protected readonly noun = "leafnode remote";
@@ -167,7 +167,7 @@ export class LeafRemotes extends StreamRemotes<LeafSolicited, LeafRemote> {
 
   protected dialNext(remote: LeafRemote, now: Millis): void {
     const { urls, session, outage } = remote;
-    // Only the same server can continue a stream, so it is tried first.
+    // Only the same server can continue a resumable link, so it is tried first.
     if (session !== null && outage.attempts === 0) urls.repeat();
     else urls.advance();
     this.attempt(remote, now);

@@ -263,13 +263,13 @@ export abstract class LeafSession extends CompressibleSession {
     if (this.closing === null && !this.interestSender.isIdle) this.interestSender.pump();
   }
 
-  /** The stream has been without a connection for a second. */
+  /** The resumable link has been without a connection for a second. */
   get isUnreachable(): boolean {
     return this.#awayQueues.isUnreachable;
   }
 
-  override streamPaused(why: string, now: Millis): void {
-    super.streamPaused(why, now);
+  override linkPaused(why: string, now: Millis): void {
+    super.linkPaused(why, now);
     if (this.ready && this.closing === null) {
       this.#awayQueues.paused(this.awaySince);
       return this.host.leafPaused(this, why, now);
@@ -279,10 +279,10 @@ export abstract class LeafSession extends CompressibleSession {
     this.egress.mark();
   }
 
-  override streamResumed(now: Millis): void {
+  override linkResumed(now: Millis): void {
     this.#awayQueues.resumed();
     this.host.leafResumed(this, now);
-    super.streamResumed(now);
+    super.linkResumed(now);
   }
 
   // ---- common steps of the handshakes ----

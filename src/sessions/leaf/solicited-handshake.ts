@@ -5,11 +5,11 @@ import { publicKeyOf, signNonce } from "../../accounts/jwt/nkey.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FENCE_LOGIN_MILLIS, HUB_LIST_MILLIS } from "../../lib/limits.ts";
-import { makeStreamId } from "../../lib/random.ts";
+import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
 import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
-import { isPlain, type StreamOptions } from "../common/resumable.ts";
+import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
 import type { LeafSession } from "./session.ts";
 import type { LeafSolicited } from "./solicited.ts";
@@ -93,7 +93,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const info = this.#info!;
     const { compression, firstInfoTimeoutMillis } = session.options;
     // A fence sends nothing, and compression would cost the hub more than the login.
-    const isOff = session.transport.webSocket || session.fence !== null || this.#isStream(info);
+    const isOff = session.transport.webSocket || session.fence !== null || this.#isResumable(info);
     const agreed = session.agreeOn(isOff ? "off" : compression.mode, info.compression ?? "");
     if (agreed === null) return;
     if (agreed === "off") return this.on("Plain", now);
@@ -106,12 +106,12 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     this.on("Compressed", now);
   }
 
-  /** Whether the connection will be a stream. It has its own compression. A server with gateways may have a
-   *  standby, which waits until the hub notices that the connection is lost. */
-  #isStream({ streamVersion }: LeafInfo): boolean {
+  /** Whether the connection will be a resumable link. It has its own compression. A server with gateways may
+   *  have a standby, which waits until the hub notices that the connection is lost. */
+  #isResumable({ resumableVersion }: LeafInfo): boolean {
     const { session } = this;
-    const isPossible = streamVersion > 0 && session.encoder === null && !session.transport.webSocket;
-    return isPossible && !session.core.hasGateways && !isPlain(session.host.streamOptions);
+    const isPossible = resumableVersion > 0 && session.encoder === null && !session.transport.webSocket;
+    return isPossible && !session.core.hasGateways && !isPlain(session.host.resumableOptions);
   }
 
   connectCompressed(now: Millis): void {
@@ -127,10 +127,10 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { credentials, nkeySeed } = options;
     const seed = credentials?.seed ?? nkeySeed;
     const isToken = url.user !== null && url.password === null;
-    const beginsStream = this.#isStream(info);
-    const earlier = session.host.remotes.earlierSession(session, beginsStream, now);
+    const beginsResumable = this.#isResumable(info);
+    const earlier = session.host.remotes.earlierSession(session, beginsResumable, now);
     if (earlier === "elsewhere") return;
-    if (beginsStream) session.compression = nameOf(session.host.streamOptions);
+    if (beginsResumable) session.compression = nameOf(session.host.resumableOptions);
     session.egress.text(
       leafConnectLine({
         version: identity.version,
@@ -149,10 +149,10 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
         isolate: options.requestIsolation,
         compressMode: session.compression,
         remoteAccount: session.core.accounts.text(session.account),
-        beginsStream,
+        beginsResumable,
       }),
     );
-    if (beginsStream) this.#requestStream(info.streamVersion, earlier);
+    if (beginsResumable) this.#requestResumable(info.resumableVersion, earlier);
     session.allowLargeBlocks(); // The hub's next lines are a list of all its interest.
     session.permit({ ...info, import: null, export: null });
     this.#discover(info, true);
@@ -183,11 +183,11 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     session.payload.announce(info.maxPayload);
   }
 
-  #requestStream(version: number, earlier: LeafSession | null): void {
+  #requestResumable(version: number, earlier: LeafSession | null): void {
     const { session } = this;
-    const options = (): StreamOptions => session.host.streamOptions;
-    const id = makeStreamId(session.core.random);
-    session.requestStream({ side: "dialer", version, id, earlier, options });
+    const options = (): ResumableOptions => session.host.resumableOptions;
+    const id = makeLinkId(session.core.random);
+    session.requestResumable({ side: "dialer", version, id, earlier, options });
   }
 
   /** Each INFO after CONNECT may bring permissions and URLs. */
@@ -250,6 +250,6 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
 }
 
 /** Like nats-server's names, such as s2_auto. */
-function nameOf({ compression }: StreamOptions): string {
+function nameOf({ compression }: ResumableOptions): string {
   return compression === "off" ? "off" : `zstd_${compression}`;
 }

@@ -48,7 +48,7 @@ interface TappedWire {
 
 export const ROUTED = "M";
 
-const STREAM = { link: { compression: 3, resume: true } };
+const RESUMABLE = { link: { compression: 3, resume: true } };
 const TWO_ISTHMUS = { hub: "isthmus", spoke: "isthmus" } as const;
 
 export const LINKS: readonly TestedLink[] = [
@@ -62,7 +62,9 @@ export const LINKS: readonly TestedLink[] = [
   mesh(["isthmus", "isthmus", "2.9"]),
   ...HUB_PATHS.map(path),
   // A nats-server in place of Isthmus has neither.
-  ...(HAS_STAND_IN ? [] : [...SIDECAR_PATHS.map(path), gatewayStream("isthmus"), leafStream(TWO_ISTHMUS)]),
+  ...(HAS_STAND_IN
+    ? []
+    : [...SIDECAR_PATHS.map(path), resumableGateway("isthmus"), resumableLeaf(TWO_ISTHMUS)]),
 ];
 
 const TWO_VERSIONS: readonly LeafPair[] = [
@@ -73,8 +75,8 @@ const TWO_VERSIONS: readonly LeafPair[] = [
 /** Each version dials and accepts on each kind of link. A gateway has a connection in each direction. */
 export const LAST_RELEASE_LINKS: readonly TestedLink[] = [
   gateway(peer("release", 1)),
-  gatewayStream("release"),
-  ...TWO_VERSIONS.flatMap((pair) => [leafNode(pair), leafStream(pair), dialedRoute(pair.spoke, pair.hub)]),
+  resumableGateway("release"),
+  ...TWO_VERSIONS.flatMap((pair) => [leafNode(pair), resumableLeaf(pair), dialedRoute(pair.spoke, pair.hub)]),
   path({
     title: `sidecars: ${describeKind("isthmus")} and ${describeKind("release")}`,
     left: { outer: { kind: "2.15" }, inner: { kind: "isthmus" }, sidecar: true },
@@ -171,21 +173,21 @@ function path(spec: Path): TestedLink {
   };
 }
 
-function gatewayStream(other: Kind): TestedLink {
+function resumableGateway(other: Kind): TestedLink {
   const places = ["EAST", "WEST"];
   const kinds = ["isthmus", other] as const;
   return {
-    title: `stream: a gateway to ${describeKind(other)}`,
+    title: `resumable link: a gateway to ${describeKind(other)}`,
     kinds,
     places,
     shape: "line",
     taps: (world) => places.map((name) => world.tap(name)),
     async start() {
       const world = await SuperCluster.up(
-        ...places.map((name, i) => ({ name, kind: kinds[i]!, tapped: true, gateway: STREAM })),
+        ...places.map((name, i) => ({ name, kind: kinds[i]!, tapped: true, gateway: RESUMABLE })),
       );
       for (const member of world.members()) {
-        await until("the gateway compresses, as only a stream does", async () =>
+        await until("the gateway compresses, as only a resumable link does", async () =>
           /"saved_bytes":[1-9]/.test(JSON.stringify(await gatewayz(member))),
         );
       }
@@ -194,14 +196,14 @@ function gatewayStream(other: Kind): TestedLink {
   };
 }
 
-function leafStream(pair: LeafPair): TestedLink {
+function resumableLeaf(pair: LeafPair): TestedLink {
   return {
-    ...hubAndSpoke("stream", pair),
+    ...hubAndSpoke("resumable link", pair),
     taps: (world) => [world.tap("HUB")],
     async start() {
       const world = await startPair(pair, {
-        hub: { leafnodes: STREAM, tapped: true },
-        spoke: { leafnodes: STREAM },
+        hub: { leafnodes: RESUMABLE, tapped: true },
+        spoke: { leafnodes: RESUMABLE },
       });
       for (const member of world.members())
         expect(await leafs(member)).toMatchObject([{ compression: "zstd_3" }]);

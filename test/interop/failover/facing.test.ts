@@ -2,8 +2,8 @@
 //
 // Just after a take-over, the cluster still has the interest that the old server had from the other region.
 // It must not return there: a nats-server takes that for a loop, and closes the connection for 30 seconds.
-// And a stream between two Isthmus servers keeps messages while it is cut. They must not arrive later, behind
-// those that the next server has carried.
+// And a resumable link between two Isthmus servers keeps messages while it is cut. They must not arrive
+// later, behind those that the next server has carried.
 
 import { setDefaultTimeout, test } from "bun:test";
 import { describeKind, type JsonObject, type Member } from "../../lab/member.ts";

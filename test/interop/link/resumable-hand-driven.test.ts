@@ -1,7 +1,8 @@
-// A peer that begins streams by hand: who may continue them, and what ends them.
+// A peer that begins resumable links by hand: who may continue them, and what ends them.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { acknowledgeFrame, End, Frame, openFrame, type PieceFrame } from "../../../src/net/resumable/frame.ts";
+import type { ChunkFrame } from "../../../src/net/resumable/frame.ts";
+import { acknowledgeFrame, End, Frame, openFrame } from "../../../src/net/resumable/frame.ts";
 import { ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectLine, infoLine, type RawIdentity } from "../../lab/raw/raw-gateway.ts";
@@ -27,10 +28,10 @@ afterAll(() => region?.close());
 guardProcesses();
 
 /** Logs in and sends the frames. */
-async function streamOf(who: RawIdentity, ...frames: Uint8Array[]): Promise<RawLink> {
+async function resumableOf(who: RawIdentity, ...frames: Uint8Array[]): Promise<RawLink> {
   const link = await RawLink.dial(region.member("ISTHMUS").ports.gateway);
   await link.next("INFO");
-  const connect = connectLine(who).replace("}\r\n", ',"isthmus_stream":1}\r\n');
+  const connect = connectLine(who).replace("}\r\n", ',"isthmus_resumable":1}\r\n');
   link.send(Buffer.concat([Buffer.from(connect), ...frames]));
   return link;
 }
@@ -44,15 +45,15 @@ async function answers(link: RawLink, frame: Uint8Array): Promise<void> {
   expect([...answerOf(link).subarray(0, frame.length)]).toEqual([...frame]);
 }
 
-function piece(content: string | Uint8Array, frame: PieceFrame = Frame.Plain): Uint8Array {
+function chunk(content: string | Uint8Array, frame: ChunkFrame = Frame.Plain): Uint8Array {
   const { length } = content;
   return Buffer.concat([Uint8Array.of(frame, length >> 8, length & 0xff), Buffer.from(content as string)]);
 }
 
-test("a stream goes on over the next connection, and tells nothing again", async () => {
+test("a resumable link goes on over the next connection, and tells nothing again", async () => {
   const id = newId();
-  const info = piece(infoLine(RAW));
-  const first = await streamOf(RAW, openFrame({ id, exists: false, received: 0 }), info);
+  const info = chunk(infoLine(RAW));
+  const first = await resumableOf(RAW, openFrame({ id, exists: false, received: 0 }), info);
   await until("the interest comes", () => first.text.includes("gateway_cmd"));
   await until("everything came", async () => {
     const { length } = first.text;
@@ -60,64 +61,64 @@ test("a stream goes on over the next connection, and tells nothing again", async
     return first.text.length === length;
   });
   // The first frame is an Acknowledge, and others may follow.
-  const received = piecesIn(answerOf(first));
+  const received = chunksIn(answerOf(first));
   first.close();
-  const second = await streamOf(RAW, openFrame({ id, exists: true, received }));
+  const second = await resumableOf(RAW, openFrame({ id, exists: true, received }));
   await answers(second, acknowledgeFrame(info.length));
-  second.send(piece("PING\r\n"));
+  second.send(chunk("PING\r\n"));
   await until("the session answers", () => second.text.includes("PONG"));
   expect(second.text).not.toContain("gateway_cmd");
   second.close();
 });
 
-test("nobody else can continue a stream, and its owner still can", async () => {
+test("nobody else can continue a resumable link, and its owner still can", async () => {
   const id = newId();
   const opening = openFrame({ id, exists: false, received: 0 });
   const resuming = openFrame({ id, exists: true, received: 0 });
-  const own = await streamOf(RAW, opening);
+  const own = await resumableOf(RAW, opening);
   await answers(own, acknowledgeFrame(0));
   for (const other of [{ gateway: "OTHER" }, { gateway: "RAW", serverId: "IDOTHER" }]) {
-    const thief = await streamOf(other, resuming);
+    const thief = await resumableOf(other, resuming);
     await answers(thief, Uint8Array.of(Frame.End, End.Unknown));
     await until("the connection closes", () => thief.closed);
   }
-  const copy = await streamOf(RAW, opening);
+  const copy = await resumableOf(RAW, opening);
   await answers(copy, Uint8Array.of(Frame.End, End.Unknown));
   expect(own.closed).toBe(false);
-  const next = await streamOf(RAW, resuming);
+  const next = await resumableOf(RAW, resuming);
   await answers(next, acknowledgeFrame(0));
   await until("the connection before is closed", () => own.closed);
   next.close();
 });
 
 test.each([
-  ["a first frame without an id", [piece("PING\r\n")]],
+  ["a first frame without an id", [chunk("PING\r\n")]],
   ["an unknown frame", [openFrame({ id: newId(), exists: false, received: 0 }), Uint8Array.of(99)]],
   [
     "bytes that it cannot have",
     [openFrame({ id: newId(), exists: false, received: 0 }), acknowledgeFrame(7)],
   ],
   [
-    "a damaged piece",
+    "a damaged chunk",
     [openFrame({ id: newId(), exists: false, received: 0 }), Uint8Array.of(Frame.CompressedAnew, 0, 2, 1, 1)],
   ],
 ])("%s ends the connection", async (_, frames) => {
-  const link = await streamOf(RAW, ...frames);
+  const link = await resumableOf(RAW, ...frames);
   await until("the connection closes", () => link.closed);
   expect(region.member("ISTHMUS").running).toBe(true);
 });
 
-test("a new stream of which the dialer has bytes already is refused", async () => {
-  const link = await streamOf(RAW, openFrame({ id: newId(), exists: false, received: 5 }));
+test("a new resumable link of which the dialer has bytes already is refused", async () => {
+  const link = await resumableOf(RAW, openFrame({ id: newId(), exists: false, received: 5 }));
   await answers(link, Uint8Array.of(Frame.End, End.Unknown));
   await until("the connection closes", () => link.closed);
 });
 
-test("pieces that expand use no memory before they are read", async () => {
+test("chunks that expand use no memory before they are read", async () => {
   const encoder = new ZstdEncoder(1);
   const line = Buffer.from(`INFO ${" ".repeat(59_000)}\r\n`);
-  const first = piece(encoder.encode(line), Frame.CompressedAnew);
-  const next = piece(encoder.encode(line), Frame.Compressed);
+  const first = chunk(encoder.encode(line), Frame.CompressedAnew);
+  const next = chunk(encoder.encode(line), Frame.Compressed);
   const { monitor } = region.member("ISTHMUS").ports;
   const mebibytes = async (): Promise<number> => {
     const varz = await (await fetch(`http://127.0.0.1:${monitor}/varz`)).json();
@@ -125,10 +126,10 @@ test("pieces that expand use no memory before they are read", async () => {
   };
   const before = await mebibytes();
   const opening = openFrame({ id: newId(), exists: false, received: 0 });
-  const link = await streamOf(RAW, opening, piece(infoLine(RAW)), first);
+  const link = await resumableOf(RAW, opening, chunk(infoLine(RAW)), first);
   // All together are 225 MiB. They arrive at once, and the PING is read before most of them.
-  const pieces = Array<Uint8Array>(4_000).fill(next);
-  link.send(Buffer.concat([...pieces.slice(0, 300), piece("PING\r\n"), ...pieces.slice(300)]));
+  const chunks = Array<Uint8Array>(4_000).fill(next);
+  link.send(Buffer.concat([...chunks.slice(0, 300), chunk("PING\r\n"), ...chunks.slice(300)]));
   await until("PING was read", () => link.text.includes("PONG"), 25_000);
   const during = await mebibytes();
   link.close();
@@ -136,14 +137,14 @@ test("pieces that expand use no memory before they are read", async () => {
 });
 
 test("a peer that begins one compression context after the other is closed", async () => {
-  const anew = piece(new ZstdEncoder(1).encode(Buffer.from("+OK\r\n")), Frame.CompressedAnew);
+  const anew = chunk(new ZstdEncoder(1).encode(Buffer.from("+OK\r\n")), Frame.CompressedAnew);
   const opening = openFrame({ id: newId(), exists: false, received: 0 });
-  const link = await streamOf(RAW, opening, piece(infoLine(RAW)), ...Array<Uint8Array>(1_000).fill(anew));
+  const link = await resumableOf(RAW, opening, chunk(infoLine(RAW)), ...Array<Uint8Array>(1_000).fill(anew));
   await until("the connection closes", () => link.closed);
 });
 
-/** Bytes of whole frames with pieces. */
-function piecesIn(frames: Buffer): number {
+/** Bytes of whole frames with chunks. */
+function chunksIn(frames: Buffer): number {
   let count = 0;
   for (let at = 0; at < frames.length; ) {
     if (frames[at] === Frame.Acknowledge) at += acknowledgeFrame(0).length;

@@ -11,7 +11,7 @@ export interface Shape {
   bytesPerSecond: number;
 }
 
-/** The size of pieces that a limited link transports one after the other. */
+/** The size of parts that a limited link transports one after the other. */
 const PACKET_BYTES = 1_500;
 /** A limited link holds as much as it sends in this time. Then the sender has to wait. */
 export const BUFFER_MILLIS = 50;
@@ -22,7 +22,7 @@ export class LinkDirection {
   from: Socket<undefined> | undefined;
   to: Socket<undefined> | undefined;
   /** Bytes under way, in order, with their time of arrival. */
-  readonly #underWay: { readonly piece: Uint8Array; readonly at: number }[] = [];
+  readonly #underWay: { readonly part: Uint8Array; readonly at: number }[] = [];
   /** When the slowest hop has sent everything that it has. */
   #freeAt = 0;
   #timer: Timer | undefined;
@@ -55,11 +55,11 @@ export class LinkDirection {
     }
     const step = Number.isFinite(bytesPerSecond) ? PACKET_BYTES : copy.length;
     for (let from = 0; from < copy.length; from += step) {
-      const piece = copy.subarray(from, from + step);
-      this.#freeAt = Math.max(now, this.#freeAt) + (piece.length * 1_000) / bytesPerSecond;
+      const part = copy.subarray(from, from + step);
+      this.#freeAt = Math.max(now, this.#freeAt) + (part.length * 1_000) / bytesPerSecond;
       // A shorter delay doesn't change the order.
       const at = Math.max(this.#freeAt + delayMillis, this.#underWay.at(-1)?.at ?? 0);
-      this.#underWay.push({ piece, at });
+      this.#underWay.push({ part, at });
     }
     this.#rest(now);
     this.#schedule(now);
@@ -110,8 +110,8 @@ export class LinkDirection {
     if (this.#ended && this.#underWay.length === 0 && this.#waiting.length === 0) this.to?.end();
   }
 
-  #deliver(piece: Uint8Array): void {
-    this.#waiting.push(piece);
+  #deliver(part: Uint8Array): void {
+    this.#waiting.push(part);
     this.flush();
   }
 
@@ -132,7 +132,7 @@ export class LinkDirection {
       this.#timer = undefined;
       const then = performance.now();
       while (this.#underWay.length > 0 && this.#underWay[0]!.at <= then) {
-        this.#deliver(this.#underWay.shift()!.piece);
+        this.#deliver(this.#underWay.shift()!.part);
       }
       this.#endWhenSent();
       this.#schedule(then);

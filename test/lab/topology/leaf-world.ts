@@ -281,7 +281,7 @@ export class LeafWorld extends ServerWorld {
     const advertise = ports.dialPort === ports.leaf ? {} : { advertise: `127.0.0.1:${ports.dialPort}` };
     // A tap can't read compressed data. nats-servers before 2.10 don't know this key.
     const readable = spec.tapped === true && spec.kind !== "2.9" ? { compression: "off" } : {};
-    // Tests read lines on the way. A stream between two servers has frames.
+    // Tests read lines on the way. A resumable link between two servers has frames.
     const isPlain = spec.tapped === true && isIsthmus(spec.kind);
     return {
       listen,

@@ -146,7 +146,7 @@ function configOf(
       listen: `127.0.0.1:${ports.gateway}`,
       ...(advertised === undefined ? {} : { advertise: `127.0.0.1:${advertised}` }),
       gateways: remotes,
-      // Tests read lines on the way. A stream between two servers has frames.
+      // Tests read lines on the way. A resumable link between two servers has frames.
       ...(advertised !== undefined && isIsthmus(kindsOf(spec)[index]!) ? PLAIN : {}),
       ...spec.gateway,
     },

@@ -1,4 +1,5 @@
-// The compression of streams: what is worth it, what comes out again, and what a peer cannot do with it.
+// The compression of resumable links: what is worth it, what comes out again, and what a peer cannot do with
+// it.
 
 import { expect, test } from "bun:test";
 import { createHash, randomBytes } from "node:crypto";
@@ -26,16 +27,16 @@ test("single messages become many times smaller, since those before are known", 
   let [plain, sent] = [0, 0];
   for (let i = 0; i < 300; i++) {
     const message = messageOf(i);
-    const [frame, piece] = compression.encode(message, FAR);
+    const [frame, chunk] = compression.encode(message, FAR);
     expect(frame).toBe(Frame.Predicted);
-    expect(Buffer.from(predictor.decode(piece)!).equals(message)).toBe(true);
+    expect(Buffer.from(predictor.decode(chunk)!).equals(message)).toBe(true);
     plain += message.length;
-    sent += piece.length;
+    sent += chunk.length;
   }
   expect(sent / plain).toBeLessThan(0.25);
 });
 
-test("large pieces, and those over the limit of a second, are left to zstd", () => {
+test("large chunks, and those over the limit of a second, are left to zstd", () => {
   let now = 0;
   const compression = compressionOf(() => now, 2);
   const frameOf = (size: number) => compression.encode(Buffer.alloc(size, "some text"), FAR)[0];
@@ -47,25 +48,25 @@ test("large pieces, and those over the limit of a second, are left to zstd", () 
   expect(frameOf(PLAIN_BYTES)).toBe(Frame.Predicted);
 });
 
-/** Text, numbers, random bytes and repetitions, in pieces of all sizes. */
-function anyPieces(count: number): Buffer[] {
+/** Text, numbers, random bytes and repetitions, in chunks of all sizes. */
+function anyChunks(count: number): Buffer[] {
   const random = new SeededRandom(5);
-  const piece = (i: number): Buffer => {
+  const chunk = (i: number): Buffer => {
     const size = 1 + below(random, below(random, 2) === 0 ? 60 : PLAIN_BYTES);
     const kind = below(random, 4);
     if (kind === 0) return Buffer.from(Array.from({ length: size }, () => below(random, 256)));
     return kind === 1 ? Buffer.alloc(size, below(random, 256)) : messageOf(i);
   };
-  return Array.from({ length: count }, (_, i) => piece(i));
+  return Array.from({ length: count }, (_, i) => chunk(i));
 }
 
-test("any short piece comes out as it went in, and its code stays as other releases know it", () => {
+test("any short chunk comes out as it went in, and its code stays as other releases know it", () => {
   const [encoder, decoder] = [predictors.open()!, predictors.open()!];
   const codes = createHash("sha256");
-  for (const piece of anyPieces(400)) {
-    const code = encoder.encode(piece);
+  for (const chunk of anyChunks(400)) {
+    const code = encoder.encode(chunk);
     codes.update(code);
-    expect(Buffer.from(decoder.decode(code)!).equals(piece)).toBe(true);
+    expect(Buffer.from(decoder.decode(code)!).equals(chunk)).toBe(true);
   }
   expect(codes.digest("hex").slice(0, 16)).toBe("2bbb06bdc74b5a1f");
 });
@@ -73,20 +74,20 @@ test("any short piece comes out as it went in, and its code stays as other relea
 test("a predictor knows nothing of its neighbours, or of the one that had its memory before", () => {
   const own = new Predictors();
   const [before, beside] = [own.open()!, own.open()!];
-  const pieces = anyPieces(200);
-  const codes = pieces.map((piece) => before.encode(piece).toHex());
+  const chunks = anyChunks(200);
+  const codes = chunks.map((chunk) => before.encode(chunk).toHex());
   before.close();
   for (const next of [own.open()!, beside])
-    expect(pieces.map((piece) => next.encode(piece).toHex())).toEqual(codes);
+    expect(chunks.map((chunk) => next.encode(chunk).toHex())).toEqual(codes);
 });
 
-test("a short piece that is damaged becomes no larger than any of ours", () => {
+test("a short chunk that is damaged becomes no larger than any of ours", () => {
   const decoder = predictors.open()!;
   const zeros = predictors.open()!.encode(Buffer.alloc(PLAIN_BYTES));
   expect(predictors.open()!.decode(zeros)).toHaveLength(PLAIN_BYTES);
   expect(predictors.open()!.decode(zeros.subarray(0, -1))).toBeNull();
-  for (const piece of [...anyPieces(200), Buffer.alloc(65_535, 255), Buffer.alloc(0)])
-    expect(decoder.decode(piece)?.length ?? 0).toBeLessThanOrEqual(PLAIN_BYTES);
+  for (const chunk of [...anyChunks(200), Buffer.alloc(65_535, 255), Buffer.alloc(0)])
+    expect(decoder.decode(chunk)?.length ?? 0).toBeLessThanOrEqual(PLAIN_BYTES);
 });
 
 test("with a peer that knows no predictions, single messages become several times smaller too", () => {
@@ -95,11 +96,11 @@ test("with a peer that knows no predictions, single messages become several time
   let [plain, sent] = [0, 0];
   for (let i = 0; i < 300; i++) {
     const message = messageOf(i);
-    const [frame, piece] = compression.encode(message, FAR);
+    const [frame, chunk] = compression.encode(message, FAR);
     expect(frame).toBe(i === 0 ? Frame.CompressedAnew : Frame.Compressed);
-    expect(Buffer.from(decoder.decode(piece)!).equals(message)).toBe(true);
+    expect(Buffer.from(decoder.decode(chunk)!).equals(message)).toBe(true);
     plain += message.length;
-    sent += piece.length;
+    sent += chunk.length;
   }
   expect(sent / plain).toBeLessThan(0.4);
 });
@@ -162,12 +163,12 @@ test("a connection that compresses takes a few megabytes", () => {
   expect(each / 2 ** 20).toBeLessThan(5);
 });
 
-test("a piece that is damaged, or becomes larger than any of ours, is refused", () => {
+test("a chunk that is damaged, or becomes larger than any of ours, is refused", () => {
   expect(new ZstdDecoder().decode(Buffer.from("these bytes are not compressed"))).toBeNull();
   const bomb = (bytes: number, windowLog: number): Uint8Array | null => {
     const params = { [constants.ZSTD_c_windowLog]: windowLog };
     const encoder = createZstdCompress({ params }) as unknown as {
-      _processChunk(chunk: Buffer, flush: number): Buffer;
+      _processChunk(input: Buffer, flush: number): Buffer;
     };
     return new ZstdDecoder().decode(encoder._processChunk(Buffer.alloc(bytes), constants.ZSTD_e_flush));
   };

@@ -1,14 +1,14 @@
-// Two ends of a resumable stream and the connections between them, which a seed writes to, cuts and resumes.
+// Two ends of a resumable link and the connections between them, which a seed writes to, cuts and resumes.
 
 import { below, type Random, SeededRandom } from "../../../src/lib/random.ts";
 import { Frame, OPEN_BYTES, type Opening, readOpening } from "../../../src/net/resumable/frame.ts";
-import { type Ending, ResumableStream } from "../../../src/net/resumable/resumable-link.ts";
+import { type Ending, ResumableLink } from "../../../src/net/resumable/resumable-link.ts";
 
 export const ID = "00112233445566778899aabbccddeeff";
 export const KEPT_MAX = 100_000;
 const NONE = Buffer.alloc(0);
 
-/** Everybody sends this again and again. Its length is longer than any piece, so that a lost, doubled or
+/** Everybody sends this again and again. Its length is longer than any chunk, so that a lost, doubled or
  *  moved byte shows. */
 const PERIOD = 70_001;
 const PATTERN = Buffer.alloc(2 * PERIOD);
@@ -20,29 +20,29 @@ const bytesAt = (position: number, length: number): Buffer =>
 class End {
   written = 0;
   delivered = 0;
-  stream = new ResumableStream(ID, KEPT_MAX);
+  resumable = new ResumableLink(ID, KEPT_MAX);
 
   write(length: number): void {
-    if (this.stream.isFull) return;
+    if (this.resumable.isFull) return;
     const bytes = bytesAt(this.written, length);
-    this.stream.write(Frame.Plain, bytes);
+    this.resumable.write(Frame.Plain, bytes);
     this.written += bytes.length;
   }
 
   feed(chunk: Uint8Array): Ending | null {
-    return this.stream.feed(chunk, this.#deliver);
+    return this.resumable.feed(chunk, this.#deliver);
   }
 
-  /** Takes one more piece, and then none until the next call. */
+  /** Takes one more chunk, and then none until the next call. */
   readOne(): Ending | null {
-    this.stream.isPaused = false;
+    this.resumable.isPaused = false;
     this.#isSlow = true;
-    return this.stream.readOn(this.#deliver);
+    return this.resumable.readOn(this.#deliver);
   }
 
   readAll(): Ending | null {
-    this.stream.isPaused = this.#isSlow = false;
-    return this.stream.readOn(this.#deliver);
+    this.resumable.isPaused = this.#isSlow = false;
+    return this.resumable.readOn(this.#deliver);
   }
 
   #isSlow = false;
@@ -50,12 +50,12 @@ class End {
     if (!bytesAt(this.delivered, bytes.length).equals(bytes))
       throw new Error(`wrong bytes at ${this.delivered}`);
     this.delivered += bytes.length;
-    this.stream.isPaused = this.#isSlow;
+    this.resumable.isPaused = this.#isSlow;
     return true;
   };
 }
 
-/** A connection that the dialer opened to continue the stream, until it has the answer. */
+/** A connection that the dialer opened to continue the link, until it has the answer. */
 interface Next {
   /** What is on its way to the acceptor, which has none of it until all is there. */
   opening: Buffer;
@@ -77,20 +77,20 @@ export class Pair {
 
   /** Opens the first connection. */
   connect(): void {
-    this.dialer.stream.dialed();
+    this.dialer.resumable.dialed();
   }
 
   /** Opens another one. That before is used until the answer comes, if it was not cut. */
   connectAgain(): void {
     this.#isCut ||= this.#next?.isAccepted === true;
-    this.#next = { opening: Buffer.from(this.dialer.stream.ask()), toDialer: NONE, isAccepted: false };
+    this.#next = { opening: Buffer.from(this.dialer.resumable.ask()), toDialer: NONE, isAccepted: false };
   }
 
   /** The acceptor refuses the other connection, or it breaks. */
   refuse(): void {
     if (this.#next === null || this.#next.isAccepted) return;
     this.#next = null;
-    this.dialer.stream.refused();
+    this.dialer.resumable.refused();
   }
 
   /** Each end notices the loss on its own; the acceptor perhaps only by the next connection. */
@@ -98,20 +98,20 @@ export class Pair {
     this.#toAcceptor = this.#toDialer = NONE;
     this.#next = null;
     this.#isCut = true;
-    this.dialer.stream.disconnected();
-    if (isNoticed) this.acceptor.stream.disconnected();
+    this.dialer.resumable.disconnected();
+    if (isNoticed) this.acceptor.resumable.disconnected();
   }
 
   /** Puts up to `bytes` bytes of an end into transit. */
   send(end: End, bytes: number): void {
-    const head = end.stream.head();
+    const head = end.resumable.head();
     if (head === null) return;
     const sent = head.subarray(0, bytes);
     const next = this.#next;
     if (end === this.dialer) this.#toAcceptor = Buffer.concat([this.#toAcceptor, sent]);
     else if (next?.isAccepted) next.toDialer = Buffer.concat([next.toDialer, sent]);
     else if (!this.#isCut) this.#toDialer = Buffer.concat([this.#toDialer, sent]);
-    end.stream.consumed(sent.length);
+    end.resumable.consumed(sent.length);
   }
 
   /** Delivers up to `bytes` bytes to an end. */
@@ -131,7 +131,7 @@ export class Pair {
     const opening = readOpening(this.#opening) as Opening;
     const rest = this.#opening.subarray(OPEN_BYTES);
     this.#opening = null;
-    this.#is("the stream is found", opening.id === ID && this.acceptor.stream.accepted(opening.received));
+    this.#is("the link is found", opening.id === ID && this.acceptor.resumable.accepted(opening.received));
     this.#expectNone(end.feed(rest));
   }
 
@@ -140,11 +140,11 @@ export class Pair {
   #moveNext(next: Next, to: End): void {
     if (to === this.acceptor && !next.isAccepted) {
       const opening = readOpening(next.opening) as Opening;
-      this.#is("the stream is found", this.acceptor.stream.accepted(opening.received));
+      this.#is("the link is found", this.acceptor.resumable.accepted(opening.received));
       next.isAccepted = true;
     }
     if (to !== this.dialer || next.toDialer.length === 0) return;
-    this.dialer.stream.answered();
+    this.dialer.resumable.answered();
     this.#toAcceptor = NONE;
     this.#toDialer = next.toDialer;
     this.#next = null;
@@ -156,15 +156,15 @@ export class Pair {
     for (const end of [this.dialer, this.acceptor]) this.#expectNone(end.readAll());
     for (let i = 0; i < 6; i++) {
       for (const end of [this.dialer, this.acceptor]) {
-        end.stream.acknowledge();
-        while (end.stream.head() !== null) this.send(end, 100_000);
+        end.resumable.acknowledge();
+        while (end.resumable.head() !== null) this.send(end, 100_000);
       }
       this.arrive(this.acceptor, 1e9);
       this.arrive(this.dialer, 1e9);
     }
     this.#is("the acceptor has everything", this.acceptor.delivered === this.dialer.written);
     this.#is("the dialer has everything", this.dialer.delivered === this.acceptor.written);
-    this.#is("nothing is kept", this.dialer.stream.keptBytes + this.acceptor.stream.keptBytes === 0);
+    this.#is("nothing is kept", this.dialer.resumable.keptBytes + this.acceptor.resumable.keptBytes === 0);
   }
 
   #is(what: string, isSo: boolean): void {
@@ -172,7 +172,7 @@ export class Pair {
   }
 
   #expectNone(ending: Ending | null): void {
-    this.#is(`the stream goes on, not: ${ending}`, ending === null);
+    this.#is(`the link goes on, not: ${ending}`, ending === null);
   }
 }
 
@@ -183,7 +183,7 @@ function step(pair: Pair, random: Random): void {
   if (action < 10) end.write(bytes);
   else if (action < 22) pair.send(end, bytes);
   else if (action < 36) pair.arrive(end, bytes);
-  else if (action < 37) end.stream.acknowledge();
+  else if (action < 37) end.resumable.acknowledge();
   else if (action < 38) end.readOne();
   else if (action < 39) end.readAll();
   else {

@@ -1,19 +1,19 @@
-// What all streams of a server may take together.
+// What all resumable links of a server may take together.
 
 import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../../src/lib/bytes.ts";
 import { Frame } from "../../../src/net/resumable/frame.ts";
 import { Count } from "../../../src/sessions/common/counters.ts";
-import type { StreamCompression } from "../../../src/sessions/common/resumable.ts";
+import type { LinkCompression } from "../../../src/sessions/common/resumable.ts";
 import { DrivenServer } from "../driven-server.ts";
 
-function hubWith(compression: StreamCompression): DrivenServer {
-  const stream = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
-  return new DrivenServer({ leaf: { stream } });
+function hubWith(compression: LinkCompression): DrivenServer {
+  const resumable = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
+  return new DrivenServer({ leaf: { resumable } });
 }
 
-test("streams share one WebAssembly memory, which does not grow while they come and go", () => {
+test("links share one WebAssembly memory, which does not grow while they come and go", () => {
   const hub = hubWith(1);
   const { Memory } = WebAssembly;
   const memories: WebAssembly.Memory[] = [];
@@ -27,7 +27,7 @@ test("streams share one WebAssembly memory, which does not grow while they come 
   const sizes = new Set<number>();
   try {
     for (let i = 0; i < 40; i++) {
-      const leaf = hub.stream();
+      const leaf = hub.resumable();
       expect(leaf.written.at(-1)![0]).toBe(Frame.Predicted);
       leaf.send(Uint8Array.of(Frame.End, 0));
       sizes.add(memories[0]!.buffer.byteLength);
@@ -38,35 +38,35 @@ test("streams share one WebAssembly memory, which does not grow while they come 
   expect([memories.length, sizes.size]).toEqual([1, 1]);
 });
 
-test("leaf nodes that all got the offer before one logged in begin no more than 1,000 streams", () => {
+test("leaf nodes that all got the offer before one logged in begin no more than 1,000 links", () => {
   const hub = hubWith("off");
   const leafs = Array.from({ length: 1_005 }, () => hub.leaf());
-  for (const leaf of leafs) hub.stream("PING\r\n", {}, leaf);
+  for (const leaf of leafs) hub.resumable("PING\r\n", {}, leaf);
   expect(leafs.filter(({ session }) => session.closing === null).length).toBe(1_000);
   const again = hub.leaf();
   hub.settle();
-  expect(again.take()).toMatch(/^INFO (?!.*isthmus_stream)/);
+  expect(again.take()).toMatch(/^INFO (?!.*isthmus_resumable)/);
 });
 
-test("streams that are away hold 128 MiB beside the largest, and the login with most bytes loses its own", () => {
+test("links that are away hold 128 MiB beside the largest; the login with most bytes loses its own", () => {
   const hub = hubWith("off");
   const otherLogin = { user: "a", pass: "a" };
-  const other = hub.stream("LS+ big\r\n", otherLogin);
-  const many = Array.from({ length: 17 }, () => hub.stream("LS+ big\r\n"));
+  const other = hub.resumable("LS+ big\r\n", otherLogin);
+  const many = Array.from({ length: 17 }, () => hub.resumable("LS+ big\r\n"));
   for (const leaf of [other, ...many]) leaf.cut();
   const message = `PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`;
   hub.client(message.repeat(11), otherLogin);
   hub.client(message.repeat(10));
-  hub.driver.streams.tick(hub.server.now);
+  hub.driver.resumableLinks.tick(hub.server.now);
   const lost = many.filter(({ session }) => session.closing === "Not Resumed");
   expect(lost.map(({ session }) => session.counters[Count.Dropped])).toEqual([10, 10, 10, 10]);
   expect(other.session.closing).toBeNull();
-  expect(hub.server.log.join("\n")).toContain("Stream given up: too many bytes wait");
+  expect(hub.server.log.join("\n")).toContain("Link given up: too many bytes wait");
 });
 
-test("a stream that is given up releases its messages, although cached receivers still name its session", () => {
+test("a link that is given up releases its messages, although cached receivers name its session", () => {
   const hub = hubWith("off");
-  const leafs = Array.from({ length: 10 }, () => hub.stream("LS+ big\r\n"));
+  const leafs = Array.from({ length: 10 }, () => hub.resumable("LS+ big\r\n"));
   for (const leaf of leafs) leaf.cut();
   const heldBytes = (): number => {
     Bun.gc(true);
@@ -74,17 +74,17 @@ test("a stream that is given up releases its messages, although cached receivers
   };
   hub.client(`PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(5));
   const before = heldBytes();
-  hub.driver.streams.tick(hub.server.now + 30_000);
+  hub.driver.resumableLinks.tick(hub.server.now + 30_000);
   expect(before - heldBytes()).toBeGreaterThan(35_000_000);
   expect(leafs.every(({ session }) => session.ended)).toBe(true);
 });
 
 test("the copies of waiting messages are freed without a garbage collection", () => {
   const hub = hubWith("off");
-  hub.stream("LS+ big\r\n").cut();
+  hub.resumable("LS+ big\r\n").cut();
   hub.client(`PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(3));
   using copy = spyOn(bytes, "copyBytes");
-  hub.driver.streams.tick(hub.server.now + 30_000);
+  hub.driver.resumableLinks.tick(hub.server.now + 30_000);
   const large = copy.mock.calls.filter(([, from, to]) => to - from > 1_000_000);
   expect(large.flatMap(([source, , , target]) => [source.length, target.length])).toEqual([0, 0, 0, 0, 0, 0]);
 });

@@ -1,4 +1,4 @@
-// A stream and its connections: a refused login, a thin link, and a peer that breaks the protocol.
+// A resumable link and its connections: a refused login, a thin link, and a peer that breaks the protocol.
 
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
@@ -72,7 +72,7 @@ test("what arrives while the peer is asked to go on elsewhere is acknowledged wh
   expect(dialer.received.equals(content)).toBe(true);
 });
 
-test("a stream that is closed at once while its input is paused is over", () => {
+test("a link that is closed at once while its input is paused is over", () => {
   const { dialer, acceptor, first, move } = connected();
   dialer.transport.pause();
   acceptor.write(Buffer.from("unread"));
@@ -108,7 +108,7 @@ test("a connection on which the peer does not answer is closed after ten seconds
   expect(silent.isClosed).toBe(true);
 });
 
-test("a large piece takes longer than ten seconds over a thin link, and arrives", () => {
+test("a large chunk takes longer than ten seconds over a thin link, and arrives", () => {
   const time = new Time();
   const [dialer, acceptor] = [new End(time, ""), new End(time, "peer")];
   const thin = new Connection(time, acceptor.transport, null, 4_000);
@@ -132,7 +132,7 @@ test("a peer that is silent while it owes an acknowledgement is left after ten s
   expect(first.isClosed).toBe(true);
 });
 
-test("a violation of the protocol ends the stream, and both ends know this reason", () => {
+test("a violation of the protocol ends the link, and both ends know this reason", () => {
   const { dialer, first } = connected();
   const said: number[] = [];
   first.far.input = (bytes) => void said.push(...bytes);
@@ -165,12 +165,12 @@ const FRAME = fc.oneof(
   fc.boolean().map((exists) => openFrame({ id: "0".repeat(32), exists, received: 0 })),
   fc
     .tuple(fc.constantFrom(...Object.values(Frame)), fc.uint8Array({ maxLength: 300 }))
-    .map(([frame, piece]) =>
-      Buffer.concat([Uint8Array.of(frame, piece.length >> 8, piece.length & 255), piece]),
+    .map(([frame, chunk]) =>
+      Buffer.concat([Uint8Array.of(frame, chunk.length >> 8, chunk.length & 255), chunk]),
     ),
 );
 
-test("whatever a peer sends, in whatever pieces, is read or ends the stream", () => {
+test("whatever a peer sends, in whatever chunks, is read or ends the link", () => {
   const endings = new Set<string>();
   fc.assert(
     fc.property(fc.array(FRAME, { maxLength: 12 }), fc.integer({ min: 1, max: 400 }), (frames, size) => {

@@ -1,5 +1,5 @@
-// Runs many seeds of the resumable stream: `bun test/net/resumable/search.ts [seeds] [first seed]`. The whole
-// server with such streams is in `bun test/simulation/search.ts [seconds] [first seed] streams`.
+// Runs many seeds of the resumable link: `bun test/net/resumable/search.ts [seeds] [first seed]`. The whole
+// server with such links is in `bun test/simulation/search.ts [seconds] [first seed] resumable`.
 
 import { runSeed } from "./pair.ts";
 

@@ -1,11 +1,11 @@
-// Streams over connections with a rate, in virtual time: both ends with their transports and links.
+// Resumable links over connections with a rate, in virtual time: both ends with their transports and links.
 
 import type { Clock } from "../../../src/lib/clock.ts";
 import { Link } from "../../../src/net/link.ts";
 import { Predictors } from "../../../src/net/resumable/compiled/predictor.ts";
 import { OPEN_BYTES, readOpening } from "../../../src/net/resumable/frame.ts";
-import { StreamTransport } from "../../../src/net/resumable/resumable-transport.ts";
-import type { StreamOptions } from "../../../src/sessions/common/resumable.ts";
+import { ResumableTransport } from "../../../src/net/resumable/resumable-transport.ts";
+import type { ResumableOptions } from "../../../src/sessions/common/resumable.ts";
 
 /** How often bytes are moved. */
 const STEP_MILLIS = 10;
@@ -49,7 +49,7 @@ class Direction {
   }
 }
 
-/** A TCP connection between the two ends of a stream. */
+/** A TCP connection between the two ends of a link. */
 export class Connection {
   readonly near: Link;
   readonly far: Link;
@@ -59,7 +59,7 @@ export class Connection {
 
   constructor(
     { clock }: Time,
-    private readonly acceptor: StreamTransport,
+    private readonly acceptor: ResumableTransport,
     /** What the peer answers instead of accepting the login; null: it accepts. */
     private readonly refusal: string | null = null,
     bytesPerSecond = 1e9,
@@ -93,19 +93,19 @@ export class Connection {
     if (this.#isAccepted) return this.far.data(bytes);
     this.#isAccepted = true;
     const opening = readOpening(bytes)!;
-    if (!this.acceptor.accepted(this.far, opening.received)) throw new Error("the stream is not found");
+    if (!this.acceptor.accepted(this.far, opening.received)) throw new Error("the link is not found");
     if (bytes.length > OPEN_BYTES) this.far.data(bytes.subarray(OPEN_BYTES));
   }
 }
 
-/** One end of a stream. It records its events. */
+/** One end of a link. It records its events. */
 export class End {
   readonly events: string[] = [];
   received = Buffer.alloc(0);
-  readonly transport: StreamTransport;
+  readonly transport: ResumableTransport;
 
-  constructor(time: Time, owner: string, options: Partial<StreamOptions> = {}) {
-    const all: StreamOptions = {
+  constructor(time: Time, owner: string, options: Partial<ResumableOptions> = {}) {
+    const all: ResumableOptions = {
       awayMillisMax: 30_000,
       keptBytesMax: 2 ** 24,
       compression: "off",
@@ -115,7 +115,7 @@ export class End {
     const id = "00112233445566778899aabbccddeeff";
     const request = { options: () => all, version: 2 };
     const context = { now: () => time.now, predictors: new Predictors() };
-    this.transport = new StreamTransport(id, owner, request, context, {
+    this.transport = new ResumableTransport(id, owner, request, context, {
       data: (bytes) => {
         this.received = Buffer.concat([this.received, bytes]);
       },

@@ -40,7 +40,7 @@ function read(bytes: Uint8Array, cut: number, max = 1_000_000) {
   const heard: Buffer[] = [];
   const said: string[] = [];
   const reader = new FrameReader(true, {
-    data: (piece) => void heard.push(Buffer.from(piece)),
+    data: (chunk) => void heard.push(Buffer.from(chunk)),
     ping: (payload) => void said.push(`ping ${latin(payload, 0, payload.length)}`),
     close: () => void said.push("close"),
     messageBytesMax: () => max,
@@ -135,7 +135,7 @@ test("empty frames of a compressed message use no memory", () => {
 test("a large compressed message is inflated in steps, between which the reader can stop", () => {
   const plain = Buffer.alloc(30_000_000, "0123456789");
   const steps: Buffer[] = [];
-  const data = (piece: Uint8Array) => void steps.push(Buffer.from(piece));
+  const data = (chunk: Uint8Array) => void steps.push(Buffer.from(chunk));
   const events = { data, ping() {}, close() {}, messageBytesMax: () => 2 ** 26, mayContinue: () => false };
   const reader = new FrameReader(true, events);
   for (let rest = masked(0xc2, compressed(plain)); rest.length > 0; ) {

@@ -305,7 +305,7 @@ describe("a connection to the WebSocket listener", () => {
       heard += Buffer.from(data).toString();
     };
     await until("it is open", () => socket.readyState === WebSocket.OPEN);
-    for (const piece of ["PI", "N", "G\r", "\n"]) socket.send(piece);
+    for (const part of ["PI", "N", "G\r", "\n"]) socket.send(part);
     await until("it is answered", () => heard.endsWith("PONG\r\n"));
   });
 

@@ -105,7 +105,7 @@ test("random input closes only the client that sent it and never throws", () => 
   const server = new TestServer();
   const witness = server.client();
   witness.send("SUB ok 1");
-  const pieces = [
+  const chunks = [
     "PUB",
     "HPUB",
     "SUB",
@@ -127,8 +127,8 @@ test("random input closes only the client that sent it and never throws", () => 
     for (let i = 0; i < 20 && bad.ended === null; i++) {
       const bytes: number[] = [];
       for (let j = below(random, 30); j >= 0; j--) {
-        const piece = pieces[below(random, pieces.length * 2)];
-        bytes.push(...(piece === undefined ? [below(random, 256)] : Buffer.from(piece)));
+        const chunk = chunks[below(random, chunks.length * 2)];
+        bytes.push(...(chunk === undefined ? [below(random, 256)] : Buffer.from(chunk)));
       }
       bad.sendRaw(Uint8Array.from(bytes));
     }

@@ -47,17 +47,17 @@ test("bytes leave in order however few the transport accepts at a time, and an o
       const observed: Uint8Array[] = [];
       egress.observe((lines) => observed.push(lines.slice()));
       let count = 0;
-      const piece = (length: number): Uint8Array => {
+      const chunk = (length: number): Uint8Array => {
         const out = Uint8Array.from({ length }, () => count++ * 7 + (count >>> 8));
         put.push(out);
         return out;
       };
       for (const step of steps) {
-        if ("put" in step) egress.bytes(piece(step.put));
+        if ("put" in step) egress.bytes(chunk(step.put));
         else if ("reserve" in step) {
           const at = egress.reserve(step.reserve);
           expect(egress.limit - at).toBeGreaterThanOrEqual(step.reserve);
-          egress.buf.set(piece(step.use), at);
+          egress.buf.set(chunk(step.use), at);
           egress.to = at + step.use;
           egress.mark();
         } else came.push(write(egress, step.take));

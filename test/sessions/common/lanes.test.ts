@@ -24,9 +24,9 @@ const ACCOUNTS = ["ONE", "TWO", "SIX"] as const;
 /** Longer than messages wait before they are sorted. */
 const LATE = 1_000;
 
-/** Puts the length before each piece, so that a piece that was cut or changed later cannot be decoded. */
+/** Puts the length before each chunk, so that a chunk that was cut or changed later cannot be decoded. */
 const FRAMES: Encoder = {
-  pieceBytes: 2 ** 20,
+  chunkBytes: 2 ** 20,
   maxBytes: (length) => length + HEAD_BYTES,
   encode(buf, from, to, target, at) {
     new DataView(target.buffer, target.byteOffset).setUint32(at, to - from);
@@ -36,13 +36,13 @@ const FRAMES: Encoder = {
 };
 
 function decoded(wire: Uint8Array): Uint8Array {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   for (let at = 0; at < wire.length; ) {
     const from = at + HEAD_BYTES;
     at = from + new DataView(wire.buffer, wire.byteOffset).getUint32(at);
-    pieces.push(wire.subarray(from, at));
+    chunks.push(wire.subarray(from, at));
   }
-  return joined(pieces);
+  return joined(chunks);
 }
 
 /** An output buffer with lanes, and a transport that takes as much as it is told. As TLS requires, the

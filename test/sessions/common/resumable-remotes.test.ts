@@ -1,45 +1,46 @@
-// A stream has lost its connection, and the remote is dialed again. Whatever ends first, there is exactly one
-// dial or session afterwards. Regions stand for hubs too: they share the code.
+// A resumable link has lost its connection, and the remote is dialed again. Whatever ends first, there is
+// exactly one dial or session afterwards. Regions stand for hubs too: they share the code.
 
 import { expect, test } from "bun:test";
-import { streamField } from "../../../src/protocol/resumable-field.ts";
-import { NO_STREAM, SessionStream } from "../../../src/sessions/common/resumable.ts";
+import { resumableField } from "../../../src/protocol/resumable-field.ts";
+import { PLAIN_LINK, ResumableState } from "../../../src/sessions/common/resumable.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
-/** A server whose stream to region B was just cut. Its first dial is under way. */
+/** A server whose resumable link to region B was just cut. Its first dial is under way. */
 function cut() {
-  const streams = { others: { ...NO_STREAM, awayMillisMax: 30_000 }, remotes: new Map() };
-  const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }], streams } });
+  const resumable = { others: { ...PLAIN_LINK, awayMillisMax: 30_000 }, remotes: new Map() };
+  const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }], resumable } });
   const away = server.outbound("B");
-  away.session.stream ??= new SessionStream();
-  away.session.streamPaused("Read Error", server.now);
+  away.session.resumable ??= new ResumableState();
+  away.session.linkPaused("Read Error", server.now);
   server.wait(1);
-  /** The dial reaches the same process, and hands its connection to the stream, as the network does. */
+  /** The dial reaches the same process, and hands its connection to the resumable link, as the network
+   *  does. */
   const handOver = (): void => {
     const next = server.rawOutbound("B");
-    next.send(infoOf("B", streamField(true)));
-    expect(next.session.stream?.request).toHaveProperty("earlier.id", away.session.id);
+    next.send(infoOf("B", resumableField(true)));
+    expect(next.session.resumable?.request).toHaveProperty("earlier.id", away.session.id);
     next.session.isReplaced = true;
     next.disconnect();
   };
   return { server, away, handOver, remote: server.core.remotes!.all.get("B")! };
 }
 
-test("a failed handshake and a refused stream are failed dials, and the stream continues after them", () => {
+test("a failed handshake and a refused resumption are failed dials, and the link continues after them", () => {
   const { server, away, handOver, remote } = cut();
   server.rawOutbound("B").disconnect();
   server.wait(250);
   handOver();
-  away.session.stream ??= new SessionStream();
-  away.session.streamPaused("Read Error", server.now);
+  away.session.resumable ??= new ResumableState();
+  away.session.linkPaused("Read Error", server.now);
   expect([remote.state, remote.outage.attempts, remote.lastClose]).toEqual(["waiting", 2, ""]);
   server.wait(250);
   handOver();
-  away.session.streamResumed(server.now);
+  away.session.linkResumed(server.now);
   expect([remote.state, remote.resumptions, remote.reconnects]).toEqual(["connected", 1, 0]);
 });
 
-test("a stream that ends during the dial causes no second dial", () => {
+test("a resumable link that ends during the dial causes no second dial", () => {
   const { server, away, remote } = cut();
   away.disconnect();
   server.wait(1_500);
@@ -48,7 +49,7 @@ test("a stream that ends during the dial causes no second dial", () => {
   expect([remote.state, remote.reconnects]).toEqual(["connected", 1]);
 });
 
-test("a stream that ends during the handshake leaves its place to the new session", () => {
+test("a resumable link that ends during the handshake leaves its place to the new session", () => {
   const { server, away, remote } = cut();
   const next = server.rawOutbound("B");
   away.disconnect();
@@ -56,7 +57,7 @@ test("a stream that ends during the handshake leaves its place to the new sessio
   expect([next.ended, remote.state, remote.reconnects]).toEqual([null, "connected", 1]);
 });
 
-test("a stream that ends while it waits for the peer's answer is followed by a new dial", () => {
+test("a resumable link that ends while it waits for the peer's answer is followed by a new dial", () => {
   const { server, away, handOver } = cut();
   handOver();
   away.disconnect();
@@ -76,9 +77,9 @@ test("a refused login is a failed attempt, also if the connection ends before th
   away.disconnect();
   const refused = server.rawOutbound("B");
   refused.send(infoOf("B"));
-  refused.session.stream ??= new SessionStream();
+  refused.session.resumable ??= new ResumableState();
   refused.session.receive(Buffer.from("-ERR 'Authorization Violation'\r\n"), server.now);
-  refused.session.streamPaused("Client Closed", server.now);
+  refused.session.linkPaused("Client Closed", server.now);
   server.wait(900);
   expect([server.dials, remote.reason, remote.outage.attempts]).toEqual([[], "Authentication Failure", 1]);
   server.wait(200);
@@ -86,11 +87,11 @@ test("a refused login is a failed attempt, also if the connection ends before th
 });
 
 test.each(["Authorization Violation", "any other text"])(
-  "a stream refused with '%s' waits a second",
+  "a resumable link refused with '%s' waits a second",
   (text) => {
     const { server, away, handOver, remote } = cut();
     handOver();
-    away.session.streamPaused(`-ERR '${text}'`, server.now);
+    away.session.linkPaused(`-ERR '${text}'`, server.now);
     expect(remote.nextAt - server.now).toBeWithin(1_000, 1_100);
   },
 );

@@ -5,7 +5,7 @@ import { Log, SILENT } from "../../../src/lib/log.ts";
 import type { CloseReason } from "../../../src/sessions/common/close.ts";
 import { DirtyList, Egress } from "../../../src/sessions/common/egress.ts";
 import { Kind } from "../../../src/sessions/common/kind.ts";
-import { SessionStream } from "../../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../../src/sessions/common/resumable.ts";
 import { Session } from "../../../src/sessions/common/session.ts";
 import { CLEAR } from "../../../src/sessions/common/transport.ts";
 import { countBlocks } from "../../support/blocks.ts";
@@ -89,8 +89,8 @@ test("a session that closes and loses its connection meanwhile does not wait for
   session.close("Client Closed");
   session.dirties.list.length = 0;
   session.egress.dirty = false;
-  session.stream ??= new SessionStream();
-  session.streamPaused("Read Error", 1);
+  session.resumable ??= new ResumableState();
+  session.linkPaused("Read Error", 1);
   expect(session.dirties.list).toEqual([session.egress]);
 });
 

@@ -170,7 +170,7 @@ test("random input closes only the gateway connection that sent it and never thr
   const client = server.client();
   client.send("SUB foo 1");
   const good = server.inbound("C");
-  const pieces = [
+  const chunks = [
     "RMSG",
     "HMSG",
     "RS+",
@@ -192,8 +192,8 @@ test("random input closes only the gateway connection that sent it and never thr
     for (let i = 0; i < 20 && bad.ended === null; i++) {
       const bytes: number[] = [];
       for (let j = below(random, 30); j >= 0; j--) {
-        const piece = pieces[below(random, pieces.length * 2)];
-        bytes.push(...(piece === undefined ? [below(random, 256)] : Buffer.from(piece)));
+        const chunk = chunks[below(random, chunks.length * 2)];
+        bytes.push(...(chunk === undefined ? [below(random, 256)] : Buffer.from(chunk)));
       }
       bad.sendRaw(Uint8Array.from(bytes));
     }

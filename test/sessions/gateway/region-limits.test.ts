@@ -10,7 +10,7 @@ import {
   REGION_NAMES_MAX,
   REGION_URL_MAX,
 } from "../../../src/lib/limits.ts";
-import { NO_STREAM } from "../../../src/sessions/common/resumable.ts";
+import { PLAIN_LINK } from "../../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
 import { complete, infoOf, start, TestServer, url } from "../../support/test-server.ts";
 
@@ -90,13 +90,13 @@ describe("a listed region", () => {
 
   test("counts as one login among the links that wait to be resumed", () => {
     const server = started({
-      streams: { others: { ...NO_STREAM, awayMillisMax: 1_000 }, remotes: new Map() },
+      resumable: { others: { ...PLAIN_LINK, awayMillisMax: 1_000 }, remotes: new Map() },
     });
     const logins = ["us/1", "us/2", "eu"].map((gateway) => {
       const { session } = server.rawInbound();
-      const connect = { gateway, name: gateway, isthmus_stream: 2 };
+      const connect = { gateway, name: gateway, isthmus_resumable: 2 };
       session.read(Buffer.from(`CONNECT ${JSON.stringify(connect)}\r\n`), server.now);
-      const request = session.stream!.request!;
+      const request = session.resumable!.request!;
       return request.side === "acceptor" && request.login;
     });
     expect(logins).toEqual(["gateway us", "gateway us", "gateway eu"]);

@@ -258,7 +258,7 @@ describe("configured remotes after a lost connection", () => {
   test.each([
     [0, []],
     [1_000, ["b"]],
-  ])("are dialed at once if they have lost a stream that had lasted: %d ms", (millis, dials) => {
+  ])("are dialed at once if they have lost a resumable link that had lasted: %d ms", (millis, dials) => {
     const server = explicit(["b"]);
     const { session } = server.outbound("B");
     server.wait(millis);

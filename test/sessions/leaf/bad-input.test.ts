@@ -276,7 +276,7 @@ test("random input closes only the leaf node that sent it and never throws", () 
   const client = server.client();
   client.send("SUB foo 1");
   const good = server.spoke("good");
-  const pieces = [
+  const chunks = [
     "LMSG",
     "HMSG",
     "LS+",
@@ -302,8 +302,8 @@ test("random input closes only the leaf node that sent it and never throws", () 
     for (let i = 0; i < 20 && bad.ended === null; i++) {
       const bytes: number[] = [];
       for (let j = below(random, 30); j >= 0; j--) {
-        const piece = pieces[below(random, pieces.length * 2)];
-        bytes.push(...(piece === undefined ? [below(random, 256)] : Buffer.from(piece)));
+        const chunk = chunks[below(random, chunks.length * 2)];
+        bytes.push(...(chunk === undefined ? [below(random, 256)] : Buffer.from(chunk)));
       }
       bad.sendRaw(Uint8Array.from(bytes));
     }

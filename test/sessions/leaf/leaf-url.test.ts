@@ -128,7 +128,7 @@ describe("an invalid hub URL", () => {
   });
 
   test("never throws, whatever the text, and an accepted one can be dialed", () => {
-    const piece = fc.constantFrom(
+    const chunk = fc.constantFrom(
       "nats",
       "wss",
       "://",
@@ -147,7 +147,7 @@ describe("an invalid hub URL", () => {
     );
     const text = fc.oneof(
       fc.string(),
-      fc.array(piece, { maxLength: 12 }).map((pieces) => pieces.join("")),
+      fc.array(chunk, { maxLength: 12 }).map((chunks) => chunks.join("")),
     );
     fc.assert(
       fc.property(text, (any) => {

@@ -1,5 +1,5 @@
-// The connections of the hostile region. Left alone it is a correct gateway without streams, which sends and
-// answers allowed requests. attacks.ts makes it do the rest.
+// The connections of the hostile region. Left alone it is a correct gateway without resumable links, which
+// sends and answers allowed requests. attacks.ts makes it do the rest.
 
 import { hash6 } from "../../../src/lib/digest.ts";
 import { below, type Random } from "../../../src/lib/random.ts";

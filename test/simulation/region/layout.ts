@@ -14,7 +14,7 @@ export interface RegionLayout {
   readonly hasFirewall: boolean;
   /** The cluster has isolate_leafnode_interest. */
   readonly hidesMarks: boolean;
-  /** The streams between regions are compressed. */
+  /** The resumable links between regions are compressed. */
   readonly compresses: boolean;
 }
 

@@ -1,4 +1,4 @@
-// The compression of short pieces, compiled: written by `bun run compile` from predictor.as.
+// The compression of short chunks, compiled: written by `bun run compile` from predictor.as.
 
 export const PREDICTOR_CODE = [
   "AGFzbQEAAAABFwRgAn9/AX9gAX8Bf2ADf39/AX9gAX8AAg8BA2VudgZtZW1vcnkCAAADBwYBAAIAAAMGOAt/AUEAC38BQQELfwFB",

@@ -1,8 +1,8 @@
-// Where the predictor takes and leaves pieces in its memory. The AssemblyScript compiler reads this file too,
+// Where the predictor takes and leaves chunks in its memory. The AssemblyScript compiler reads this file too,
 // so it may only contain plain constants.
 
-/** The coded piece of any predictor: as much as a frame can hold. A byte has at most 9 decisions with 13 bits
- *  each, so that any piece fits. */
+/** The coded chunk of any predictor: as much as a frame can hold. A byte has at most 9 decisions with 13 bits
+ *  each, so that any chunk fits. */
 export const CODED = 0;
 export const CODED_PAGES = 1;
 
@@ -10,5 +10,5 @@ export const CODED_PAGES = 1;
  *  written. */
 export const MODEL_PAGES = 16;
 
-/** A model begins with its plain piece, which has at most this many bytes. */
+/** A model begins with its plain chunk, which has at most this many bytes. */
 export const PLAIN_BYTES = 4096;

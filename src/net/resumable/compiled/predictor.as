@@ -1,4 +1,4 @@
-// Compresses short pieces: predicts each byte from what came before, and codes whether that was right. Both
+// Compresses short chunks: predicts each byte from what came before, and codes whether that was right. Both
 // ends learn the same from the same bytes. Compiled by `bun run compile`; predictor.ts copies the bytes in
 // and out. Specification: docs/develop/protocol/resumable-link.md §6.
 
@@ -18,12 +18,12 @@ const UNKNOWN: u32 = 256;
 /** A counter is the average of about this many bits. */
 const BITS_MAX: i32 = 30;
 
-/** A piece becomes at most so many times larger. Each plain byte takes time, and a few bytes must not keep
+/** A chunk becomes at most so many times larger. Each plain byte takes time, and a few bytes must not keep
  *  the receiver busy. */
 const EXPANSION_MAX: u32 = 32;
 
 // The parts of a model, as offsets from its address. A new model contains only zeros.
-/** `next` - 1, `expectedAt`, `run` and `lastFour` between two pieces. */
+/** `next` - 1, `expectedAt`, `run` and `lastFour` between two chunks. */
 const SAVED: u32 = PLAIN_BYTES;
 /** The last bytes. For each, WRONG has a bit for its prediction, and for those of the bytes that it was
  *  predicted from: 1 if it was wrong. */

@@ -1,5 +1,6 @@
-// Compresses short pieces, with a model for each direction of a stream. All models share one WebAssembly
-// memory: creating a memory runs a full garbage collection, and peers choose how many streams begin.
+// Compresses short chunks, with a model for each direction of a resumable link. All models share one
+// WebAssembly memory: creating a memory runs a full garbage collection, and peers choose how many links
+// begin.
 
 import { assert } from "../../../lib/assert.ts";
 import { PREDICTOR_CODE } from "./predictor-code.ts";
@@ -29,27 +30,27 @@ export class Predictors {
   }
 }
 
-/** Either encodes or decodes all pieces of one direction. */
+/** Either encodes or decodes all chunks of one direction. */
 export class Predictor {
   constructor(
     private readonly memory: ModelMemory,
     private readonly model: number,
   ) {}
 
-  /** Returns the encoded piece. Valid until the next call of any predictor. */
-  encode(piece: Uint8Array): Uint8Array {
-    assert(piece.length <= PLAIN_BYTES, "a piece too large for the predictor");
+  /** Returns the encoded chunk. Valid until the next call of any predictor. */
+  encode(chunk: Uint8Array): Uint8Array {
+    assert(chunk.length <= PLAIN_BYTES, "a chunk too large for the predictor");
     const { bytes, code } = this.memory;
-    bytes.set(piece, this.model);
-    return bytes.subarray(CODED, CODED + code.encode(this.model, piece.length));
+    bytes.set(chunk, this.model);
+    return bytes.subarray(CODED, CODED + code.encode(this.model, chunk.length));
   }
 
-  /** Returns the plain piece; null if it is empty or larger than any of ours. It is a copy: delivering it may
+  /** Returns the plain chunk; null if it is empty or larger than any of ours. It is a copy: delivering it may
    *  open another predictor, and a memory that grows empties its views. */
-  decode(piece: Uint8Array): Uint8Array | null {
+  decode(chunk: Uint8Array): Uint8Array | null {
     const { bytes, code } = this.memory;
-    bytes.set(piece, CODED);
-    const length = code.decode(this.model, piece.length);
+    bytes.set(chunk, CODED);
+    const length = code.decode(this.model, chunk.length);
     return length === 0 ? null : bytes.slice(this.model, this.model + length);
   }
 

@@ -162,7 +162,7 @@ function regionsCut(how: "unplug" | "sever", name: string, effect: Effect, links
   }));
 }
 
-const STREAMS: [Part, Part][] = [
+const RESUMABLE_LINKS: [Part, Part][] = [
   ["east", "west"],
   ["west", "north"],
   ["north", "bridge"],
@@ -187,8 +187,8 @@ const CUTS: readonly Fault[] = [
   }),
   ...at(STANDBY, "cut: the direct link is silent", "lossless", directCut("unplug"), { seconds: LONG }),
   ...at(STANDBY, "cut: the direct link is reset", "lossless", directCut("sever"), { seconds: SHORT }),
-  ...regionsCut("sever", "cut: a gateway between Isthmus servers is reset", "wait", STREAMS),
-  ...regionsCut("unplug", "cut: a gateway is silent", "wait", [...STREAMS, ...TO_SOUTH]),
+  ...regionsCut("sever", "cut: a gateway between Isthmus servers is reset", "wait", RESUMABLE_LINKS),
+  ...regionsCut("unplug", "cut: a gateway is silent", "wait", [...RESUMABLE_LINKS, ...TO_SOUTH]),
   ...regionsCut("sever", "cut: a gateway to a nats-server is reset", "loss", TO_SOUTH),
   ...at(["edge"], "cut: a leaf node of Isthmus is reset", "wait", hubsCut("sever"), {
     seconds: [...SHORT, 12],

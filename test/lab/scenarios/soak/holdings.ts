@@ -20,7 +20,8 @@ export interface Holding {
 
 const MIB = 2 ** 20;
 
-/** Memory has room for the bounded tables of limits.md, and for streams that begin to compress: 2 MB each. */
+/** Memory has room for the bounded tables of limits.md, and for resumable links that begin to compress: 2 MB
+ *  each. */
 const GROWTH_MAX: Holding = {
   // A server opens a second epoll for its first busy socket.
   descriptors: 1,
