@@ -3,7 +3,7 @@
 import { type Clock, type Millis, timeOfDate } from "../lib/clock.ts";
 import type { AllowedResponses } from "./jwt/rights.ts";
 import type { UserLogin } from "./jwt/user-login.ts";
-import type { Permission } from "./permission.ts";
+import type { Permission } from "./permissions/permission.ts";
 
 const MILLIS = 1_000;
 

@@ -3,7 +3,7 @@
 // after a restart, when all remotes and clients reconnect at once. docs/develop/decisions/0014.
 
 import type { Millis } from "../lib/clock.ts";
-import { Count } from "../sessions/common/counters.ts";
+import { Count } from "../lib/counters.ts";
 import { WarmUpRegion } from "./warm-up-region.ts";
 
 /** Maximum duration of the rounds, which delay the start. */

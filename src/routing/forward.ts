@@ -13,24 +13,26 @@ import { Kind, Source } from "../sessions/common/kind.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import { Border } from "./border.ts";
-import { Delivery, type LocalSender } from "./delivery.ts";
-import { FastPath } from "./fast-path/fast-path.ts";
-import type { RoutingHost } from "./host.ts";
-import { ImportRouter } from "./imports/import-router.ts";
-import { SubjectMapper } from "./mapper.ts";
-import { type MessageView, type MessageViews, newView, stripReply, viewOf, viewsOf } from "./message-view.ts";
-import { MessageWriter } from "./message-writer.ts";
-import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
-import { isForAny, isNamed } from "./queue-list.ts";
-import { Resolver } from "./resolve.ts";
+import { Border } from "./delivery/border.ts";
+import { Delivery, type LocalSender } from "./delivery/delivery.ts";
 import {
-  othersWant,
-  plainTarget,
-  type ReplyDestination,
-  ReplyRouter,
-} from "./routed-replies/reply-router.ts";
-import { countOmitted, isUnreachable, type Sender, TargetSet } from "./targets.ts";
+  type MessageView,
+  type MessageViews,
+  newView,
+  stripReply,
+  viewOf,
+  viewsOf,
+} from "./delivery/message-view.ts";
+import { MessageWriter } from "./delivery/message-writer.ts";
+import { FastPath } from "./fast-path/fast-path.ts";
+import { ImportRouter } from "./import-router.ts";
+import { SubjectMapper } from "./mapper.ts";
+import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
+import type { RoutingHost } from "./receivers/host.ts";
+import { isForAny, isNamed } from "./receivers/queue-list.ts";
+import { othersWant, plainTarget, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
+import { Resolver } from "./receivers/resolve.ts";
+import { countOmitted, isUnreachable, type Sender, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { Tracer } from "./trace/tracer.ts";
 

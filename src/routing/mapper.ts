@@ -4,9 +4,9 @@
 
 import { InterestCache } from "../interest/cache.ts";
 import { Frame } from "../protocol/frame.ts";
-import type { RoutingHost } from "./host.ts";
+import { rewrite } from "./delivery/rewrite.ts";
 import type { Mapping } from "./imports/imports.ts";
-import { rewrite } from "./rewrite.ts";
+import type { RoutingHost } from "./receivers/host.ts";
 
 /** Number of subjects whose mapping is cached, so that a message does not try all mappings of its account. */
 const CACHE_SLOTS = 1_024;

@@ -2,14 +2,14 @@
 // region gets "no interest".
 
 import { bytesOf, textOf } from "../lib/bytes.ts";
+import { Count } from "../lib/counters.ts";
 import type { Frame } from "../protocol/frame.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
-import { Count } from "../sessions/common/counters.ts";
 import { Source } from "../sessions/common/kind.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import { isForAny } from "./queue-list.ts";
-import type { Resolver } from "./resolve.ts";
-import { isUnreachable, type TargetSet } from "./targets.ts";
+import { isForAny } from "./receivers/queue-list.ts";
+import type { Resolver } from "./receivers/resolve.ts";
+import { isUnreachable, type TargetSet } from "./receivers/targets.ts";
 
 /** Sends the status to the client's own subscription of the reply. It does not count towards the
  *  subscription's maximum. Source: client-and-auth.md §1.3. */

@@ -15,9 +15,9 @@ import {
 } from "../sessions/common/receivers.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import { bridgingOf } from "./bridge.ts";
-import type { RoutingHost } from "./host.ts";
 import { SHADOWED } from "./imports/shadows.ts";
+import { bridgingOf } from "./receivers/bridge.ts";
+import type { RoutingHost } from "./receivers/host.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
 const NO_PATTERN = new Uint8Array(0);

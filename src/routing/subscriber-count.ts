@@ -5,7 +5,7 @@ import { NEVER } from "../lib/clock.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
 import { COLUMNS, type Holders, hasHolder, ROUTED_LEAF } from "../sessions/common/receivers.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import type { RoutingHost } from "./host.ts";
+import type { RoutingHost } from "./receivers/host.ts";
 
 const STORED = Object.values(InterestKind);
 

@@ -1,4 +1,4 @@
-// The server's part in keeping equal JetStream names apart (src/routing/name-clashes.ts): it has the clashes
+// The server's part in keeping equal JetStream names apart (src/routing/receivers/name-clashes.ts): it has the clashes
 // reviewed, tells the standbys of them, and lists them as problems. A standby cannot find them itself: the
 // cluster shows it the regions' interest as its own.
 
@@ -6,7 +6,7 @@ import type { ReportedClash } from "../failover/heartbeat.ts";
 import type { Millis } from "../lib/clock.ts";
 import { CLASH_MILLIS } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";
-import { shownName } from "../routing/name-clashes.ts";
+import { shownName } from "../routing/receivers/name-clashes.ts";
 import type { Core } from "./core.ts";
 
 const TICK_MILLIS: Millis = 1_000;

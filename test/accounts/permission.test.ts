@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { type Permission, SubjectFilter } from "../../src/accounts/permission.ts";
+import { type Permission, SubjectFilter } from "../../src/accounts/permissions/permission.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { naiveCollides, naiveCovers, naiveMatches, PATTERN, SUBJECT } from "./naive-subjects.ts";
 

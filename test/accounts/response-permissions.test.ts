@@ -1,7 +1,7 @@
 // Responses allowed by allow_responses in addition to the permissions: client-and-auth.md §2.
 
 import { expect, test } from "bun:test";
-import { ResponsePermissions } from "../../src/accounts/response-permissions.ts";
+import { ResponsePermissions } from "../../src/accounts/permissions/response-permissions.ts";
 
 function granted(max: number, expiresMillis: number, bound?: number) {
   const time = { now: 1_000 };

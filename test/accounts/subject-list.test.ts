@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { SubjectList } from "../../src/accounts/subject-list.ts";
+import { SubjectList } from "../../src/accounts/permissions/subject-list.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { naiveCollides, naiveCovers, naiveMatches, PATTERN, SUBJECT } from "./naive-subjects.ts";
 

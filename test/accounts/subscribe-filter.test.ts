@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { SubscribeFilter } from "../../src/accounts/subscribe-filter.ts";
+import { SubscribeFilter } from "../../src/accounts/permissions/subscribe-filter.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { naiveCovers, naiveMatches, PATTERN, SUBJECT } from "./naive-subjects.ts";
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { isRefusal } from "../../src/accounts/jwt/refusal.ts";
 import type { UserLogin } from "../../src/accounts/jwt/user-login.ts";
-import type { Permission } from "../../src/accounts/permission.ts";
+import type { Permission } from "../../src/accounts/permissions/permission.ts";
 import { codeOf, corpus, trustOf } from "./corpus.ts";
 import { naiveCovers } from "./naive-subjects.ts";
 

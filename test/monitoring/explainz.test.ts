@@ -3,10 +3,10 @@
 
 import { beforeEach, describe, expect, test } from "bun:test";
 import type { Explainz } from "../../src/documents/shapes/explainz.ts";
+import { Count } from "../../src/lib/counters.ts";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/documents/explainz.ts";
-import { Count } from "../../src/sessions/common/counters.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
 import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";

@@ -3,8 +3,8 @@
 import { expect, test } from "bun:test";
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
 import { Frame } from "../../src/protocol/frame.ts";
-import { newView, viewOf } from "../../src/routing/message-view.ts";
-import { rewrite } from "../../src/routing/rewrite.ts";
+import { newView, viewOf } from "../../src/routing/delivery/message-view.ts";
+import { rewrite } from "../../src/routing/delivery/rewrite.ts";
 import { HeaderCopy, moved } from "../../src/routing/trace/header-copy.ts";
 
 function frameOf(header: string, body: string, frame = new Frame()): Frame {

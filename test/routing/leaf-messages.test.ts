@@ -2,7 +2,7 @@
 // own test files.
 
 import { describe, expect, test } from "bun:test";
-import { Count } from "../../src/sessions/common/counters.ts";
+import { Count } from "../../src/lib/counters.ts";
 import { ONE_LANE } from "../../src/sessions/common/lanes/options.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 

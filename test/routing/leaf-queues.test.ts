@@ -2,7 +2,7 @@
 // §7.2.
 
 import { describe, expect, test } from "bun:test";
-import { Count } from "../../src/sessions/common/counters.ts";
+import { Count } from "../../src/lib/counters.ts";
 import { ONE_LANE } from "../../src/sessions/common/lanes/options.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import type { Peer } from "../support/peer.ts";

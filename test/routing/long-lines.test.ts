@@ -1,9 +1,9 @@
 // No line to another server exceeds its maximum length: the server would close the connection, repeatedly.
 
 import { describe, expect, test } from "bun:test";
+import { Count } from "../../src/lib/counters.ts";
 import { SERVER_LINE_BYTES } from "../../src/lib/limits.ts";
 import { gossipLine } from "../../src/protocol/gateway-writer.ts";
-import { Count } from "../../src/sessions/common/counters.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
 const GROUPS = Array.from({ length: 2_500 }, (_, n) => `a-queue-group-with-a-usual-name-${n}`);

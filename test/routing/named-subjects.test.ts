@@ -2,7 +2,7 @@
 // after the fast path has cached the message's own subject.
 
 import { describe, expect, test } from "bun:test";
-import type { Permission } from "../../src/accounts/permission.ts";
+import type { Permission } from "../../src/accounts/permissions/permission.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer, type TestServerOptions } from "../support/test-server.ts";

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Frame } from "../../src/protocol/frame.ts";
-import { isListed, longListOf } from "../../src/routing/queue-list.ts";
+import { isListed, longListOf } from "../../src/routing/receivers/queue-list.ts";
 import { bytes } from "../support/bytes.ts";
 
 /** Whether the name is in the list, at any position of both in their buffers, and also in a longer list. */

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { RECENT_COMPARED_MAX, RECENT_SUBSCRIPTION_MILLIS } from "../../src/lib/limits.ts";
-import { ReplyWindow } from "../../src/routing/routed-replies/reply-window.ts";
+import { ReplyWindow } from "../../src/routing/receivers/reply-window.ts";
 import { bytes, joined } from "../support/bytes.ts";
 
 function covers(window: ReplyWindow, reply: string, now: number): boolean {

@@ -1,7 +1,7 @@
 // All leaf node connections of a server: which one replaces another, and what remains after one closes.
 
 import { describe, expect, test } from "bun:test";
-import { Count } from "../../src/sessions/common/counters.ts";
+import { Count } from "../../src/lib/counters.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import { interest } from "../support/leaf-peer.ts";
 import type { Peer } from "../support/peer.ts";

@@ -2,7 +2,7 @@
 // receives. No other account sees any of them.
 
 import { describe, expect, test } from "bun:test";
-import type { InternalMessage } from "../../src/routing/system-subscriptions.ts";
+import type { InternalMessage } from "../../src/routing/receivers/system-subscriptions.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { complete, MAPPED, readable, SERVER_ID, start, TestServer } from "../support/test-server.ts";
 

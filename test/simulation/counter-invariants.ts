@@ -1,8 +1,8 @@
 // Compares the counters of each open connection at the end of a run with the messages and bytes that were on
 // the wire.
 
+import { Count } from "../../src/lib/counters.ts";
 import { ClientSession } from "../../src/sessions/client/session.ts";
-import { Count } from "../../src/sessions/common/counters.ts";
 import { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
 import type { SimulatedAppliance } from "./appliance.ts";

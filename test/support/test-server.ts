@@ -1,6 +1,7 @@
 // A server without sockets, driven by text in virtual time, for the session tests.
 
 import type { Millis } from "../../src/lib/clock.ts";
+import { Count } from "../../src/lib/counters.ts";
 import { Log } from "../../src/lib/log.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
@@ -11,7 +12,6 @@ import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientOptions } from "../../src/sessions/client/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
-import { Count } from "../../src/sessions/common/counters.ts";
 import type { Egress } from "../../src/sessions/common/egress.ts";
 import { ONE_LANE } from "../../src/sessions/common/lanes/options.ts";
 import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";

@@ -1,7 +1,7 @@
 // Rights of users in JWTs: in user claims, scoped signing keys and default permissions of accounts. Source:
 // client-and-auth.md §4.
 
-import type { Permission } from "../permission.ts";
+import type { Permission } from "../permissions/permission.ts";
 import type { ClaimReader } from "./claim-reader.ts";
 
 /** Permissions as written in a JWT; an empty one has no effect. */

@@ -3,7 +3,7 @@
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
-import type { Permission } from "../permission.ts";
+import type { Permission } from "../permissions/permission.ts";
 import type { AccountClaims, UserClaims } from "./claims.ts";
 import { TEMPLATE_CHARACTERS_MAX, TEMPLATE_SUBJECTS_MAX } from "./limits.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";

@@ -1,6 +1,6 @@
 // A login attempt with a user JWT, and the resulting login.
 
-import type { Permission } from "../permission.ts";
+import type { Permission } from "../permissions/permission.ts";
 import type { AccountClaims } from "./account-claims.ts";
 import { type AllowedResponses, type EffectivePermissions, effectivePermissions } from "./rights.ts";
 

@@ -1,6 +1,6 @@
 // Warnings about links to other servers: where they lead, and who may claim to be one.
 
-import { SubjectFilter } from "../../accounts/permission.ts";
+import { SubjectFilter } from "../../accounts/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewaySettings } from "../blocks/gateway.ts";

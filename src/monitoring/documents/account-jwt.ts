@@ -4,8 +4,8 @@ import type { AccountDetail, IdentityFields } from "../../documents/shapes/clien
 import { dateOf } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import type { ShownIdentity } from "../../server/statistics/ended.ts";
+import { omitEmpty } from "../common/document.ts";
 import { dateText } from "../common/format.ts";
-import { omitEmpty } from "./document.ts";
 
 const MILLIS = 1_000;
 

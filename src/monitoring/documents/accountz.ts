@@ -2,13 +2,13 @@
 
 import type { AccountDetail, Accountz } from "../../documents/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
+import { head } from "../common/document.ts";
 import { declared, type OptionValue, text } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
 import { QueryError } from "../common/query.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
-import { head } from "./document.ts";
 import { isPaged, listingOptions, selectionOf } from "./listing.ts";
 import { countSubscriptions, sublistStats } from "./subsz.ts";
 

@@ -5,12 +5,12 @@ import type { Core } from "../../server/core.ts";
 import type { AccountVolumes } from "../../server/statistics/account-volumes.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { head } from "../common/document.ts";
 import { declared, flag, type OptionValue, texts } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";
-import { head } from "./document.ts";
 import { isPaged, listingOptions, selectionOf, WHOLE } from "./listing.ts";
 
 type Named = readonly [name: string, id: number, connected: Connected];

@@ -9,11 +9,11 @@ import type {
   WireFields,
 } from "../../documents/shapes/parts.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type { Core } from "../../server/core.ts";
 import type { EndedSession } from "../../server/statistics/ended.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { CompressibleSession } from "../../sessions/common/compressible-session.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";

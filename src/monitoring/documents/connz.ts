@@ -5,16 +5,17 @@ import type { Client, Connz } from "../../documents/shapes/clients.ts";
 import type { SubjectFields } from "../../documents/shapes/parts.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { collides } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import { EndedSession, type ShownIdentity } from "../../server/statistics/ended.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import { Budget, head, omitEmpty, page } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import {
   declared,
@@ -33,7 +34,6 @@ import { forEachInSlices, Pace, rowsOf, type Sliced } from "../common/slices.ts"
 import type { MonitorSource } from "../common/source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
 import { connectionFields, inAccount, linkedLeafs, tlsFields } from "./connection.ts";
-import { Budget, head, omitEmpty, page } from "./document.ts";
 import { orderNamed } from "./listing.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT, subscriptionLists, subscriptionsIn } from "./subject-list.ts";

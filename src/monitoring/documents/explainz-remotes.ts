@@ -6,17 +6,17 @@ import { MatchList } from "../../interest/store.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
-import type { TargetSet } from "../../routing/targets.ts";
+import type { TargetSet } from "../../routing/receivers/targets.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundMode, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
+import { omitEmpty } from "../common/document.ts";
+import { remoteState } from "../common/remote.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
-import { omitEmpty } from "./document.ts";
 import type { Cost, ExplainedMessage } from "./explainz-cost.ts";
-import { remoteState } from "./remote.ts";
 import { costFields } from "./usage.ts";
 
 /** The keys are stable, for tools; the texts in `says` are for people. */

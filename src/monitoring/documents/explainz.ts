@@ -20,8 +20,8 @@ import {
   isWanted,
   type Origin,
   originBehindService,
-} from "../../routing/origin.ts";
-import { Resolver } from "../../routing/resolve.ts";
+} from "../../routing/receivers/origin.ts";
+import { Resolver } from "../../routing/receivers/resolve.ts";
 import type {
   ImportedLeaf,
   ImportedSubscription,
@@ -30,19 +30,19 @@ import type {
   QueueTarget,
   RouteTarget,
   TargetSet,
-} from "../../routing/targets.ts";
+} from "../../routing/receivers/targets.ts";
 import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { head, omitEmpty } from "../common/document.ts";
 import { declared, type OptionValue, parsed, text, uint } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { problemsOfAccount } from "../problems/problems.ts";
 import { linkedLeafs } from "./connection.ts";
-import { head, omitEmpty } from "./document.ts";
 import { Cost, type ExplainedMessage } from "./explainz-cost.ts";
 import {
   deniedRegions,

@@ -2,10 +2,10 @@
 // the details but do not make the server unhealthy: a restart would not help.
 
 import type { Healthz } from "../../documents/shapes/servers.ts";
+import { type Document, omitEmpty } from "../common/document.ts";
 import { declared, flag, text } from "../common/options.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { problemsOf } from "../problems/problems.ts";
-import { type Document, omitEmpty } from "./document.ts";
 import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";
 import { whyInactive } from "./region.ts";
 

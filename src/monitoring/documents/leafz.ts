@@ -3,9 +3,9 @@
 
 import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../documents/shapes/leafz.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
@@ -13,18 +13,18 @@ import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import { Budget, head, omitEmpty } from "../common/document.ts";
 import { rttText, timeText, uptimeText } from "../common/format.ts";
 import { declared, flag, type Option, type OptionValue, text, uint } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
+import { remoteFields, remoteHistory, remoteState } from "../common/remote.ts";
 import { rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { inAccount, linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";
-import { Budget, head, omitEmpty } from "./document.ts";
 import { laneFields } from "./lanes.ts";
 import { isPaged, listingOptions, type Orders, selectionOf } from "./listing.ts";
 import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
 import { recentlyClosed } from "./recently-closed.ts";
-import { remoteFields, remoteHistory, remoteState } from "./remote.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";
 
 /** Minimum number of remotes shown on a page. */

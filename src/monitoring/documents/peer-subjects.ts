@@ -6,9 +6,9 @@ import type { Core } from "../../server/core.ts";
 import { InterestKind, Kind } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import type { Budget } from "../common/document.ts";
 import type { Subs } from "../common/query.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
-import type { Budget } from "./document.ts";
 import { type SubjectOptions, SubjectPage } from "./subject-list.ts";
 
 /** The subjects of one connection. */

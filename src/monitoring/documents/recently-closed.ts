@@ -6,9 +6,9 @@ import type { EndedLately } from "../../documents/shapes/parts.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LogFields } from "../../lib/log.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
+import type { Document } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import type { MonitorSource } from "../common/source.ts";
-import type { Document } from "./document.ts";
 
 /** How long a closed connection is listed: long enough to look into an alert. */
 const LISTED_MILLIS: Millis = 5 * 60_000;

@@ -3,16 +3,16 @@
 
 import type { RouteConnection, RouteRemoteInfo, Routez } from "../../documents/shapes/routez.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type { Core } from "../../server/core.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import { Budget, head, omitEmpty } from "../common/document.ts";
 import { rttText, timeText, uptimeText } from "../common/format.ts";
 import { declared, type OptionValue, SUBS } from "../common/options.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { tlsFields, trafficFields, wireFields } from "./connection.ts";
-import { Budget, head, omitEmpty } from "./document.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT } from "./subject-list.ts";
 

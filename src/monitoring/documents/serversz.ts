@@ -2,13 +2,13 @@
 // nats-server has no such endpoint.
 
 import type { ListedServer, Serversz } from "../../documents/shapes/servers.ts";
+import { head, omitEmpty } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import { declared, type OptionValue, parsed } from "../common/options.ts";
 import type { OtherServer } from "../common/other-servers.ts";
 import { pick } from "../common/pick.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
-import { head, omitEmpty } from "./document.ts";
 import { listingOptions, type Orders, selectionOf } from "./listing.ts";
 
 const ORDERS = {

@@ -8,10 +8,10 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
+import type { Budget } from "../common/document.ts";
 import { declared, int, type Option, parsed, text } from "../common/options.ts";
 import type { Subs } from "../common/query.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
-import type { Budget } from "./document.ts";
 
 export interface SubjectOptions {
   /** "": all. */

@@ -7,12 +7,12 @@ import { matches } from "../../protocol/subject/match.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
+import { head, page } from "../common/document.ts";
 import { declared, flag, int, type OptionValue, parsed, text } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { inAccount, linkedLeafs } from "./connection.ts";
-import { head, page } from "./document.ts";
 import { subscriptionDetail, subscriptionsIn } from "./subject-list.ts";
 
 /** Includes nats-server's other index statistics as 0, because exporters read them. */

@@ -5,14 +5,14 @@ import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import type { Running } from "../../config/running.ts";
 import type { CountsByKind, Varz } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type { Core } from "../../server/core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
+import { type Document, omitEmpty } from "../common/document.ts";
 import { dateText, nanosOf, timeText, uptimeText } from "../common/format.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";
-import { type Document, omitEmpty } from "./document.ts";
 import { countSubscriptions } from "./subsz.ts";
 
 /** nats-server's value without TLS. */

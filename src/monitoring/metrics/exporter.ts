@@ -2,7 +2,7 @@
 // here. As in the exporter, all are gauges.
 
 import { type Clock, dateOf } from "../../lib/clock.ts";
-import { addCounters, Count, makeCounters } from "../../sessions/common/counters.ts";
+import { addCounters, Count, makeCounters } from "../../lib/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { Sliced } from "../common/slices.ts";

@@ -2,6 +2,7 @@
 // include closed connections.
 
 import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
 import {
@@ -11,12 +12,11 @@ import {
   LinkTotals,
   type PastTraffic,
 } from "../../server/statistics/totals.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
+import { remoteState } from "../common/remote.ts";
 import type { Sliced } from "../common/slices.ts";
-import { remoteState } from "../documents/remote.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { dropsOf, scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, NO_LABELS, withLabels } from "./text.ts";

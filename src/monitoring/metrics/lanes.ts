@@ -1,8 +1,8 @@
 // Metrics of the lanes in which messages wait for a slow link: what waits, how old it is, and what was
 // dropped.
 
+import { Count } from "../../lib/counters.ts";
 import type { LinkTotals } from "../../server/statistics/totals.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { LinkOptions } from "../../sessions/common/lanes/options.ts";
 import type { Session } from "../../sessions/common/session.ts";

@@ -2,14 +2,14 @@
 // reconnect; entries of `remotes` have series whether they are connected or not.
 
 import { NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, leafKey, type PastTraffic } from "../../server/statistics/totals.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import { ONE_LANE } from "../../sessions/common/lanes/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { remoteState } from "../common/remote.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
-import { remoteState } from "../documents/remote.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { blockedSeconds, pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";
 import { dropsOf, scrapeLanes } from "./lanes.ts";

@@ -2,10 +2,10 @@
 
 import type { Running } from "../../config/running.ts";
 import { dateOf } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { Core } from "../../server/core.ts";
 import type { PastTraffic } from "../../server/statistics/totals.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "../documents/connection.ts";
 import { countSubscriptions } from "../documents/subsz.ts";

@@ -8,7 +8,7 @@ import { regionStates } from "../../server/gateways/region-states.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import { timeText } from "../common/format.ts";
-import { remoteState } from "../documents/remote.ts";
+import { remoteState } from "../common/remote.ts";
 import type { Found } from "./kinds.ts";
 
 export const LINK_CHECKS = [

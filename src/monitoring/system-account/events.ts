@@ -3,19 +3,19 @@
 
 import type { AccountStat } from "../../documents/shapes/clients.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
+import { type Document, omitEmpty } from "../common/document.ts";
 import { nanosOf, timeText } from "../common/format.ts";
 import type { Sliced } from "../common/slices.ts";
 import { identityFields, nameTag } from "../documents/account-jwt.ts";
 import { accstatz } from "../documents/accstatz.ts";
-import { type Document, omitEmpty } from "../documents/document.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 

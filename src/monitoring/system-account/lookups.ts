@@ -2,21 +2,21 @@
 // Source: nats-server 2.15, events.go.
 
 import { expiryOf } from "../../accounts/login.ts";
-import type { Permission } from "../../accounts/permission.ts";
+import type { Permission } from "../../accounts/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf } from "../../lib/clock.ts";
 import { covers, matches } from "../../protocol/subject/match.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { requestInfo } from "../../routing/imports/request-info.ts";
-import type { InternalMessage } from "../../routing/system-subscriptions.ts";
+import type { InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
 import type { Core } from "../../server/core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
+import { type Document, omitEmpty } from "../common/document.ts";
 import { nanosOf } from "../common/format.ts";
 import { parsedObject, RequestError } from "../common/request-body.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
 import { nameTag } from "../documents/account-jwt.ts";
-import { type Document, omitEmpty } from "../documents/document.ts";
 
 /** The account in `$SYS.REQ.ACCOUNT.<account>.<name>`. */
 export function requestedAccount(subject: string): string {

@@ -4,9 +4,10 @@
 import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { base62 } from "../../lib/random.ts";
-import type { Handler, InternalMessage } from "../../routing/system-subscriptions.ts";
+import type { Handler, InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { jsonInSlices } from "../common/answer-text.ts";
+import type { Document } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import { inBody, NO_OPTIONS } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
@@ -14,7 +15,6 @@ import { isSelected, RequestError, readValues } from "../common/request-body.ts"
 import { inOneStep, type Sliced } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "../common/time-budget.ts";
-import type { Document } from "../documents/document.ts";
 import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";

@@ -3,13 +3,13 @@
 
 import type { CountsByKind } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type { Core } from "../../server/core.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import { type Document, omitEmpty } from "../common/document.ts";
 import { inOneStep } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "../documents/connection.ts";
-import { type Document, omitEmpty } from "../documents/document.ts";
 import { varz } from "../documents/varz.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";

@@ -1,4 +1,4 @@
-// Writes one message to the output buffers of all receivers in its plan. src/routing/delivery.ts does the
+// Writes one message to the output buffers of all receivers in its plan. src/routing/delivery/delivery.ts does the
 // same for the slow path, and explains who gets a message.
 
 import {

@@ -1,8 +1,8 @@
 // The output buffers to which the fast path writes. It holds the open block of each while it runs, and
 // returns it before any other code writes there.
 
+import { Count } from "../../lib/counters.ts";
 import { LARGE_BLOCK_BYTES } from "../../lib/limits.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { FastPathMemory } from "./memory.ts";
 

@@ -4,7 +4,7 @@
 import { SP } from "../../lib/ascii.ts";
 import { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { addVolume, countOmitted } from "../targets.ts";
+import { addVolume, countOmitted } from "../receivers/targets.ts";
 import type { FastPathMemory, Layout } from "./memory.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
 import { allTargets, type FastPathPlan, type FastPathTarget } from "./plan.ts";

@@ -13,9 +13,9 @@ import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import { LINE_BYTES } from "../encode.ts";
-import { isMemberSkipped, isSkipped, isWanted } from "../origin.ts";
-import { isListed, longListOf, type QueueList } from "../queue-list.ts";
+import { LINE_BYTES } from "../delivery/encode.ts";
+import { isMemberSkipped, isSkipped, isWanted } from "../receivers/origin.ts";
+import { isListed, longListOf, type QueueList } from "../receivers/queue-list.ts";
 import {
   type GatewayTarget,
   type LeafTarget,
@@ -25,7 +25,7 @@ import {
   type ServerMember,
   type TargetSet,
   type Volume,
-} from "../targets.ts";
+} from "../receivers/targets.ts";
 
 export interface FastPathTarget {
   readonly session: ClientSession | LeafSession | RouteSession | GatewayOutbound;

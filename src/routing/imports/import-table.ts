@@ -5,7 +5,7 @@ import type { InterestStore } from "../../interest/store.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { SharedInterest } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
-import { internalInterest } from "../system-subscriptions.ts";
+import { internalInterest } from "../receivers/system-subscriptions.ts";
 import { Mapping, ServiceImport, StreamImport } from "./imports.ts";
 import type { ImportOptions } from "./options.ts";
 import { SHADOWED, Shadows } from "./shadows.ts";

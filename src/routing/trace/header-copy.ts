@@ -4,7 +4,7 @@
 import { LF } from "../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../lib/bytes.ts";
 import { Frame } from "../../protocol/frame.ts";
-import type { MessageView } from "../message-view.ts";
+import type { MessageView } from "../delivery/message-view.ts";
 
 const CRLF_BYTES = 2;
 const NOTHING = new Uint8Array(0);

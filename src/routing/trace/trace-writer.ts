@@ -6,9 +6,9 @@ import type { Frame } from "../../protocol/frame.ts";
 import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { MessageView } from "../message-view.ts";
-import { MessageWriter } from "../message-writer.ts";
-import type { GatewayTarget, LeafTarget, RouteTarget } from "../targets.ts";
+import type { MessageView } from "../delivery/message-view.ts";
+import { MessageWriter } from "../delivery/message-writer.ts";
+import type { GatewayTarget, LeafTarget, RouteTarget } from "../receivers/targets.ts";
 import { HeaderCopy, moved } from "./header-copy.ts";
 import { DESTINATION, HOP, NOT_SENT, NOT_TRACED_THERE, nameOf, TRACE_PROTO, type Trace } from "./trace.ts";
 

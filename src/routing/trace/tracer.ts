@@ -4,9 +4,9 @@ import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { Delivery } from "../delivery.ts";
-import type { RoutingHost } from "../host.ts";
-import type { Sender } from "../targets.ts";
+import { Delivery } from "../delivery/delivery.ts";
+import type { RoutingHost } from "../receivers/host.ts";
+import type { Sender } from "../receivers/targets.ts";
 import { Trace } from "./trace.ts";
 import { TraceWriter } from "./trace-writer.ts";
 

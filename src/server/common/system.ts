@@ -10,7 +10,7 @@ import {
   type Handler,
   internalInterest,
   type SystemSubscriptions,
-} from "../../routing/system-subscriptions.ts";
+} from "../../routing/receivers/system-subscriptions.ts";
 import type { Trace } from "../../routing/trace/trace.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";

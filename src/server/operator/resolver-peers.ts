@@ -4,7 +4,7 @@
 import { RESOLVER_PACK, RESOLVER_SUBJECTS } from "../../accounts/jwt/resolver-messages.ts";
 import type { Log } from "../../lib/log.ts";
 import { base62, type Random } from "../../lib/random.ts";
-import type { InternalMessage } from "../../routing/system-subscriptions.ts";
+import type { InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { System } from "../common/system.ts";
 import type { Core } from "../core.ts";

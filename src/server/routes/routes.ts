@@ -2,12 +2,12 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
 import { routeMovedLine, routeReplyKeyLine } from "../../protocol/route-writer.ts";
-import { addVolume, type RouteTable, type Volumes } from "../../routing/targets.ts";
+import { addVolume, type RouteTable, type Volumes } from "../../routing/receivers/targets.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import { ONE_LANE } from "../../sessions/common/lanes/options.ts";
 import { RoutedReplies } from "../../sessions/common/routed-replies.ts";
 import type { Address } from "../../sessions/common/session.ts";

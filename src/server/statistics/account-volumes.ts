@@ -1,8 +1,8 @@
 // Messages and bytes that each account sent and received, by kind of connection.
 
-import { addVolume, type Volume, type Volumes } from "../../routing/targets.ts";
+import { Count } from "../../lib/counters.ts";
+import { addVolume, type Volume, type Volumes } from "../../routing/receivers/targets.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
-import { Count } from "../../sessions/common/counters.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";

@@ -2,8 +2,8 @@
 // Closed connections stay counted, so that totals continue after a reconnect.
 
 import type { Millis } from "../../lib/clock.ts";
+import { addCounters, makeCounters } from "../../lib/counters.ts";
 import { CompressibleSession } from "../../sessions/common/compressible-session.ts";
-import { addCounters, makeCounters } from "../../sessions/common/counters.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { Session } from "../../sessions/common/session.ts";

@@ -1,6 +1,6 @@
 // Checks whether a client may publish a message: permissions and subjects reserved for servers.
 
-import { allowsDestination } from "../../accounts/named-subjects.ts";
+import { allowsDestination } from "../../accounts/permissions/named-subjects.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { forbiddenReply, forbiddenSubject, isRaftSubject } from "../../protocol/subject/reserved.ts";

@@ -8,10 +8,11 @@ import {
   type Identity,
   type Login,
 } from "../../accounts/login.ts";
-import { SubjectFilter } from "../../accounts/permission.ts";
-import { ResponsePermissions } from "../../accounts/response-permissions.ts";
-import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
+import { SubjectFilter } from "../../accounts/permissions/permission.ts";
+import { ResponsePermissions } from "../../accounts/permissions/response-permissions.ts";
+import { SubscribeFilter } from "../../accounts/permissions/subscribe-filter.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
 import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../../protocol/connect.ts";
@@ -22,7 +23,6 @@ import { isPublishable } from "../../protocol/subject/subject.ts";
 import { CLIENT } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
-import { Count } from "../common/counters.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection } from "../common/session.ts";

@@ -2,6 +2,7 @@
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import {
   CONTROL_SLACK_BYTES,
   FIRST_PING_MILLIS,
@@ -16,7 +17,6 @@ import { LineReader } from "../../protocol/line-reader.ts";
 import { OP_VERBS, Op } from "../../protocol/op.ts";
 import type { Verb } from "../../protocol/verbs.ts";
 import type { SessionCore } from "./core.ts";
-import { Count } from "./counters.ts";
 import { FastPathBackoff } from "./fast-path-backoff.ts";
 import { HeldInput } from "./held-input.ts";
 import type { ResumableRequest } from "./resumable.ts";

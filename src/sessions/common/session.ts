@@ -3,12 +3,12 @@
 // the same code.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { Op } from "../../protocol/op.ts";
 import type { CloseReason } from "./close.ts";
-import { Count, makeCounters } from "./counters.ts";
 import type { Egress } from "./egress.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import type { HeldInput } from "./held-input.ts";

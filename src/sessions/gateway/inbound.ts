@@ -3,6 +3,7 @@
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { accountRemoveLine, gossipLine } from "../../protocol/gateway-writer.ts";
@@ -10,7 +11,6 @@ import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
-import { Count } from "../common/counters.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection, Session } from "../common/session.ts";

@@ -4,8 +4,8 @@
 // `allow` is a boundary: besides the listed subjects, only responses pass it, by their tag (reply-tag.ts).
 // `deny` is a filter of subjects.
 
-import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
-import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
+import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
+import { type Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";

@@ -8,9 +8,9 @@ import {
   type Identity,
   type Login,
 } from "../../accounts/login.ts";
-import { SubjectFilter } from "../../accounts/permission.ts";
-import { ResponsePermissions } from "../../accounts/response-permissions.ts";
-import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
+import { SubjectFilter } from "../../accounts/permissions/permission.ts";
+import { ResponsePermissions } from "../../accounts/permissions/response-permissions.ts";
+import { SubscribeFilter } from "../../accounts/permissions/subscribe-filter.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { LEAF_INTEREST_MAX, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";

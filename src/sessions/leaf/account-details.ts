@@ -1,7 +1,7 @@
 // Reads what a nats-server says of one account: its response to `$SYS.REQ.SERVER.<id>.ACCOUNTZ`. Every field
 // is checked. Source: AccountInfo in server/monitor.go, the same from 2.10 to 2.15.
 
-import { SubjectList } from "../../accounts/subject-list.ts";
+import { SubjectList } from "../../accounts/permissions/subject-list.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { type Fields, flag, membersOf, number, readObject, text } from "../../protocol/documents.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";

@@ -3,7 +3,7 @@
 // sidecar is both, so without this rule both clusters would apply each import. See
 // docs/develop/decisions/0029-imports-of-the-cluster.md.
 
-import { SubjectList } from "../../accounts/subject-list.ts";
+import { SubjectList } from "../../accounts/permissions/subject-list.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import type { ClusterImport } from "./account-details.ts";

@@ -1,12 +1,13 @@
 // A leaf node connection, the part that both ends share: interest and messages of one account. Source:
 // leafnode.md §3–§8.
 
-import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
-import { SubjectFilter } from "../../accounts/permission.ts";
-import type { ResponsePermissions } from "../../accounts/response-permissions.ts";
-import { SubscribeFilter } from "../../accounts/subscribe-filter.ts";
+import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
+import { SubjectFilter } from "../../accounts/permissions/permission.ts";
+import type { ResponsePermissions } from "../../accounts/permissions/response-permissions.ts";
+import { SubscribeFilter } from "../../accounts/permissions/subscribe-filter.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
 import { Op } from "../../protocol/op.ts";
 import {
@@ -18,7 +19,6 @@ import {
 import { LEAF } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
 import { CompressibleSession } from "../common/compressible-session.ts";
-import { Count } from "../common/counters.ts";
 import { InterestKind, Kind } from "../common/kind.ts";
 import { OwnedRows } from "../common/owned-rows.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";

@@ -1,6 +1,6 @@
 // A connection that we opened to a hub: the hub's permissions and errors. Source: leafnode.md §5.2, §8.
 
-import { type Permission, SubjectFilter } from "../../accounts/permission.ts";
+import { type Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { SERVER_LINE_BYTES } from "../../lib/limits.ts";

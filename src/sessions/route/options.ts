@@ -1,6 +1,6 @@
 // Options of routes, the connections between the servers of this cluster, as plain values.
 
-import type { Permission } from "../../accounts/permission.ts";
+import type { Permission } from "../../accounts/permissions/permission.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { RouteIdentity } from "../../protocol/route-writer.ts";
 import type { CompressionOptions } from "../common/compression.ts";

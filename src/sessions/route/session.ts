@@ -1,10 +1,11 @@
 // A route: the connection to another server of this cluster, opened by either end. It carries interest and
 // messages of all accounts in both directions. Source: route.md.
 
-import { allowsNamedSubjects } from "../../accounts/named-subjects.ts";
-import { SubjectFilter } from "../../accounts/permission.ts";
+import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
+import { SubjectFilter } from "../../accounts/permissions/permission.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { Op } from "../../protocol/op.ts";
@@ -23,7 +24,6 @@ import { ROUTE } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import { CompressibleSession } from "../common/compressible-session.ts";
 import type { SessionCore } from "../common/core.ts";
-import { Count } from "../common/counters.ts";
 import { Kind } from "../common/kind.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
 import type { RoutedReplies } from "../common/routed-replies.ts";

@@ -3,8 +3,8 @@
 import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../../src/lib/bytes.ts";
+import { Count } from "../../../src/lib/counters.ts";
 import { Frame } from "../../../src/net/resumable/frame.ts";
-import { Count } from "../../../src/sessions/common/counters.ts";
 import type { LinkCompression } from "../../../src/sessions/common/resumable.ts";
 import { DrivenServer } from "../driven-server.ts";
 

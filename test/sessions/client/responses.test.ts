@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { AllowedResponses } from "../../../src/accounts/jwt/rights.ts";
-import type { Permission } from "../../../src/accounts/permission.ts";
+import type { Permission } from "../../../src/accounts/permissions/permission.ts";
 import { TestServer } from "../../support/test-server.ts";
 
 test("a user with allow_responses may only publish responses, up to their maximum number and age", () => {

@@ -5,8 +5,8 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Arena } from "../../../src/lib/arena.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
+import { Count } from "../../../src/lib/counters.ts";
 import { NameTable } from "../../../src/lib/intern.ts";
-import { Count } from "../../../src/sessions/common/counters.ts";
 import { DirtyList, Egress, type Encoder, OFFERED_BYTES_MAX } from "../../../src/sessions/common/egress.ts";
 import { LaneQueue } from "../../../src/sessions/common/lanes/lane-queue.ts";
 import {

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
+import { Count } from "../../../src/lib/counters.ts";
 import { problemsOf } from "../../../src/monitoring/problems/problems.ts";
-import { Count } from "../../../src/sessions/common/counters.ts";
 import { TestServer } from "../../support/test-server.ts";
 
 const LONG = "x".repeat(70_000);

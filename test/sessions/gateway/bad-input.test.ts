@@ -2,8 +2,8 @@
 // place and the error, and nothing else is affected. Sources: gateway.md §2.2, §2.3, §2.5, §2.6.
 
 import { describe, expect, test } from "bun:test";
+import { Count } from "../../../src/lib/counters.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { Count } from "../../../src/sessions/common/counters.ts";
 import { complete, infoOf, start, TestServer } from "../../support/test-server.ts";
 
 const UNKNOWN = "-ERR 'Unknown Protocol Operation'";

@@ -2,9 +2,9 @@
 // keeps local: leafnode.md §8, §14.
 
 import { describe, expect, test } from "bun:test";
-import type { Permission } from "../../../src/accounts/permission.ts";
+import type { Permission } from "../../../src/accounts/permissions/permission.ts";
+import { Count } from "../../../src/lib/counters.ts";
 import { hash6 } from "../../../src/lib/digest.ts";
-import { Count } from "../../../src/sessions/common/counters.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {

@@ -3,9 +3,9 @@
 // order, and so do those of one publisher on one subject.
 
 import type { Millis } from "../../../lib/clock.ts";
+import { Count, makeCounters } from "../../../lib/counters.ts";
 import type { NameTable } from "../../../lib/intern.ts";
 import { routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
-import { Count, makeCounters } from "../counters.ts";
 import { Lane } from "./lane.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";

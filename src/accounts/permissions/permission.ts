@@ -1,8 +1,8 @@
 // Allow and deny lists of subjects, compiled once and checked for every message and subscription. Source:
 // leafnode.md §8.
 
-import { bytesOf } from "../lib/bytes.ts";
-import { hasWildcard, isValidSubject } from "../protocol/subject/subject.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
 import { SubjectList } from "./subject-list.ts";
 
 /** Entries are subjects, possibly with wildcards; in subscribe permissions also `subject queue`. */

@@ -1,9 +1,9 @@
 // The subject and reply as a receiver gets them: the frame's own, or replacements.
 
-import type { Millis } from "../lib/clock.ts";
-import { hashBytes, hashStart } from "../lib/hash.ts";
-import type { Frame } from "../protocol/frame.ts";
-import { ackSubjectAt, routingPrefixBytes } from "../protocol/subject/reserved.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { hashBytes, hashStart } from "../../lib/hash.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { ackSubjectAt, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 
 /** The subject and reply that the receiver gets instead of the frame's own, as ranges of `buf`. */
 export interface MessageView {

@@ -2,8 +2,8 @@
 
 import type { DocumentHead } from "../../documents/shapes/parts.ts";
 import { dateOf } from "../../lib/clock.ts";
-import { dateText } from "../common/format.ts";
-import type { MonitorSource } from "../common/source.ts";
+import { dateText } from "./format.ts";
+import type { MonitorSource } from "./source.ts";
 
 /** A JSON object that no part of Isthmus reads. The others have a type in src/documents/shapes. */
 export type Document = Record<string, unknown>;

@@ -2,14 +2,14 @@
 // replies get a tag and responses lose it (src/sessions/gateway/reply-tag.ts). And a region may use only its
 // own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
 
-import type { Millis } from "../lib/clock.ts";
-import { Frame } from "../protocol/frame.ts";
-import { behindPrefixes, isJetStreamAck } from "../protocol/subject/reserved.ts";
-import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import type { SubjectRules } from "../sessions/gateway/rules.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { Frame } from "../../protocol/frame.ts";
+import { behindPrefixes, isJetStreamAck } from "../../protocol/subject/reserved.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { SubjectRules } from "../../sessions/gateway/rules.ts";
+import type { ReplyRouter } from "../receivers/reply-router.ts";
 import type { MessageView } from "./message-view.ts";
 import { rewrite } from "./rewrite.ts";
-import type { ReplyRouter } from "./routed-replies/reply-router.ts";
 
 const NO_TOKENS = new Int32Array(0);
 

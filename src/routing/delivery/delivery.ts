@@ -1,23 +1,21 @@
 // Delivers a message to a set of receivers: skips its origin, chooses the members of queue groups, and
 // remembers the way back of a request. The fast path does the same in src/routing/fast-path/deliver.as.
 
-import { allowsNamedSubjects } from "../accounts/named-subjects.ts";
-import { SP } from "../lib/ascii.ts";
-import { copyBytes, rangeEquals } from "../lib/bytes.ts";
-import type { Millis } from "../lib/clock.ts";
-import { grown } from "../lib/grown.ts";
-import { below, type Random } from "../lib/random.ts";
-import type { Frame } from "../protocol/frame.ts";
-import type { ClientSession } from "../sessions/client/session.ts";
-import { Count } from "../sessions/common/counters.ts";
-import { Kind } from "../sessions/common/kind.ts";
-import type { LeafSession } from "../sessions/leaf/session.ts";
-import type { RouteSession } from "../sessions/route/session.ts";
-import { type MessageView, type MessageViews, viewAs, type WayBack } from "./message-view.ts";
-import type { MessageWriter } from "./message-writer.ts";
-import { isMemberSkipped, isSkipped, isWanted, type Origin } from "./origin.ts";
-import { isListed, longListOf } from "./queue-list.ts";
-import type { ReplyPrefixes } from "./routed-replies/reply-router.ts";
+import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
+import { SP } from "../../lib/ascii.ts";
+import { copyBytes, rangeEquals } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { grown } from "../../lib/grown.ts";
+import { below, type Random } from "../../lib/random.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import type { ClientSession } from "../../sessions/client/session.ts";
+import { Kind } from "../../sessions/common/kind.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import type { RouteSession } from "../../sessions/route/session.ts";
+import { isMemberSkipped, isSkipped, isWanted, type Origin } from "../receivers/origin.ts";
+import { isListed, longListOf } from "../receivers/queue-list.ts";
+import type { ReplyPrefixes } from "../receivers/reply-router.ts";
 import type {
   GatewayTarget,
   ImportedSubscription,
@@ -26,7 +24,9 @@ import type {
   RouteTarget,
   ServerMember,
   TargetSet,
-} from "./targets.ts";
+} from "../receivers/targets.ts";
+import { type MessageView, type MessageViews, viewAs, type WayBack } from "./message-view.ts";
+import type { MessageWriter } from "./message-writer.ts";
 
 /** A sender on this side of the gateways. */
 export type LocalSender = ClientSession | LeafSession | RouteSession;

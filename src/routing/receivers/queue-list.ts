@@ -1,8 +1,8 @@
 // The queue groups that a message line names: servers decide which groups a message is for, and list them.
 
-import { SP } from "../lib/ascii.ts";
-import { latin1TextOf } from "../lib/bytes.ts";
-import type { Frame } from "../protocol/frame.ts";
+import { SP } from "../../lib/ascii.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import type { QueueTarget } from "./targets.ts";
 
 /** Lists up to this size are scanned for each name; longer ones are put into a set first. */

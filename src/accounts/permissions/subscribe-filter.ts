@@ -1,9 +1,9 @@
 // Permissions to subscribe, including entries for single queue groups. Source: client-and-auth.md §2,
 // nats-server 2.15.
 
-import { bytesOf } from "../lib/bytes.ts";
-import { covers, matches } from "../protocol/subject/match.ts";
-import { hasWildcard } from "../protocol/subject/subject.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { covers, matches } from "../../protocol/subject/match.ts";
+import { hasWildcard } from "../../protocol/subject/subject.ts";
 import { type Permission, SubjectFilter, subjectAndQueue } from "./permission.ts";
 
 /** An entry with a queue group, such as `orders.> workers`; both may have wildcards. */

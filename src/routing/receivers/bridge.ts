@@ -1,8 +1,8 @@
 // What passes a bridge: a server that connects its cluster to the regions, while the other servers have no
 // gateways.
 
-import { isJetStreamOwn } from "../protocol/subject/reserved.ts";
-import type { Bridging } from "../sessions/common/receivers.ts";
+import { isJetStreamOwn } from "../../protocol/subject/reserved.ts";
+import type { Bridging } from "../../sessions/common/receivers.ts";
 import type { RoutingHost } from "./host.ts";
 
 /** Returns whether the subject buf[from, to) passes between the regions and the other servers of the cluster.

@@ -5,14 +5,14 @@
 // A region *serves* a name if it has exactly the subscription that a nats-server makes for it. A name that
 // two regions serve is a *clash*.
 
-import { textOf } from "../lib/bytes.ts";
-import type { Millis } from "../lib/clock.ts";
-import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS, CLASHES_MAX } from "../lib/limits.ts";
-import { regionOf } from "../lib/region-name.ts";
-import type { Frame } from "../protocol/frame.ts";
-import { type JetStreamName, jetStreamNameOf } from "../protocol/subject/jetstream-name.ts";
-import { ackSubjectAt, behindPrefixes } from "../protocol/subject/reserved.ts";
-import { InterestKind, Source } from "../sessions/common/kind.ts";
+import { textOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS, CLASHES_MAX } from "../../lib/limits.ts";
+import { regionOf } from "../../lib/region-name.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { type JetStreamName, jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
+import { ackSubjectAt, behindPrefixes } from "../../protocol/subject/reserved.ts";
+import { InterestKind, Source } from "../../sessions/common/kind.ts";
 import type { RoutingHost } from "./host.ts";
 
 /** A shorter clash is not remembered: a leader has moved, or interest was on its way out. */

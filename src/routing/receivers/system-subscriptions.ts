@@ -1,11 +1,11 @@
 // Internal subscriptions, mainly in the system account, and the handlers of their messages. The tag of an
 // interest row identifies its handler.
 
-import type { Interest } from "../sessions/common/core.ts";
-import type { InterestKind } from "../sessions/common/kind.ts";
-import type { ServiceImport } from "./imports/imports.ts";
+import type { Interest } from "../../sessions/common/core.ts";
+import type { InterestKind } from "../../sessions/common/kind.ts";
+import type { ServiceImport } from "../imports/imports.ts";
+import type { Trace } from "../trace/trace.ts";
 import type { Sender } from "./targets.ts";
-import type { Trace } from "./trace/trace.ts";
 
 /** Owner of rows that belong to this server and not to a connection. */
 const INTERNAL = 1;

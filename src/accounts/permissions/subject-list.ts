@@ -1,10 +1,10 @@
 // A compiled list of subject patterns, indexed by the bytes before the first wildcard. Matching is nearly as
 // fast with ten thousand entries as with ten.
 
-import { DOT, GREATER, STAR } from "../lib/ascii.ts";
-import { bytesOf } from "../lib/bytes.ts";
-import { HASH_PRIME, hashBytes } from "../lib/hash.ts";
-import { collides, covers, matches } from "../protocol/subject/match.ts";
+import { DOT, GREATER, STAR } from "../../lib/ascii.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { HASH_PRIME, hashBytes } from "../../lib/hash.ts";
+import { collides, covers, matches } from "../../protocol/subject/match.ts";
 
 /** Up to this many patterns are compared one by one, which is faster than hashing the subject. */
 const SHORT_COUNT = 4;

@@ -1,14 +1,14 @@
 // The target set: all receivers of one subject in one account.
 
-import type { ClientSession } from "../sessions/client/session.ts";
-import type { Subscription } from "../sessions/client/subscriptions.ts";
-import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import type { OutboundAccount } from "../sessions/gateway/outbound-account.ts";
-import type { LeafSession } from "../sessions/leaf/session.ts";
-import type { InterestSource } from "../sessions/route/remote-interest.ts";
-import type { RouteSession } from "../sessions/route/session.ts";
-import type { ServiceImport } from "./imports/imports.ts";
+import type { ClientSession } from "../../sessions/client/session.ts";
+import type { Subscription } from "../../sessions/client/subscriptions.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import type { InterestSource } from "../../sessions/route/remote-interest.ts";
+import type { RouteSession } from "../../sessions/route/session.ts";
+import type { ServiceImport } from "../imports/imports.ts";
 import type { Clash } from "./name-clashes.ts";
 import type { Handler } from "./system-subscriptions.ts";
 

@@ -2,14 +2,14 @@
 // subject is copied unchanged: one prefix and one copy. Sources: gateway.md §2.3, leafnode.md §4, route.md
 // §4, client-and-auth.md §1.1.
 
-import { CR, LF, PIPE, PLUS, SP, ZERO } from "../lib/ascii.ts";
-import { bytesOf, copyBytes } from "../lib/bytes.ts";
-import { writeDecimal } from "../lib/decimal.ts";
-import type { Frame } from "../protocol/frame.ts";
-import type { Subscription } from "../sessions/client/subscriptions.ts";
-import type { Egress } from "../sessions/common/egress.ts";
+import { CR, LF, PIPE, PLUS, SP, ZERO } from "../../lib/ascii.ts";
+import { bytesOf, copyBytes } from "../../lib/bytes.ts";
+import { writeDecimal } from "../../lib/decimal.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import type { Subscription } from "../../sessions/client/subscriptions.ts";
+import type { Egress } from "../../sessions/common/egress.ts";
+import type { LeafTarget } from "../receivers/targets.ts";
 import type { MessageView } from "./message-view.ts";
-import type { LeafTarget } from "./targets.ts";
 
 const MSG = bytesOf("MSG ");
 const HMSG = bytesOf("HMSG ");

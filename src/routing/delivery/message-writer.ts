@@ -1,19 +1,19 @@
 // Gives one message to one receiver: checks the receiver's limits, writes the line with encode.ts, and counts
 // it as sent or dropped.
 
-import type { ResponsePermissions } from "../accounts/response-permissions.ts";
-import { SP } from "../lib/ascii.ts";
-import { textOf } from "../lib/bytes.ts";
-import { SERVER_LINE_BYTES } from "../lib/limits.ts";
-import type { Frame } from "../protocol/frame.ts";
-import type { Subscription } from "../sessions/client/subscriptions.ts";
-import { Count } from "../sessions/common/counters.ts";
-import type { Session } from "../sessions/common/session.ts";
+import type { ResponsePermissions } from "../../accounts/permissions/response-permissions.ts";
+import { SP } from "../../lib/ascii.ts";
+import { textOf } from "../../lib/bytes.ts";
+import { Count } from "../../lib/counters.ts";
+import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import type { Subscription } from "../../sessions/client/subscriptions.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import { isWanted } from "../receivers/origin.ts";
+import { addVolume, type GatewayTarget, type LeafTarget, type RouteTarget } from "../receivers/targets.ts";
 import { leaving } from "./border.ts";
 import { LINE_BYTES, writeClient, writeLeaf, writeOrigin, writeRemote } from "./encode.ts";
 import type { MessageView } from "./message-view.ts";
-import { isWanted } from "./origin.ts";
-import { addVolume, type GatewayTarget, type LeafTarget, type RouteTarget } from "./targets.ts";
 
 const NOTHING = new Uint8Array(0);
 

@@ -2,17 +2,17 @@
 // src/sessions/common/receivers.ts and by the receivers' permissions. The result is cached for all senders of
 // a kind, so delivery.ts skips the sender itself.
 
-import { MatchList } from "../interest/store.ts";
-import { rangeEquals } from "../lib/bytes.ts";
-import type { Frame } from "../protocol/frame.ts";
-import { behindPrefixes, isAnsweredInAccount, isSystemSubject } from "../protocol/subject/reserved.ts";
-import type { ClientSession } from "../sessions/client/session.ts";
-import type { Subscription } from "../sessions/client/subscriptions.ts";
-import { InterestKind, Kind, Source } from "../sessions/common/kind.ts";
-import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../sessions/common/receivers.ts";
-import type { Session } from "../sessions/common/session.ts";
-import type { LeafSession } from "../sessions/leaf/session.ts";
-import type { RouteSession } from "../sessions/route/session.ts";
+import { MatchList } from "../../interest/store.ts";
+import { rangeEquals } from "../../lib/bytes.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { behindPrefixes, isAnsweredInAccount, isSystemSubject } from "../../protocol/subject/reserved.ts";
+import type { ClientSession } from "../../sessions/client/session.ts";
+import type { Subscription } from "../../sessions/client/subscriptions.ts";
+import { InterestKind, Kind, Source } from "../../sessions/common/kind.ts";
+import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../sessions/common/receivers.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import type { RouteSession } from "../../sessions/route/session.ts";
 import { bridgingOf } from "./bridge.ts";
 import type { RoutingHost } from "./host.ts";
 import { isMemberSkipped, isSkipped } from "./origin.ts";

@@ -7,8 +7,8 @@ import type { DownReason } from "../../sessions/common/close.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
-import { timeText } from "../common/format.ts";
 import { omitEmpty } from "./document.ts";
+import { timeText } from "./format.ts";
 
 /** A connection counts as connected only after the peer accepted it. */
 export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["state"] | "standby" {

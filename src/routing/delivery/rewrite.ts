@@ -1,11 +1,11 @@
 // Copies a message into a new frame under another subject, reply or header. The result is handled like any
 // frame that was read.
 
-import { CR, LF, SP } from "../lib/ascii.ts";
-import { copyBytes } from "../lib/bytes.ts";
-import { writeDecimal } from "../lib/decimal.ts";
-import { hashBytes, hashStart } from "../lib/hash.ts";
-import type { Frame } from "../protocol/frame.ts";
+import { CR, LF, SP } from "../../lib/ascii.ts";
+import { copyBytes } from "../../lib/bytes.ts";
+import { writeDecimal } from "../../lib/decimal.ts";
+import { hashBytes, hashStart } from "../../lib/hash.ts";
+import type { Frame } from "../../protocol/frame.ts";
 
 export interface Rewritten {
   readonly account: number;

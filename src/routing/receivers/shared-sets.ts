@@ -2,10 +2,10 @@
 // million subjects need one set, and so do a million for which a region has sent interest one by one. The
 // same holds for inboxes with a token for each request: a request costs only a match.
 
-import type { Generations } from "../interest/generation.ts";
-import type { InterestStore, MatchList } from "../interest/store.ts";
-import { HASH_PRIME } from "../lib/hash.ts";
-import { InterestKind } from "../sessions/common/kind.ts";
+import type { Generations } from "../../interest/generation.ts";
+import type { InterestStore, MatchList } from "../../interest/store.ts";
+import { HASH_PRIME } from "../../lib/hash.ts";
+import { InterestKind } from "../../sessions/common/kind.ts";
 import type { TargetSet } from "./targets.ts";
 
 interface SharedSet {

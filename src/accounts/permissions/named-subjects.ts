@@ -2,15 +2,15 @@
 // Regions, leaf nodes and routes all use it, in both directions. The message's own subject is checked apart,
 // because that result is cached. See docs/develop/decisions/0037-named-subjects.md.
 
-import type { Frame } from "../protocol/frame.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import {
   ackSubjectAt,
   behindPrefixes,
   inboxPrefixBytes,
   isJetStreamApi,
   isPrefixedSpace,
-} from "../protocol/subject/reserved.ts";
-import { isLiteral, isValidSubject } from "../protocol/subject/subject.ts";
+} from "../../protocol/subject/reserved.ts";
+import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { SubjectFilter } from "./permission.ts";
 
 /**

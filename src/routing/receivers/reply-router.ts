@@ -15,8 +15,8 @@ import type { Session } from "../../sessions/common/session.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { countDenied } from "../../sessions/gateway/outbound-account.ts";
-import type { RoutingHost } from "../host.ts";
-import type { GatewayTarget, LeafTarget, RouteTarget, TargetSet } from "../targets.ts";
+import type { RoutingHost } from "./host.ts";
+import type { GatewayTarget, LeafTarget, RouteTarget, TargetSet } from "./targets.ts";
 
 /** The prefixes that name one cluster. */
 export interface ReplyPrefixes {

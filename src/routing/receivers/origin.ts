@@ -3,9 +3,9 @@
 // leaf node, except from a hub to a spoke: the hub is the cluster beside this server.
 // Source: leafnode.md §12, §18.
 
-import type { ClientSession } from "../sessions/client/session.ts";
-import { Kind } from "../sessions/common/kind.ts";
-import type { LeafSession } from "../sessions/leaf/session.ts";
+import type { ClientSession } from "../../sessions/client/session.ts";
+import { Kind } from "../../sessions/common/kind.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
 
 /** The sender of a message; each session is one. */

@@ -1,14 +1,14 @@
 // What routing uses of the server besides the core that sessions use: connections, subscriptions, imports.
 
-import type { SubscriptionTable } from "../sessions/client/subscriptions.ts";
-import type { SessionCore } from "../sessions/common/core.ts";
-import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import type { LeafSession } from "../sessions/leaf/session.ts";
-import type { FastPathMemory } from "./fast-path/memory.ts";
-import type { ImportTable } from "./imports/import-table.ts";
+import type { SubscriptionTable } from "../../sessions/client/subscriptions.ts";
+import type { SessionCore } from "../../sessions/common/core.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import type { FastPathMemory } from "../fast-path/memory.ts";
+import type { ImportTable } from "../imports/import-table.ts";
 import type { NameClashes } from "./name-clashes.ts";
-import type { ReplyWindow } from "./routed-replies/reply-window.ts";
+import type { ReplyWindow } from "./reply-window.ts";
 import type { SystemSubscriptions } from "./system-subscriptions.ts";
 import type { RouteTable } from "./targets.ts";
 

@@ -2,26 +2,26 @@
 // message is rewritten once and then handled like any message of the other account. Source: gateway.md §7.5;
 // nats-server 2.15, processServiceImport.
 
-import { textOf } from "../../lib/bytes.ts";
-import type { Millis } from "../../lib/clock.ts";
-import { hashBytes, hashStart } from "../../lib/hash.ts";
-import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
-import { Frame } from "../../protocol/frame.ts";
-import { isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
-import type { SharedInterest } from "../../sessions/common/core.ts";
-import { Kind, Source } from "../../sessions/common/kind.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import type { Forwarder } from "../forward.ts";
-import type { RoutingHost } from "../host.ts";
-import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "../message-view.ts";
-import { type Origin, originBehindService } from "../origin.ts";
-import type { Resolver } from "../resolve.ts";
-import { rewrite } from "../rewrite.ts";
-import type { Handler } from "../system-subscriptions.ts";
-import { countOmitted, type ImportTargets, type Sender, type ServiceRoute } from "../targets.ts";
-import type { ServiceImport } from "./imports.ts";
-import { type Asker, type ServerLocation, withRequestInfo } from "./request-info.ts";
-import { type PendingResponse, ServiceResponses } from "./service-responses.ts";
+import { textOf } from "../lib/bytes.ts";
+import type { Millis } from "../lib/clock.ts";
+import { hashBytes, hashStart } from "../lib/hash.ts";
+import { IMPORT_DEPTH_MAX } from "../lib/limits.ts";
+import { Frame } from "../protocol/frame.ts";
+import { isJetStreamAck, routingPrefixBytes } from "../protocol/subject/reserved.ts";
+import type { SharedInterest } from "../sessions/common/core.ts";
+import { Kind, Source } from "../sessions/common/kind.ts";
+import type { Session } from "../sessions/common/session.ts";
+import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "./delivery/message-view.ts";
+import { rewrite } from "./delivery/rewrite.ts";
+import type { Forwarder } from "./forward.ts";
+import type { ServiceImport } from "./imports/imports.ts";
+import { type Asker, type ServerLocation, withRequestInfo } from "./imports/request-info.ts";
+import { type PendingResponse, ServiceResponses } from "./imports/service-responses.ts";
+import type { RoutingHost } from "./receivers/host.ts";
+import { type Origin, originBehindService } from "./receivers/origin.ts";
+import type { Resolver } from "./receivers/resolve.ts";
+import type { Handler } from "./receivers/system-subscriptions.ts";
+import { countOmitted, type ImportTargets, type Sender, type ServiceRoute } from "./receivers/targets.ts";
 
 export interface ImportCounts {
   /** Requests that passed through too many accounts, or through one import twice. */

@@ -1,7 +1,7 @@
 // Decides for each region whether it gets a subject: by its rules, its interest mode and its queue groups.
 
-import { bytesOf, textOf } from "../lib/bytes.ts";
-import type { OutboundAccount } from "../sessions/gateway/outbound-account.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
+import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { RoutingHost } from "./host.ts";
 import type { GatewayTarget, QueueTarget, Refusal, TargetSet } from "./targets.ts";
 

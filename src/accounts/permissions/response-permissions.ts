@@ -1,9 +1,9 @@
 // Tracks allow_responses: temporary permissions to publish to the reply subjects of received requests.
 // Source: client-and-auth.md §2, nats-server 2.15.
 
-import { AgedMap } from "../lib/aged-map.ts";
-import { GRANTED_ANSWERS_MAX } from "../lib/limits.ts";
-import type { AllowedResponses } from "./jwt/rights.ts";
+import { AgedMap } from "../../lib/aged-map.ts";
+import { GRANTED_ANSWERS_MAX } from "../../lib/limits.ts";
+import type { AllowedResponses } from "../jwt/rights.ts";
 
 interface GrantedResponse {
   /** Remaining messages; -1: no limit. */
