@@ -1,9 +1,9 @@
 // The result of a login: account, permissions and limits, and the JWT's identity in operator mode.
 
 import { type Clock, type Millis, timeOfDate } from "../lib/clock.ts";
-import type { AllowedResponses } from "./jwt/rights.ts";
 import type { UserLogin } from "./jwt/user-login.ts";
 import type { Permission } from "./permissions/permission.ts";
+import type { AllowedResponses } from "./permissions/response-permissions.ts";
 
 const MILLIS = 1_000;
 

@@ -1,7 +1,7 @@
 // `isthmus diag`: writes an archive for bug reports with the server's state, without secrets.
 
 import { writeFileSync } from "node:fs";
-import { withoutSecrets } from "../config/read/effective.ts";
+import { withoutSecrets } from "../config/schema/secrets.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";

@@ -25,6 +25,7 @@ import {
 } from "./delivery/message-view.ts";
 import { MessageWriter } from "./delivery/message-writer.ts";
 import { FastPath } from "./fast-path/fast-path.ts";
+import type { FastPathMemory } from "./fast-path/memory.ts";
 import { ImportRouter } from "./import-router.ts";
 import { SubjectMapper } from "./mapper.ts";
 import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
@@ -34,10 +35,16 @@ import { othersWant, plainTarget, type ReplyDestination, ReplyRouter } from "./r
 import { Resolver } from "./receivers/resolve.ts";
 import { countOmitted, isUnreachable, type Sender, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
-import { Tracer } from "./trace/tracer.ts";
+import { type TracePublisher, Tracer } from "./trace/tracer.ts";
 
 /** A connection to another server that sends messages. */
 type PeerSender = Exclude<Sender, ClientSession>;
+
+type ForwarderHost = RoutingHost & {
+  readonly system: TracePublisher;
+  /** null: there is no fast path, and the slow path forwards every message. */
+  readonly fastPathMemory: FastPathMemory | null;
+};
 
 export class Forwarder {
   readonly importRouter: ImportRouter;
@@ -58,7 +65,7 @@ export class Forwarder {
   readonly #responseView = newView();
 
   constructor(
-    private readonly host: RoutingHost,
+    private readonly host: ForwarderHost,
     cluster: string,
     serverId: string,
     cacheSlots: number,

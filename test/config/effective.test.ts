@@ -2,7 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
-import { effectiveOf, withoutSecrets } from "../../src/config/read/effective.ts";
+import { effectiveOf } from "../../src/config/read/effective.ts";
+import { withoutSecrets } from "../../src/config/schema/secrets.ts";
 import { read } from "./support.ts";
 
 const SEED = new TextDecoder().decode(createUser().getSeed());

@@ -2,6 +2,7 @@
 // client-and-auth.md §4.
 
 import type { Permission } from "../permissions/permission.ts";
+import type { AllowedResponses } from "../permissions/response-permissions.ts";
 import type { ClaimReader } from "./claim-reader.ts";
 
 /** Permissions as written in a JWT; an empty one has no effect. */
@@ -10,12 +11,6 @@ export type PermissionClaims = ReturnType<typeof readPermissions>;
 /** Times of day as "HH:MM:SS". */
 export type TimeOfDayRange = UserRights["times"][number];
 export type UserRights = ReturnType<typeof readRights>;
-
-/** Maximum number of responses to a request, and the time allowed for them; -1: no limit. */
-export interface AllowedResponses {
-  readonly max: number;
-  readonly expiresMillis: number;
-}
 
 /** Effective permissions; null: everything is allowed. */
 export interface EffectivePermissions {

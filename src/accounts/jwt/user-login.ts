@@ -1,8 +1,9 @@
 // A login attempt with a user JWT, and the resulting login.
 
 import type { Permission } from "../permissions/permission.ts";
+import type { AllowedResponses } from "../permissions/response-permissions.ts";
 import type { AccountClaims } from "./account-claims.ts";
-import { type AllowedResponses, type EffectivePermissions, effectivePermissions } from "./rights.ts";
+import { type EffectivePermissions, effectivePermissions } from "./rights.ts";
 
 /** Types of client connections. Source: nats-server 2.15, convertAllowedConnectionTypes. */
 export const CONNECTION_TYPES = [

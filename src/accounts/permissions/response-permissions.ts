@@ -3,7 +3,12 @@
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import { GRANTED_ANSWERS_MAX } from "../../lib/limits.ts";
-import type { AllowedResponses } from "../jwt/rights.ts";
+
+/** Maximum number of responses to a request, and the time allowed for them; -1: no limit. */
+export interface AllowedResponses {
+  readonly max: number;
+  readonly expiresMillis: number;
+}
 
 interface GrantedResponse {
   /** Remaining messages; -1: no limit. */

@@ -2,21 +2,11 @@
 
 import { SETTINGS, type Settings } from "../blocks/config.ts";
 import { alternativeOf, type ValueKind } from "../schema/schema.ts";
-
-const HIDDEN = "***";
-
-/** Matches JWTs, nkey seeds, bcrypt hashes and the credentials of URLs. */
-const SECRETS =
-  /\beyJ[\w-]*\.[\w-]+\.[\w-]+|\bS[ACNOUX][A-Z2-7]{56}\b|\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}|(?<=:\/\/)[^/@\s"]+(?=@)/g;
+import { HIDDEN, withoutSecrets } from "../schema/secrets.ts";
 
 /** Returns the settings for display; durations and addresses are formatted as in a file. */
 export function effectiveOf(settings: Settings): object {
   return shown(settings, SETTINGS) as object;
-}
-
-/** Returns the text with everything that looks like a secret masked. */
-export function withoutSecrets(text: string): string {
-  return text.replace(SECRETS, HIDDEN);
 }
 
 function shown(value: unknown, kind: ValueKind): unknown {

@@ -1,7 +1,7 @@
 // Describes an invalid value and what to write instead, without quoting secrets.
 
-import { withoutSecrets } from "../read/effective.ts";
 import { accepts, OTHER_KIND, type ValueKind } from "./schema.ts";
+import { withoutSecrets } from "./secrets.ts";
 import type { OpenedScalar, OpenedValue } from "./written.ts";
 
 /** Maximum length of a value quoted in a finding. Unit: characters. */

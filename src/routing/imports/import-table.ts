@@ -5,8 +5,8 @@ import type { InterestStore } from "../../interest/store.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { SharedInterest } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
-import { internalInterest } from "../receivers/system-subscriptions.ts";
 import { Mapping, ServiceImport, StreamImport } from "./imports.ts";
+import { internalInterest } from "./internal-interest.ts";
 import type { ImportOptions } from "./options.ts";
 import { SHADOWED, Shadows } from "./shadows.ts";
 

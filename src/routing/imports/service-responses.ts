@@ -9,7 +9,7 @@ import { ANSWERS_MAX } from "../../lib/limits.ts";
 import { base62, type Random } from "../../lib/random.ts";
 import type { SharedInterest } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
-import { internalInterest, RESPONSES_TAG } from "../receivers/system-subscriptions.ts";
+import { internalInterest, RESPONSES_TAG } from "./internal-interest.ts";
 import type { ResponseType } from "./options.ts";
 
 /** Where the responses to one request go. */

@@ -5,7 +5,6 @@ import type { SessionCore } from "../../sessions/common/core.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import type { FastPathMemory } from "../fast-path/memory.ts";
 import type { ImportTable } from "../imports/import-table.ts";
 import type { NameClashes } from "./name-clashes.ts";
 import type { ReplyWindow } from "./reply-window.ts";
@@ -20,8 +19,6 @@ export interface RoutingHost extends SessionCore {
   readonly traffic: ImportTable;
   readonly system: SystemSubscriptions;
   readonly clashes: NameClashes;
-  /** null: there is no fast path, and the slow path forwards every message. */
-  readonly fastPathMemory: FastPathMemory | null;
   readonly world: {
     /** Flushes the output of peers with at least this many pending bytes. */
     flushLarge?(leastBytes: number): void;

@@ -13,13 +13,13 @@ import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import { RESPONSES_TAG } from "../imports/internal-interest.ts";
 import { bridgingOf } from "./bridge.ts";
 import type { RoutingHost } from "./host.ts";
 import { isMemberSkipped, isSkipped } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
 import { addRegions, type SubjectMatch } from "./region-targets.ts";
 import { SharedSets } from "./shared-sets.ts";
-import { RESPONSES_TAG } from "./system-subscriptions.ts";
 import {
   type GatewayTarget,
   ImportTargets,

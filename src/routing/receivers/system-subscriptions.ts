@@ -1,27 +1,8 @@
 // Internal subscriptions, mainly in the system account, and the handlers of their messages. The tag of an
 // interest row identifies its handler.
 
-import type { Interest } from "../../sessions/common/core.ts";
-import type { InterestKind } from "../../sessions/common/kind.ts";
 import type { ServiceImport } from "../imports/imports.ts";
-import type { Trace } from "../trace/trace.ts";
 import type { Sender } from "./targets.ts";
-
-/** Owner of rows that belong to this server and not to a connection. */
-const INTERNAL = 1;
-/** Tag of subscriptions for responses to imported requests; handlers have other tags. */
-export const RESPONSES_TAG = 0;
-
-/** Returns the row of an internal subscription to a pattern. */
-export function internalInterest(
-  account: number,
-  pattern: Uint8Array,
-  holder: InterestKind,
-  tag: number,
-): Interest {
-  const { length } = pattern;
-  return { account, buf: pattern, from: 0, to: length, queue: 0, holder, owner: INTERNAL, tag, weight: 1 };
-}
 
 /** A message to an internal subscription. The handler may keep its bytes. */
 export interface InternalMessage {
@@ -43,8 +24,6 @@ export interface SystemSubscriptions {
   /** Returns the handlers of subjects that only clients of this server may use. Their interest is not sent to
    *  other servers. */
   localOnly(account: number, buf: Uint8Array, from: number, to: number): readonly Handler[];
-  /** Publishes a finished trace. */
-  traced(trace: Trace): void;
   /** Returns the system account's service that an account may use without importing it. */
   service(account: number, buf: Uint8Array, from: number, to: number): ServiceImport | undefined;
 }

@@ -10,11 +10,16 @@ import type { Sender } from "../receivers/targets.ts";
 import { Trace } from "./trace.ts";
 import { TraceWriter } from "./trace-writer.ts";
 
+export interface TracePublisher {
+  /** Publishes a finished trace. */
+  traced(trace: Trace): void;
+}
+
 /** Delivers the current message; null for the usual delivery. */
 type Deliver = (delivery: Delivery | null) => void;
 
 export class Tracer {
-  constructor(private readonly host: RoutingHost) {}
+  constructor(private readonly host: RoutingHost & { readonly system: TracePublisher }) {}
 
   /** Traces a message whose header has a trace destination. `sent` is the message as received, `frame` the
    *  same message after its account's mappings. The sender's session has checked the destination. */

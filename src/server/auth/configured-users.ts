@@ -2,10 +2,10 @@
 
 import { knownNameKey, nameKey } from "../../accounts/distinguished-name.ts";
 import { verifyNonce } from "../../accounts/jwt/nkey.ts";
-import type { AllowedResponses } from "../../accounts/jwt/rights.ts";
 import type { ConnectionType } from "../../accounts/jwt/user-login.ts";
 import type { AccountBounds, Credentials, Login, LoginAnswer } from "../../accounts/login.ts";
 import type { Permission } from "../../accounts/permissions/permission.ts";
+import type { AllowedResponses } from "../../accounts/permissions/response-permissions.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { hashBytes } from "../../lib/hash.ts";
 import type { NameTable } from "../../lib/intern.ts";

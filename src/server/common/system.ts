@@ -5,12 +5,9 @@ import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import { ServiceImport } from "../../routing/imports/imports.ts";
+import { internalInterest } from "../../routing/imports/internal-interest.ts";
 import type { ServiceImportOptions } from "../../routing/imports/options.ts";
-import {
-  type Handler,
-  internalInterest,
-  type SystemSubscriptions,
-} from "../../routing/receivers/system-subscriptions.ts";
+import type { Handler, SystemSubscriptions } from "../../routing/receivers/system-subscriptions.ts";
 import type { Trace } from "../../routing/trace/trace.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";

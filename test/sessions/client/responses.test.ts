@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import type { AllowedResponses } from "../../../src/accounts/jwt/rights.ts";
 import type { Permission } from "../../../src/accounts/permissions/permission.ts";
+import type { AllowedResponses } from "../../../src/accounts/permissions/response-permissions.ts";
 import { TestServer } from "../../support/test-server.ts";
 
 test("a user with allow_responses may only publish responses, up to their maximum number and age", () => {
