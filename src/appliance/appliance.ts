@@ -22,7 +22,7 @@ import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
 import { Driver } from "../net/driver.ts";
-import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/sockets.ts";
+import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/link/sockets.ts";
 import { Core } from "../server/core.ts";
 import { wouldInterrupt } from "../server/interruptions.ts";
 import { accountSource } from "./account-source.ts";

@@ -7,7 +7,7 @@ import { SystemClock } from "../lib/clock.ts";
 import { Log, SILENT } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
 import { Driver } from "../net/driver.ts";
-import { type Sockets, SYSTEM_SOCKETS } from "../net/sockets.ts";
+import { type Sockets, SYSTEM_SOCKETS } from "../net/link/sockets.ts";
 import { Core } from "../server/core.ts";
 import type { CoreOptions } from "../server/options.ts";
 import { coreOptions } from "./core-options.ts";

@@ -2,10 +2,10 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
-import { FIRST_CHUNK_BYTES } from "./deferred-input.ts";
 import type { Driver } from "./driver.ts";
-import { INPUT_MILLIS } from "./input-budget.ts";
-import type { Link } from "./link.ts";
+import { FIRST_CHUNK_BYTES } from "./link/deferred-input.ts";
+import { INPUT_MILLIS } from "./link/input-budget.ts";
+import type { Link } from "./link/link.ts";
 
 /** Usual time of a turn for deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;

@@ -9,7 +9,7 @@ import { authority, dialFault, type SystemError } from "../lib/system-error.ts";
 import type { Outage } from "../sessions/common/outage.ts";
 import { inTurn } from "./address-turns.ts";
 import type { Driver } from "./driver.ts";
-import { Link } from "./link.ts";
+import { Link } from "./link/link.ts";
 import { socketHandlers } from "./socket-handlers.ts";
 import type { ServerNames, TlsContext } from "./tls/context.ts";
 

@@ -5,12 +5,12 @@ import type { Socket } from "bun";
 import type { LeafProxy } from "../sessions/leaf/options.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
-import type { Link } from "./link.ts";
+import type { Link } from "./link/link.ts";
 import { connectRequest, ProxyReply, proxyAddress } from "./proxy.ts";
 import type { LeafDialTarget } from "./server-core.ts";
 import { addressOf, fdOf } from "./socket-handlers.ts";
+import { startTls } from "./start-tls.ts";
 import type { ServerNames, TlsContext } from "./tls/context.ts";
-import { startTls } from "./tls/start-tls.ts";
 
 /** TLS contexts of one remote, either configured or the system default. */
 export interface LeafDialTls {

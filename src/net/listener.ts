@@ -7,11 +7,11 @@ import { authority, listenError } from "../lib/system-error.ts";
 import { REFUSED_CERTIFICATE } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
+import { TlsAcceptor } from "./accept-tls.ts";
 import type { Driver } from "./driver.ts";
-import { Link } from "./link.ts";
+import { Link } from "./link/link.ts";
 import { type ListenerKind, RateLimit } from "./rate-limit.ts";
 import { addressOf, fdOf, socketHandlers } from "./socket-handlers.ts";
-import { TlsAcceptor } from "./tls/accept-tls.ts";
 import { NOT_TLS } from "./tls/context.ts";
 import type { ListenerTls } from "./tls/settings.ts";
 

@@ -5,7 +5,7 @@ import { BrokenInvariant } from "../lib/assert.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { Address } from "../sessions/common/session.ts";
 import type { Driver } from "./driver.ts";
-import type { Link } from "./link.ts";
+import type { Link } from "./link/link.ts";
 
 /** Handlers for Bun.listen, Bun.connect and upgradeTLS. Each socket has its Link as data. */
 export function socketHandlers(driver: Driver, beforeSession: () => void = () => {}) {

@@ -59,7 +59,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "a partial write is counted twice",
-    file: "src/net/link.ts",
+    file: "src/net/link/link.ts",
     from: "if (taken < wanted) break;",
     to: "if (taken < wanted) { egress.wireBytes += taken; break; }",
   },

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
-import { Link } from "../../src/net/link.ts";
+import { Link } from "../../src/net/link/link.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { BytePeer } from "../support/leaf-peer.ts";
 import type { Peer } from "../support/peer.ts";

@@ -5,8 +5,8 @@ import { expect, test } from "bun:test";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
 import { Descriptors } from "../../src/net/descriptors.ts";
-import type { Link } from "../../src/net/link.ts";
-import { DirectSocketReader } from "../../src/net/linux/direct-socket-reader.ts";
+import { DirectSocketReader } from "../../src/net/link/direct-socket-reader.ts";
+import type { Link } from "../../src/net/link/link.ts";
 import { Epoll } from "../../src/net/linux/epoll.ts";
 import { TestServer } from "../support/test-server.ts";
 

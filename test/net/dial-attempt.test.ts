@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, test } from "bun:test";
 import { Driver } from "../../src/net/driver.ts";
-import { type Sockets, SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
+import { type Sockets, SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { TlsContext } from "../../src/net/tls/context.ts";
 import { until } from "../lab/wait.ts";
 import { TestServer } from "../support/test-server.ts";

@@ -1,10 +1,10 @@
 // A real core and driver with connections in memory. Time passes only when a test says so.
 
 import { Driver } from "../../src/net/driver.ts";
-import { Link } from "../../src/net/link.ts";
+import { Link } from "../../src/net/link/link.ts";
+import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
+import type { Transport } from "../../src/net/link/transport.ts";
 import { Frame, openFrame } from "../../src/net/resumable/frame.ts";
-import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
-import type { Transport } from "../../src/net/transport.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { CLEAR } from "../../src/sessions/common/transport.ts";
 import { connectOf, TestServer, type TestServerOptions } from "../support/test-server.ts";

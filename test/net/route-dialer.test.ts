@@ -1,7 +1,7 @@
 // A route to a host name with several addresses, one of which is that of this server.
 
 import { expect, test } from "bun:test";
-import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
+import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { TestServer } from "../support/test-server.ts";
 import { Rig } from "./fake-core.ts";
 

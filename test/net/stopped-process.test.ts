@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { Driver } from "../../src/net/driver.ts";
-import { SYSTEM_SOCKETS } from "../../src/net/sockets.ts";
+import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { MemorySocket } from "./driven-server.ts";
 import { ALL_CLEAR, FakeCore } from "./fake-core.ts";
 

@@ -3,7 +3,7 @@
 
 import { expect, spyOn, test } from "bun:test";
 import { constants, inflateRawSync } from "node:zlib";
-import { DirectSocketReader } from "../../src/net/linux/direct-socket-reader.ts";
+import { DirectSocketReader } from "../../src/net/link/direct-socket-reader.ts";
 import { acknowledgeFrame, Frame } from "../../src/net/resumable/frame.ts";
 import { AcceptedWebSocket } from "../../src/net/websocket/transport.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";

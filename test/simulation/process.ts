@@ -6,8 +6,8 @@ import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListe
 import type { Arena } from "../../src/lib/arena.ts";
 import { type Clock, type Millis, NEVER } from "../../src/lib/clock.ts";
 import { below, type Random } from "../../src/lib/random.ts";
-import type { Link } from "../../src/net/link.ts";
-import type { SocketPoll, Sockets } from "../../src/net/sockets.ts";
+import type { Link } from "../../src/net/link/link.ts";
+import type { SocketPoll, Sockets } from "../../src/net/link/sockets.ts";
 import type { End } from "./network.ts";
 import type { World } from "./world.ts";
 

@@ -68,7 +68,7 @@ export class Peer<S extends Session> {
     this.world.settle();
   }
 
-  /** The end of an event loop turn: does what net/link.ts does for a socket. */
+  /** The end of an event loop turn: does what net/link/link.ts does for a socket. */
   flush(): void {
     const { session, world } = this;
     const { egress } = session;

@@ -9,7 +9,7 @@ import { ruleOf } from "../../config/blocks/permissions.ts";
 import { type Ports, withPorts } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
 import { base62, SystemRandom } from "../../lib/random.ts";
-import { probePorts } from "../../net/sockets.ts";
+import { probePorts } from "../../net/link/sockets.ts";
 
 /** What the starter chooses for one server, because the file does not say it. */
 export interface Member {

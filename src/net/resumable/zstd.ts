@@ -3,7 +3,7 @@
 
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
 import { assert } from "../../lib/assert.ts";
-import type { ZlibCodec } from "../zlib-codec.ts";
+import type { ZlibCodec } from "../link/zlib-codec.ts";
 import { CHUNK_BYTES_MAX } from "./frame.ts";
 
 /** Maximum plain bytes of a chunk. Compressed they fit in a frame, even if they cannot be compressed. */

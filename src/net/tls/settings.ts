@@ -2,7 +2,7 @@
 // the new settings would refuse are closed.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { Link } from "../link.ts";
+import type { Link } from "../link/link.ts";
 import type { ListenerKind } from "../rate-limit.ts";
 import type { TlsContext } from "./context.ts";
 

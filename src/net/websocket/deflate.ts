@@ -2,7 +2,7 @@
 
 import { constants, createInflateRaw, deflateRawSync, inflateRawSync } from "node:zlib";
 import { grown } from "../../lib/grown.ts";
-import type { ZlibCodec } from "../zlib-codec.ts";
+import type { ZlibCodec } from "../link/zlib-codec.ts";
 
 /** The bytes that the sender leaves out, and an empty block that ends the stream. */
 const TAIL = Uint8Array.of(0, 0, 0xff, 0xff, 1, 0, 0, 0xff, 0xff);

@@ -1,7 +1,7 @@
 // Resumable links over connections with a rate, in virtual time: both ends with their transports and links.
 
 import type { Clock } from "../../../src/lib/clock.ts";
-import { Link } from "../../../src/net/link.ts";
+import { Link } from "../../../src/net/link/link.ts";
 import { Predictors } from "../../../src/net/resumable/compiled/predictor.ts";
 import { OPEN_BYTES, readOpening } from "../../../src/net/resumable/frame.ts";
 import { ResumableTransport } from "../../../src/net/resumable/resumable-transport.ts";

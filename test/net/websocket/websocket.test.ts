@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { TlsContext } from "../../../src/net/tls/context.ts";
 import type { TlsOptions } from "../../../src/net/tls/options.ts";
-import type { WebSocketOptions } from "../../../src/net/websocket/listener.ts";
+import type { WebSocketOptions } from "../../../src/net/websocket-listener.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";

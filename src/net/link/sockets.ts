@@ -2,10 +2,10 @@
 // and drives everything else of this folder unchanged.
 
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
-import { authority, listenError } from "../lib/system-error.ts";
+import { authority, listenError } from "../../lib/system-error.ts";
+import { Epoll } from "../linux/epoll.ts";
+import { SocketOptions } from "../linux/socket-options.ts";
 import type { Link } from "./link.ts";
-import { Epoll } from "./linux/epoll.ts";
-import { SocketOptions } from "./linux/socket-options.ts";
 import type { UnsentLimiter } from "./unsent-limit.ts";
 
 /** Finds readable sockets and reads them, without Bun's event loop. */

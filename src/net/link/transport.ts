@@ -1,6 +1,6 @@
 // What carries the bytes of a link, and how it is closed.
 
-import { after, type Clock } from "../lib/clock.ts";
+import { after, type Clock } from "../../lib/clock.ts";
 
 /** Maximum time for the peer to close its end after we closed ours. */
 const LINGER_MILLIS = 2_000;

@@ -1,8 +1,8 @@
 // Limits the time that a turn spends on input, for all connections together. Counting lines is not enough:
 // the peer chooses whether a line takes a microsecond or a millisecond, and how many connections send one.
 
-import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
-import type { Session } from "../sessions/common/session.ts";
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import type { Session } from "../../sessions/common/session.ts";
 
 /** Time of a turn for new input. Deferred input gets as much again at most. */
 export const INPUT_MILLIS: Millis = 5;

@@ -2,7 +2,7 @@
 // waits in the lanes of its connection, where urgent messages and protocol lines overtake it. A fast link has
 // a long queue, which saves system calls.
 
-import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 
 /** Time for which the link is busy with the bytes in the queue. */
 const QUEUE_MILLIS = 20;

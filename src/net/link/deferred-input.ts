@@ -1,6 +1,6 @@
 // Received bytes that wait for a later turn.
 
-import { grown } from "../lib/grown.ts";
+import { grown } from "../../lib/grown.ts";
 
 /** Maximum bytes processed at a time while no other connection has data: about a tenth of a millisecond. */
 export const CHUNK_BYTES = 8 * 1024;

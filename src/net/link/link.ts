@@ -1,15 +1,15 @@
 // Connects one transport with one session: writes the output, starts TLS or a resumable link, and closes
 // both. The input half is in link-input.ts.
 
-import { NEVER } from "../lib/clock.ts";
-import type { CloseReason } from "../sessions/common/close.ts";
-import { OFFERED_BYTES_MAX } from "../sessions/common/egress.ts";
-import type { Session } from "../sessions/common/session.ts";
-import type { CertificateNames } from "../sessions/common/transport.ts";
+import { NEVER } from "../../lib/clock.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import { OFFERED_BYTES_MAX } from "../../sessions/common/egress.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { CertificateNames } from "../../sessions/common/transport.ts";
+import type { TlsDetails } from "../tls/context.ts";
+import type { TlsPolicy } from "../tls/settings.ts";
 import { LinkInput } from "./link-input.ts";
 import type { OutputBudget } from "./output-budget.ts";
-import type { TlsDetails } from "./tls/context.ts";
-import type { TlsPolicy } from "./tls/settings.ts";
 import { closeInOrder } from "./transport.ts";
 import type { UnsentLimit } from "./unsent-limit.ts";
 

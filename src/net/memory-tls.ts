@@ -5,9 +5,9 @@ import type { X509Certificate } from "node:crypto";
 import { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
 import type { Socket } from "bun";
-import type { Link } from "../link.ts";
-import type { Transport } from "../transport.ts";
-import { reasonOf, type SecureSocket, type TlsContext } from "./context.ts";
+import type { Link } from "./link/link.ts";
+import type { Transport } from "./link/transport.ts";
+import { reasonOf, type SecureSocket, type TlsContext } from "./tls/context.ts";
 
 /** Maximum bytes that may wait for the socket; the rest stays in the output buffer. */
 const HELD_BYTES_MAX = 131_072;

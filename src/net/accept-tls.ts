@@ -8,14 +8,14 @@
 // | none of them               | a ClientHello after INFO                                                |
 
 import type { Socket } from "bun";
-import type { Millis } from "../../lib/clock.ts";
-import { CLEAR, type SessionTransport } from "../../sessions/common/transport.ts";
-import type { Driver } from "../driver.ts";
-import type { Link } from "../link.ts";
-import type { SecureSocket, TlsContext } from "./context.ts";
+import type { Millis } from "../lib/clock.ts";
+import { CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
+import type { Driver } from "./driver.ts";
+import type { Link } from "./link/link.ts";
 import { HANDSHAKE_RECORD, MemoryTls } from "./memory-tls.ts";
-import type { ListenerTls } from "./settings.ts";
 import { startTls, type TlsHandshake } from "./start-tls.ts";
+import type { SecureSocket, TlsContext } from "./tls/context.ts";
+import type { ListenerTls } from "./tls/settings.ts";
 
 /** What the listener does with one connection. */
 export interface Accepting extends Pick<TlsHandshake, "failed"> {

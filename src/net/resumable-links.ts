@@ -1,16 +1,16 @@
 // All resumable links of this process: begins them on the connections of sessions, and gives the next
 // connection of a link to the session that the link belongs to.
 
-import type { Millis } from "../../lib/clock.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import type { ResumableRequest } from "../../sessions/common/resumable.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import type { Driver } from "../driver.ts";
-import { Link } from "../link.ts";
-import { Predictors } from "./compiled/predictor.ts";
-import type { ResumableContext } from "./compression.ts";
-import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./frame.ts";
-import { ResumableTransport } from "./resumable-transport.ts";
+import type { Millis } from "../lib/clock.ts";
+import { Kind } from "../sessions/common/kind.ts";
+import type { ResumableRequest } from "../sessions/common/resumable.ts";
+import type { Session } from "../sessions/common/session.ts";
+import type { Driver } from "./driver.ts";
+import { Link } from "./link/link.ts";
+import { Predictors } from "./resumable/compiled/predictor.ts";
+import type { ResumableContext } from "./resumable/compression.ts";
+import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./resumable/frame.ts";
+import { ResumableTransport } from "./resumable/resumable-transport.ts";
 
 type Accepting = Extract<ResumableRequest, { side: "acceptor" }>;
 type Dialing = Extract<ResumableRequest, { side: "dialer" }>;

@@ -1,14 +1,14 @@
 // Opens a WebSocket to a hub with Bun's WebSocket client. Source: leafnode.md §15, §16.
 
-import { authority, dialFault } from "../../lib/system-error.ts";
-import type { LeafProxy } from "../../sessions/leaf/options.ts";
-import { DialAttempt, type Unreached } from "../dial-attempt.ts";
-import type { Driver } from "../driver.ts";
-import type { LeafDialTls } from "../leaf-dialer.ts";
-import { Link } from "../link.ts";
-import { basicAuthorization, proxyAddress } from "../proxy.ts";
-import type { LeafDialTarget } from "../server-core.ts";
-import { DialedWebSocket } from "./transport.ts";
+import { authority, dialFault } from "../lib/system-error.ts";
+import type { LeafProxy } from "../sessions/leaf/options.ts";
+import { DialAttempt, type Unreached } from "./dial-attempt.ts";
+import type { Driver } from "./driver.ts";
+import type { LeafDialTls } from "./leaf-dialer.ts";
+import { Link } from "./link/link.ts";
+import { basicAuthorization, proxyAddress } from "./proxy.ts";
+import type { LeafDialTarget } from "./server-core.ts";
+import { DialedWebSocket } from "./websocket/transport.ts";
 
 /** The prefix of Bun's error messages. */
 const PREAMBLE = /^WebSocket connection to '[^']*' failed: /;

@@ -2,10 +2,10 @@
 // connections for long: in each turn a session reads for a limited time and number of lines, in whatever
 // chunks they came, and the rest waits while the transport is paused.
 
-import type { Clock, Millis } from "../lib/clock.ts";
-import { UNKNOWN_LINE_BYTES } from "../lib/limits.ts";
-import type { CloseReason } from "../sessions/common/close.ts";
-import type { Session } from "../sessions/common/session.ts";
+import type { Clock, Millis } from "../../lib/clock.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import type { Session } from "../../sessions/common/session.ts";
 import { CHUNK_BYTES, DeferredInput, FIRST_CHUNK_BYTES } from "./deferred-input.ts";
 import type { InputBudget } from "./input-budget.ts";
 import type { Transport } from "./transport.ts";

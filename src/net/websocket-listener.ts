@@ -3,16 +3,16 @@
 
 import { createHash } from "node:crypto";
 import type { Socket } from "bun";
-import type { Millis } from "../../lib/clock.ts";
-import { S2_UNKNOWN_BLOCK_BYTES_MAX } from "../../lib/limits.ts";
-import type { Address, Session } from "../../sessions/common/session.ts";
-import type { SessionTransport } from "../../sessions/common/transport.ts";
-import type { Driver } from "../driver.ts";
-import { Link } from "../link.ts";
-import { Listener } from "../listener.ts";
-import type { TlsContext } from "../tls/context.ts";
-import type { ListenerTls } from "../tls/settings.ts";
-import { FrameReader } from "./frames.ts";
+import type { Millis } from "../lib/clock.ts";
+import { S2_UNKNOWN_BLOCK_BYTES_MAX } from "../lib/limits.ts";
+import type { Address, Session } from "../sessions/common/session.ts";
+import type { SessionTransport } from "../sessions/common/transport.ts";
+import type { Driver } from "./driver.ts";
+import { Link } from "./link/link.ts";
+import { Listener } from "./listener.ts";
+import type { TlsContext } from "./tls/context.ts";
+import type { ListenerTls } from "./tls/settings.ts";
+import { FrameReader } from "./websocket/frames.ts";
 import {
   type HttpRefusal,
   isLeafRequest,
@@ -20,8 +20,8 @@ import {
   offersDeflate,
   readRequest,
   refusalOf,
-} from "./request.ts";
-import { AcceptedWebSocket } from "./transport.ts";
+} from "./websocket/request.ts";
+import { AcceptedWebSocket } from "./websocket/transport.ts";
 
 export interface WebSocketOptions extends OriginRules {
   readonly host: string;

@@ -1,7 +1,7 @@
 // Limits the time that a turn spends on slow output, for all connections together: compression, lists of
 // interest, large backlogs, and answers to handshakes. What finds no time waits in a queue.
 
-import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 
 /** Time of a turn for new jobs. The queue gets as much again, so that neither starves the other. */
 const OUTPUT_MILLIS: Millis = 2;

@@ -2,11 +2,11 @@
 // keeps calling the handlers of the first one with ciphertext, which must not reach a session.
 
 import type { Socket, TLSUpgradeOptions } from "bun";
-import { after, type Millis } from "../../lib/clock.ts";
-import type { Driver } from "../driver.ts";
-import { Link } from "../link.ts";
-import { socketHandlers } from "../socket-handlers.ts";
-import type { ServerNames, TlsContext } from "./context.ts";
+import { after, type Millis } from "../lib/clock.ts";
+import type { Driver } from "./driver.ts";
+import { Link } from "./link/link.ts";
+import { socketHandlers } from "./socket-handlers.ts";
+import type { ServerNames, TlsContext } from "./tls/context.ts";
 
 /** Parameters of one handshake, and its result: either done or failed is called, once. */
 export interface TlsHandshake {

@@ -5,10 +5,10 @@
 import { ptr } from "bun:ffi";
 import type { Arena } from "../../lib/arena.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
-import { CHUNK_BYTES, FIRST_CHUNK_BYTES } from "../deferred-input.ts";
-import { INPUT_MILLIS, type InputBudget } from "../input-budget.ts";
-import type { Link } from "../link.ts";
-import type { SocketPoll, Sockets } from "../sockets.ts";
+import { CHUNK_BYTES, FIRST_CHUNK_BYTES } from "./deferred-input.ts";
+import { INPUT_MILLIS, type InputBudget } from "./input-budget.ts";
+import type { Link } from "./link.ts";
+import type { SocketPoll, Sockets } from "./sockets.ts";
 
 /** Maximum bytes in one read: the output they cause fits one output buffer block, and so one system call. */
 const READ_BYTES = 384 * 1024;
