@@ -10,10 +10,10 @@ import { CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import { TlsAcceptor } from "./accept-tls.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
-import { type ListenerKind, RateLimit } from "./rate-limit.ts";
+import { RateLimit } from "./rate-limit.ts";
 import { addressOf, fdOf, socketHandlers } from "./socket-handlers.ts";
 import { NOT_TLS } from "./tls/context.ts";
-import type { ListenerTls } from "./tls/settings.ts";
+import type { ListenerKind, ListenerTls } from "./tls/settings.ts";
 
 /** The same text as nats-server. It is sent unencrypted, since TLS has not begun. */
 const THROTTLED = "-ERR 'Connection throttling is active. Please try again later.'\r\n";

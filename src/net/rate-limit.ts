@@ -3,10 +3,9 @@
 // handshakes.
 
 import { after, type Clock, type Millis } from "../lib/clock.ts";
+import type { ListenerKind } from "./tls/settings.ts";
 
 const WINDOW_MILLIS = 1_000;
-
-export type ListenerKind = "client" | "gateway" | "leaf" | "route" | "websocket";
 
 export class RateLimit {
   /** Refused since the start. */

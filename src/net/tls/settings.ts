@@ -1,10 +1,9 @@
-// TLS settings by kind of connection, as the configuration has them. After a reload, open connections that
-// the new settings would refuse are closed.
+// TLS settings by kind of connection, as the configuration has them.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { Link } from "../link/link.ts";
-import type { ListenerKind } from "../rate-limit.ts";
 import type { TlsContext } from "./context.ts";
+
+export type ListenerKind = "client" | "gateway" | "leaf" | "route" | "websocket";
 
 /** When TLS begins: before INFO, after it, or before it only if the peer sends something within this many
  *  milliseconds. Source: leafnode.md §11. */
@@ -55,22 +54,3 @@ export function listenerTls(
 
 /** What a new connection must meet. A reload may change it. */
 export type TlsPolicy = Pick<ListenerTls, "context" | "allowClear">;
-
-/** Why this connection would be refused now; null if it would be accepted. A handshake in progress is checked
- *  when it ends. */
-function refusalNow({ tlsPolicy, tls, session }: Link): string | null {
-  if (tlsPolicy === null || session === null || session.closing !== null || session.wantsTls) return null;
-  const { context, allowClear = false } = tlsPolicy();
-  if (context === null) return null;
-  if (tls === null) return allowClear ? null : "TLS is required now";
-  return context.refusalOfOpen(tls);
-}
-
-/** Closes connections without the required TLS, or with a certificate that is no longer accepted, and logs
- *  the reason. */
-export function closeRefused(links: Iterable<Link>): void {
-  for (const link of links) {
-    const why = refusalNow(link);
-    if (why !== null) link.session!.refuse("TLS Handshake Failure", `Closed after the reload: ${why}`, null);
-  }
-}
