@@ -30,7 +30,7 @@ options
   --from FILE       uses a saved report (a .json file in bench/out) instead of a run
   --write-docs      writes docs/develop/benchmarks.md and its plots; with SUITE benchmarks-SUITE.md;
                     with capacity the table in docs/operate/capacity.md
-  --write-baseline  writes bench/baseline.json, which bun run bench:compare uses
+  --write-baseline  writes bench/baseline.json, which bun bench/compare/main.ts uses
   --help            prints this text
 
 Progress goes to stderr. The exit code is 1 if a message was lost, duplicated or changed, or a case failed.`;

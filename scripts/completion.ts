@@ -1,4 +1,4 @@
-// `bun run completion`: writes the shell completions for bash, zsh and fish to packaging/completion. They are
+// `bun run generate`: writes the shell completions for bash, zsh and fish to packaging/completion. They are
 // made from the table of commands.
 
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ interface CompletedFlag {
 }
 
 const FOLDER = join(import.meta.dir, "../packaging/completion");
-const NOTE = "Written by `bun run completion` from src/cli; not to be edited.";
+const NOTE = "Written by `bun run generate` from src/cli; not to be edited.";
 
 /** The flags of the server itself, in the order of --help. */
 const FLAGS = flagsOf("");

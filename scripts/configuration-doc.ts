@@ -1,5 +1,5 @@
-// Generates docs/reference/configuration.md, which describes every key of the schema. `bun run schema` writes
-// it; a test checks that the file is up to date.
+// Generates docs/reference/configuration.md, which describes every key of the schema. `bun run generate`
+// writes it; a test checks that the file is up to date.
 
 import { CHAPTERS, SETTINGS } from "../src/config/blocks/config.ts";
 import {
@@ -16,7 +16,7 @@ export const CONFIGURATION_PAGE = new URL("../docs/reference/configuration.md", 
 
 const HEAD = `# Configuration
 
-<!-- Written by \`bun run schema\` from src/config. -->
+<!-- Written by \`bun run generate\` from src/config. -->
 
 All keys of the file that \`isthmus -c FILE\` reads. [\`appliance.yaml\`](../../appliance.yaml) has the same
 keys with example values. Editors can use the [JSON schema](appliance.schema.json). \`isthmus check -c

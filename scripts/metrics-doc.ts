@@ -1,4 +1,4 @@
-// Generates docs/reference/metrics.md from the list of Isthmus's own metrics. `bun run docs`
+// Generates docs/reference/metrics.md from the list of Isthmus's own metrics. `bun run generate`
 // writes it; a test checks that the file is up to date.
 
 import { writeFileSync } from "node:fs";
@@ -16,7 +16,7 @@ const GROUPS = [
 
 const HEAD = `# Metrics
 
-<!-- Written by \`bun run docs\` from src/monitoring/metrics/catalogue.ts. -->
+<!-- Written by \`bun run generate\` from src/monitoring/metrics/catalogue.ts. -->
 
 \`/metrics\` on the monitoring port returns metrics in the Prometheus text format:
 

@@ -69,7 +69,7 @@ export function hereOf({ key, before, after }: KeyChange): Seen {
 
 const HEAD = `# Reload
 
-<!-- Written by \`bun run docs\` from the schema and plans; tests compare it. -->
+<!-- Written by \`bun run generate\` from the schema and plans; tests compare it. -->
 
 What a reload (SIGHUP) does with a change of each configuration key, compared with nats-server 2.15.4. A
 reload applies all changes or none: if one changed key requires a restart, the reload is rejected.

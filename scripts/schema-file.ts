@@ -1,4 +1,4 @@
-// Writes the JSON Schema for editors: `bun run schema`. A test checks that the file is up to date.
+// Writes the JSON Schema for editors: `bun run generate`. A test checks that the file is up to date.
 
 import { toJsonSchema } from "../src/config/json-schema.ts";
 

@@ -1,9 +1,10 @@
 // Runs the tests in several processes, and ends with the line `N passed, N failed`. docs/develop/tests.md.
 //   unit    types, lint and all tests without real peers; downloads nothing
-//   quick   the same, and a few tests with a nats-server and with a browser
-//   real    all tests with real peers, with one smoke test for each old nats-server
-//   all     unit and real
+//   quick   the same, and a few tests with a nats-server and with a browser; the default
+//   full    all tests with real peers, with one smoke test for each old nats-server
+//   all     unit and full
 //   old     all suites with old nats-servers
+//   sim     the simulation with 50 new seeds
 //   FILE…   these files, as they run in the other parts
 
 import { mkdtempSync, rmSync } from "node:fs";

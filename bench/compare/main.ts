@@ -1,4 +1,4 @@
-// `bun run bench:compare`: fails if a ratio is lower than in bench/baseline.json by more than the noise.
+// `bun bench/compare/main.ts`: fails if a ratio is lower than in bench/baseline.json by more than the noise.
 
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -10,7 +10,7 @@ import { type Baseline, readBaseline } from "./baseline.ts";
 import { betterOf, type Compared, compareWith, FALL_MAX } from "./compare.ts";
 
 const FALL = FALL_MAX * 100;
-const HELP = `bun run bench:compare [SUITE ...] [--quick] [--from FILE]
+const HELP = `bun bench/compare/main.ts [SUITE ...] [--quick] [--from FILE]
 
 Runs the suites (without SUITE all) and compares each ratio with bench/baseline.json. A ratio that is lower
 by more than ${FALL} % is measured again, and the better result counts. --from FILE uses a saved report
@@ -77,6 +77,6 @@ function textOf(rows: readonly Compared[]): string {
 try {
   process.exit(await main(process.argv.slice(2)));
 } catch (error) {
-  console.error(`bench:compare: ${(error as Error).message}`);
+  console.error(`compare: ${(error as Error).message}`);
   process.exit(1);
 }

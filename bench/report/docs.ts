@@ -69,7 +69,7 @@ const METHOD = [
   "",
   "`bun run bench` runs these benchmarks in about 25 minutes, and",
   '`bun run bench subjects --only "client->gateway 128 B, 100,000 subjects"` runs the cases of one suite that',
-  "have this in their name. `bun run bench:compare` compares a run with `bench/baseline.json` and fails if a",
+  "have this in their name. `bun bench/compare/main.ts` compares a run with `bench/baseline.json` and fails if a",
   "ratio fell by more than 15 %.",
   "",
   "Isthmus and an unmodified nats-server get the same load from the same generator, in alternating rounds",

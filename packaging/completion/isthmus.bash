@@ -1,4 +1,4 @@
-# Written by `bun run completion` from src/cli; not to be edited.
+# Written by `bun run generate` from src/cli; not to be edited.
 # Into a folder of bash-completion as "isthmus", or: source isthmus.bash
 _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words

@@ -1,4 +1,4 @@
-# Written by `bun run completion` from src/cli; not to be edited.
+# Written by `bun run generate` from src/cli; not to be edited.
 # Into ~/.config/fish/completions.
 complete -c isthmus -n __fish_use_subcommand -a check
 complete -c isthmus -n __fish_use_subcommand -a import

@@ -7,7 +7,7 @@ import { CHAPTERS, SETTINGS } from "../../src/config/blocks/config.ts";
 
 const PAGE = configurationPage();
 
-test("the page is up to date; bun run schema writes it", () => {
+test("the page is up to date; bun run generate writes it", () => {
   expect(readFileSync(CONFIGURATION_PAGE, "utf8")).toBe(PAGE);
 });
 

@@ -83,7 +83,7 @@ const patterns = readdirSync(join(ROOT, "examples/patterns"), { recursive: true,
   .filter((name) => name.endsWith(".yaml"))
   .map((name) => join("examples/patterns", name));
 
-test("the file is up to date; bun run schema writes it", () => {
+test("the file is up to date; bun run generate writes it", () => {
   expect(readFileSync(SCHEMA_FILE, "utf8")).toBe(schemaText());
 });
 

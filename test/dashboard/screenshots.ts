@@ -1,5 +1,5 @@
-// `bun run screenshots`: takes the screenshots in docs/images from a running topology. An argument selects
-// those whose names contain it.
+// `bun test/dashboard/screenshots.ts`: takes the screenshots in docs/images from a running topology. An
+// argument selects those whose names contain it.
 
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";

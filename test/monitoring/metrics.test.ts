@@ -326,6 +326,6 @@ test("a server without gateways and leaf nodes has metrics", () => {
 });
 
 test("docs/reference/metrics.md matches the catalogue", () => {
-  // If this fails, run: bun run docs
+  // If this fails, run: bun run generate
   expect(readFileSync(METRICS_PAGE, "utf8")).toBe(metricsPage());
 });

@@ -1,4 +1,4 @@
-// A temporary copy of the repository, in which faults can be planted.
+// A temporary copy of the repository, to which mutations are applied.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +9,7 @@ import type { Mutation } from "./mutations.ts";
 const COPIED = ["src", "test", "bench", "scripts", "packaging", "examples", "package.json", "tsconfig.json"];
 
 export async function inCopy<T>(act: (copy: string) => Promise<T>): Promise<T> {
-  const copy = mkdtempSync(join(tmpdir(), "planted-"));
+  const copy = mkdtempSync(join(tmpdir(), "mutated-"));
   try {
     for (const name of COPIED) cpSync(join(REPO_ROOT, name), join(copy, name), { recursive: true });
     for (const name of ["node_modules", ".cache"]) symlinkSync(join(REPO_ROOT, name), join(copy, name));

@@ -1,49 +1,68 @@
-// `bun run test:faults [seconds] [number…]` plants each fault of planted-faults.ts in a copy of the
-// repository, and reports whether the tests find it. The exit code is the number of missed faults.
+// Applies each mutation to a copy of the repository, and reports whether the tests find it. The exit code is
+// the number of missed mutations. Numbers choose mutations by their position in the list.
+//   bun run mutations [seconds] [number…]   those of mutations.ts
+//   bun run mutations soak [number…]        those of soak.ts
 
 import { inCopy, mutate } from "./copy.ts";
 import { MUTATIONS, type Mutation, placesOf } from "./mutations.ts";
+import { SOAK_MUTATIONS, type SoakMutation } from "./soak.ts";
 
-/** How long the simulation searches for each fault. */
+/** How long the simulation searches for each mutation. */
 const SEARCH_SECONDS = 60;
 
-/** `only`: positions in the list; none plants all faults. */
-async function main([seconds = SEARCH_SECONDS, ...only]: readonly number[]): Promise<number> {
+/** The verdict of `attempt` begins with "found" if the mutation was found. */
+async function countMissed<M extends Mutation>(
+  mutations: readonly M[],
+  only: readonly string[],
+  attempt: (copy: string, mutation: M) => Promise<string>,
+): Promise<number> {
   let missed = 0;
-  for (const [i, fault] of MUTATIONS.entries()) {
-    if (only.length > 0 && !only.includes(i)) continue;
+  for (const [i, mutation] of mutations.entries()) {
+    if (only.length > 0 && !only.includes(`${i}`)) continue;
     const verdict =
-      placesOf(fault) === 1 ? await tryInCopy(fault, seconds) : "its text is not in the source once";
+      placesOf(mutation) === 1
+        ? await inCopy((copy) => attempt(copy, mutation))
+        : "its text is not in the source once";
     if (!verdict.startsWith("found")) missed++;
-    console.log(`${i}. ${fault.what}\n   ${verdict}`);
+    console.log(`${i}. ${mutation.what}\n   ${verdict}`);
   }
   return missed;
 }
 
-/** The verdict begins with "found" if the fault was found. */
-function tryInCopy(fault: Mutation, seconds: number): Promise<string> {
-  return inCopy((copy) =>
-    fault.tests === undefined ? search(copy, fault, seconds) : runTests(copy, fault, ...fault.tests),
-  );
-}
-
-async function search(copy: string, fault: Mutation, seconds: number): Promise<string> {
-  await mutate(copy, fault);
-  const only = fault.scenario === undefined ? [] : [fault.scenario];
+async function search(copy: string, mutation: Mutation, seconds: number): Promise<string> {
+  await mutate(copy, mutation);
+  const only = mutation.scenario === undefined ? [] : [mutation.scenario];
   const command = [process.execPath, "test/simulation/search.ts", `${seconds}`, "1", ...only];
   const { stdout, stderr } = Bun.spawnSync(command, { cwd: copy, timeout: seconds * 2_000 });
   return `${stdout}${stderr}`.trim();
 }
 
-/** The tests must pass without the fault, or their failure would prove nothing. */
-async function runTests(copy: string, fault: Mutation, file: string, names: string): Promise<string> {
+/** The tests must pass without the mutation, or their failure would prove nothing. */
+async function runTests(copy: string, mutation: Mutation, file: string, names: string): Promise<string> {
   const run = () =>
     Bun.spawnSync([process.execPath, "test", "--only-failures", file, "-t", names], { cwd: copy });
   const { success, stderr } = run();
   if (!success || /^ *0 pass$/m.test(`${stderr}`)) return `its tests don't pass without it:\n${stderr}`;
-  await mutate(copy, fault);
+  await mutate(copy, mutation);
   const failed = /^\(fail\) (.*)/m.exec(`${run().stderr}`);
   return failed === null ? `missed by ${file}` : `found by ${file}: ${failed[1]}`;
 }
 
-process.exit(await main(process.argv.slice(2).map(Number)));
+async function runSoak(copy: string, mutation: SoakMutation): Promise<string> {
+  await mutate(copy, mutation);
+  const command = [process.execPath, "test/lab/main.ts", "soak", "--seed=2", ...mutation.options];
+  const { stdout, stderr } = Bun.spawnSync(command, { cwd: copy });
+  const output = `${stdout}${stderr}`;
+  const found = output.match(/(?<=BROKEN ).*/g)?.find((text) => mutation.finding.test(text));
+  return found === undefined ? `missed:\n${output}` : `found: ${found}`;
+}
+
+const [first = SEARCH_SECONDS, ...only] = process.argv.slice(2);
+if (first === "soak") process.exit(await countMissed(SOAK_MUTATIONS, only, runSoak));
+process.exit(
+  await countMissed(MUTATIONS, only, (copy, mutation) =>
+    mutation.tests === undefined
+      ? search(copy, mutation, Number(first))
+      : runTests(copy, mutation, ...mutation.tests),
+  ),
+);

@@ -1,4 +1,4 @@
-// Faults that plant.ts puts into the source, one at a time, to show that the tests find them.
+// Mutations that main.ts applies to the source, one at a time, to show that the tests find them.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -135,7 +135,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
 ];
 
-/** How often the fault's text stands in its file: it can be planted if that is once. */
+/** How often the mutation's text stands in its file: it can be applied if that is once. */
 export function placesOf({ file, from }: Mutation): number {
   return readFileSync(join(REPO_ROOT, file), "utf8").split(from).length - 1;
 }

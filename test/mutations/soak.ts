@@ -1,4 +1,4 @@
-// Faults that `bun run soak:plants` puts into the source, one at a time, to show that the soak finds them.
+// Mutations that `bun run mutations soak` applies to the source, to show that the soak finds them.
 
 import type { Mutation } from "./mutations.ts";
 

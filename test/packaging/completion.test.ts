@@ -8,7 +8,7 @@ import { ROOT } from "../architecture/sources.ts";
 
 setDefaultTimeout(20_000);
 
-test("the files are written anew after a change: bun run completion", () => {
+test("the files are written anew after a change: bun run generate", () => {
   for (const [name, text] of Object.entries(completionFiles())) {
     expect(readFileSync(join(ROOT, "packaging/completion", name), "utf8")).toBe(text);
   }

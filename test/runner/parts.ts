@@ -55,6 +55,8 @@ const UNIT_ENGINE = {
   BUN_JSC_useWasmFastMemory: "0",
 };
 
+const CHECKS = ["tsc --noEmit", "tsc --noEmit -p src/dashboard", "biome check --error-on-warnings ."];
+
 const PARTS: Readonly<Record<string, () => Part>> = {
   unit: () => ({ unit: unitJobs(), real: [], tools: [] }),
   quick: () => ({
@@ -65,9 +67,10 @@ const PARTS: Readonly<Record<string, () => Part>> = {
     ],
     tools: ["2.15", "chromium"],
   }),
-  real: () => ({ unit: [], real: realJobs(), tools: [] }),
+  full: () => ({ unit: [], real: realJobs(), tools: [] }),
   all: () => ({ unit: unitJobs(), real: realJobs(), tools: [] }),
   old: () => ({ unit: [], real: filesIn("test/interop").map(oldJob), tools: [] }),
+  sim: () => ({ unit: [withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" })], real: [], tools: [] }),
 };
 
 /** `words`: the name of a part, or paths of test files and folders. Throws the usage for anything else. */
@@ -75,7 +78,7 @@ export function partOf(words: readonly string[]): Part {
   const named = PARTS[words[0] ?? "quick"];
   if (named !== undefined) return named();
   if (!words.every((path) => path.startsWith("test/") && existsSync(path)))
-    throw new Error(`usage: bun test/run.ts ${Object.keys(PARTS).join(" | ")} | test/FILE…`);
+    throw new Error(`usage: bun run test ${Object.keys(PARTS).join(" | ")} | test/FILE…`);
   const jobs = (isReal: boolean) =>
     words.filter((path) => REAL.test(path) === isReal).map((path) => testJob(path));
   return { unit: jobs(false), real: jobs(true), tools: [] };
@@ -84,7 +87,7 @@ export function partOf(words: readonly string[]): Part {
 function unitJobs(): Job[] {
   const folders = new Set(filesIn("test").map((file) => `test/${file.split("/")[1]}/`));
   const tests = slowestFirst([...folders].filter((folder) => !REAL.test(folder)));
-  return [scriptJob("typecheck"), scriptJob("lint"), ...tests];
+  return [...CHECKS.map(checkJob), ...tests];
 }
 
 function realJobs(): Job[] {
@@ -102,8 +105,8 @@ function filesIn(folder: string): string[] {
   return files.sort((a, b) => Bun.file(b).size - Bun.file(a).size);
 }
 
-function scriptJob(name: string): Job {
-  return { title: name, command: [process.execPath, "run", name], env: {}, isTest: false };
+function checkJob(line: string): Job {
+  return { title: line, command: [process.execPath, "run", ...line.split(" ")], env: {}, isTest: false };
 }
 
 function testJob(path: string, ...flags: string[]): Job {
@@ -113,5 +116,9 @@ function testJob(path: string, ...flags: string[]): Job {
 
 function oldJob(file: string): Job {
   const job = testJob(file, `--test-name-pattern=${OLD_MARK}`, "--pass-with-no-tests");
-  return { ...job, env: { ...job.env, ISTHMUS_TEST_OLD: "1" } };
+  return withEnv(job, { ISTHMUS_TEST_OLD: "1" });
+}
+
+function withEnv(job: Job, env: Job["env"]): Job {
+  return { ...job, env: { ...job.env, ...env } };
 }

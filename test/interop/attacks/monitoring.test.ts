@@ -144,7 +144,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two regions whose monitoring port
       `/gatewayz?gw_name=__proto__&accs=1&acc_name=constructor`,
       `/metrics?only=${"(a+)+".repeat(500)}`,
       `/accountz?acc=${encodeURIComponent("<script>alert(1)</script>")}`,
-      `/${"../../".repeat(500)}etc/passwd`,
+      `/${"../".repeat(500)}etc/passwd`,
       `/varz?${"%".repeat(5_000)}`,
     ];
     const statuses = new Set<number>();

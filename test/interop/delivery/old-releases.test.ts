@@ -1,4 +1,4 @@
-// One smoke test for each old release line of nats-server. `bun run test:old` runs their whole suites.
+// One smoke test for each old release line of nats-server. `bun run test old` runs their whole suites.
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { headers, type NatsConnection } from "@nats-io/transport-node";

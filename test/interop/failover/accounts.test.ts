@@ -1,4 +1,5 @@
-// A pair with more accounts than it logs in to at a time. `bun run pair --accounts 1000` measures the gaps.
+// A pair with more accounts than it logs in to at a time. `bun run lab pair --accounts 1000` measures the
+// gaps.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";

@@ -1,5 +1,5 @@
 // Whatever happens to the active server, nothing arrives twice or late, and the role moves only if it must.
-// `bun run pair --failures` has more faults.
+// `bun run lab pair --failures` has more faults.
 
 import { setDefaultTimeout } from "bun:test";
 import { describeKind } from "../../lab/member.ts";

@@ -1,4 +1,4 @@
-// One round of `bun run soak`, so that the command keeps working. docs/develop/soak.md.
+// One round of `bun run lab soak`, so that the command keeps working. docs/develop/soak.md.
 
 import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -18,7 +18,7 @@ describeUnless(whyNot, "the soak", () => {
     async () => {
       const out = mkdtempSync(join(tmpdir(), "soak-"));
       const options = ["--hours=0", "--seed=7", "--only=kill: the active", `--out=${out}`];
-      const command = [process.execPath, "test/lab/scenarios/soak/main.ts", ...options];
+      const command = [process.execPath, "test/lab/main.ts", "soak", ...options];
       const child = Bun.spawn(command, { cwd: REPO_ROOT, timeout: TIMEOUT_MILLIS - 5_000 });
       const [text, code] = await Promise.all([child.stdout.text(), child.exited]);
       rmSync(out, { recursive: true });

@@ -1,5 +1,5 @@
 // `isthmus import --sidecar`: with the files that it writes, a sidecar logs in to each account of a real
-// nats-server, whose clients and leaf nodes log in as before. ../packaging/pages.test.ts has two regions.
+// nats-server, whose clients and leaf nodes log in as before. packaging/pages.test.ts has two regions.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -23,7 +23,7 @@ export type NatsLine = keyof typeof NATS_LINES;
 /** All release lines but the newest. */
 export const OLD_LINES = Object.keys(NATS_LINES).slice(1) as readonly NatsLine[];
 
-/** Ends the title of each suite with an old release line; `bun run test:old` selects by it. */
+/** Ends the title of each suite with an old release line; `bun run test old` selects by it. */
 export const OLD_MARK = "#old";
 
 export interface Found {

@@ -43,7 +43,7 @@ export function againstPeers(
 }
 
 /** A describe block that needs servers of these kinds. If one is an old nats-server, the block exists only in
- *  `bun run test:old`. */
+ *  `bun run test old`. */
 export function describeWith(title: string, kinds: readonly Kind[], cases: () => void): void {
   if (!OLD_LINES.some((line) => kinds.includes(line))) describeIfInstalled(title, kinds, cases);
   else if (process.env["ISTHMUS_TEST_OLD"]) describeIfInstalled(`${title} ${OLD_MARK}`, kinds, cases);

@@ -1,4 +1,4 @@
-// The border against a hostile region. `SIM_SEEDS=50` adds new seeds; `bun run sim:region border-replay SEED`
+// The border against a hostile region. `SIM_SEEDS=50` adds new seeds; `bun run sim border-replay SEED`
 // shows one.
 
 import { expect, test } from "bun:test";

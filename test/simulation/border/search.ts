@@ -1,4 +1,4 @@
-// The commands `border` and `border-replay` of `bun run sim:region`. Each returns whether all is well.
+// The commands `border` and `border-replay` of `bun run sim`. Each returns whether all is well.
 
 import type { ViolationKind } from "./checker.ts";
 import { BorderDeployment, type BorderTrial, borderTrialOf } from "./deployment.ts";

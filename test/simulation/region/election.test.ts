@@ -1,4 +1,4 @@
-// The election with whole servers. `SIM_SEEDS=50` adds new seeds; `bun run sim:region replay SEED` shows one.
+// The election with whole servers. `SIM_SEEDS=50` adds new seeds; `bun run sim replay SEED` shows one.
 
 import { expect, test } from "bun:test";
 import { seeds } from "../support.ts";

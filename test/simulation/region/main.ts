@@ -1,4 +1,4 @@
-// `bun run sim:region`: the election of a region, and the border between regions, in the simulated world.
+// `bun run sim`: the election of a region, and the border between regions, in the simulated world.
 
 import { inCopy, mutate } from "../../mutations/copy.ts";
 import { RULE_MUTATIONS } from "../../mutations/region-rules.ts";
@@ -7,7 +7,7 @@ import { describeTrial, holdsRoutes, readTrial, trialOf, violationsOf } from "./
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
 import { runTrial, type Trial, type TrialOutcome } from "./trial.ts";
 
-const USAGE = `bun run sim:region COMMAND
+const USAGE = `bun run sim COMMAND
   table [runs]             prints the failure table
   seeds [count] [first]    runs random faults, and prints the seeds that fail
   replay SEED              prints all that happens in one seed

@@ -1,4 +1,4 @@
-// Tests with the servers and the steps of `bun run pair`.
+// Tests with the servers and the steps of `bun run lab pair`.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import type { Layout } from "./layout.ts";

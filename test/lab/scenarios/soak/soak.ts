@@ -41,7 +41,7 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
   let { seed } = options;
   const run: Run = { seed, seconds: 0, rounds: [], broken: [], mirrored: 0, holdings: {} };
   const first = planOf(seed, only).planned.map(({ fault }) => fault.name);
-  print(`To replay a round: bun run soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`);
+  print(`To replay a round: bun run lab soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`);
   print(`Building and starting the servers. The first round has: ${first.join(" + ")}`);
   mkdirSync(out, { recursive: true });
   const scratch = mkdtempSync(join(tmpdir(), "isthmus-soak-"));

@@ -1,10 +1,4 @@
-// `bun run pair`: kills, stops and freezes the active of two Isthmus servers beside a cluster, and prints
-// what becomes of the messages as a Markdown table. Exits with 1 if a promise of the guide is broken.
-//   --failures       also cuts connections, and repeats some steps with a pair in the other region
-//   --accounts N     a cluster with so many accounts
-//   --subjects N     a cluster with so many subscriptions
-//   --watch MINUTES  does nothing to the servers: keep the machine busy, and see that the active one stays
-//   --only PATTERN   only the steps whose name matches
+// `bun run lab pair`: the table of failures in docs/guide/high-availability.md.
 
 import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
@@ -74,7 +68,20 @@ const FAILURES: readonly Scene[] = [
   },
 ];
 
+const HELP = `bun run lab pair [options]
+
+Kills, stops and freezes the active of two sidecars, and prints what becomes of the messages as a Markdown
+table. The exit code is 1 if a promise of the guide is broken.
+
+options
+  --failures       also cuts connections, and repeats some steps with a pair in the other region
+  --accounts N     a cluster with so many accounts
+  --subjects N     a cluster with so many subscriptions
+  --watch MINUTES  does nothing to the servers: keep the machine busy, and see that the active one stays
+  --only PATTERN   only the steps whose name matches`;
+
 const OPTIONS = {
+  help: { type: "boolean" },
   failures: { type: "boolean" },
   accounts: { type: "string" },
   subjects: { type: "string" },
@@ -82,8 +89,12 @@ const OPTIONS = {
   only: { type: "string", default: "" },
 } as const;
 
-async function main(): Promise<number> {
-  const { values } = parseArgs({ options: OPTIONS });
+export async function pairCommand(args: string[]): Promise<boolean> {
+  const { values } = parseArgs({ args, options: OPTIONS });
+  if (values.help) {
+    console.log(HELP);
+    return true;
+  }
   const scenes = scenesOf(values);
   const missing = whyMissing("2.15");
   if (missing !== undefined) throw new Error(missing);
@@ -107,7 +118,7 @@ async function main(): Promise<number> {
   const load = loadavg().map((each) => each.toFixed(1));
   console.log(`\nThe machine held processes up for at most ${machineMillis} ms. Load: ${load.join(", ")}.`);
   console.log(broken.length === 0 ? green("All promises held.") : red(broken.join("\n")));
-  return broken.length === 0 ? 0 : 1;
+  return broken.length === 0;
 }
 
 function scenesOf(asked: {
@@ -151,11 +162,4 @@ function rowOf(name: string, outcome: Outcome): string {
   const { longestGapMillis, sent, lost, doubled, overtaken, overtakenByMillis, changes } = outcome;
   const late = overtaken === 0 ? 0 : `${overtaken}, by ${timeText(overtakenByMillis)}`;
   return `| ${[name, timeText(longestGapMillis), sent, lost, doubled, late, changes].join(" | ")} |`;
-}
-
-try {
-  process.exit(await main());
-} catch (error) {
-  console.error(`\n${red("pair:")} ${(error as Error).message}`);
-  process.exit(1);
 }

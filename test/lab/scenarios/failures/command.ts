@@ -1,4 +1,4 @@
-// `bun run tour`: causes failures one after the other, and shows where each is visible. It exits with 1 if
+// `bun run lab failures`: causes failures one after the other, and shows where each is visible. It fails if
 // one is not shown everywhere with its reason code.
 
 import { green, red } from "../../../../examples/terminal.ts";
@@ -6,7 +6,7 @@ import { whyNoCertificates } from "../../certificates.ts";
 import { whyMissing } from "../../tools/nats-server.ts";
 import { isWhole, walk } from "./tour.ts";
 
-async function main(): Promise<number> {
+export async function failuresCommand(): Promise<boolean> {
   const why = whyMissing("2.15") ?? whyNoCertificates();
   if (why !== undefined) throw new Error(why);
   console.log(
@@ -24,15 +24,8 @@ async function main(): Promise<number> {
   const missing = tour.stops.filter((stop) => !isWhole(stop));
   if (missing.length > 0) {
     console.log(red(`\nnot seen everywhere: ${missing.map(({ failure }) => failure.title).join(", ")}`));
-    return 1;
+    return false;
   }
   console.log(green(`\nAll ${tour.stops.length} failures have the same reason everywhere.`));
-  return 0;
-}
-
-try {
-  process.exit(await main());
-} catch (error) {
-  console.error(`\n${red("tour:")} ${(error as Error).message}`);
-  process.exit(1);
+  return true;
 }

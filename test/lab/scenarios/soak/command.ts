@@ -1,4 +1,4 @@
-// `bun run soak`: see docs/develop/soak.md.
+// `bun run lab soak`: see docs/develop/soak.md.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,8 +9,8 @@ import { FAULTS } from "./faults.ts";
 import { brokenIn, reportOf } from "./report.ts";
 import { type Run, soak } from "./soak.ts";
 
-const HELP = `bun run soak [options]
-bun run soak [--write-docs] RESULT.json ...
+const HELP = `bun run lab soak [options]
+bun run lab soak [--write-docs] RESULT.json ...
 
 Causes random faults in five regions under traffic, and checks what the guides promise. With results of
 earlier runs, it only prints their tables. The exit code is 1 if a promise was broken.
@@ -35,13 +35,13 @@ const OPTIONS = {
 } as const;
 
 const PAGE = join(REPO_ROOT, "docs/develop/soak.md");
-const MARK = "<!-- Below this line `bun run soak --write-docs` writes the results. -->";
+const MARK = "<!-- Below this line `bun run lab soak --write-docs` writes the results. -->";
 
-async function main(): Promise<number> {
-  const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+export async function soakCommand(args: string[]): Promise<boolean> {
+  const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
   if (values.help) {
     console.log(HELP);
-    return 0;
+    return true;
   }
   const saved = positionals.map((file) => JSON.parse(readFileSync(file, "utf8")) as Run);
   const runs = saved.length > 0 ? saved : [await newRun(values)];
@@ -49,7 +49,7 @@ async function main(): Promise<number> {
   console.log(`\n${report}`);
   if (values["write-docs"])
     writeFileSync(PAGE, `${readFileSync(PAGE, "utf8").split(MARK)[0]}${MARK}\n\n${report}\n`);
-  return runs.flatMap(brokenIn).length === 0 ? 0 : 1;
+  return runs.flatMap(brokenIn).length === 0;
 }
 
 function newRun({ hours, seed, only, out }: Record<"hours" | "seed" | "only" | "out", string>): Promise<Run> {
@@ -59,11 +59,4 @@ function newRun({ hours, seed, only, out }: Record<"hours" | "seed" | "only" | "
   const missing = whyNoLastRelease();
   if (missing !== undefined) console.log(`One upgrade is left out, so seeds have other faults: ${missing}`);
   return soak({ hours: Number(hours), seed: Number(seed), only, out }, console.log);
-}
-
-try {
-  process.exit(await main());
-} catch (error) {
-  console.error(`soak: ${(error as Error).message}`);
-  process.exit(1);
 }

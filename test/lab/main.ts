@@ -1,0 +1,31 @@
+// `bun run lab SCENARIO`: runs a scenario of the laboratory. docs/develop/tests.md.
+
+import { red } from "../../examples/terminal.ts";
+import { failuresCommand } from "./scenarios/failures/command.ts";
+import { pairCommand } from "./scenarios/pair/command.ts";
+import { soakCommand } from "./scenarios/soak/command.ts";
+
+const USAGE = `bun run lab SCENARIO [options]
+  pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
+  failures  causes failures between regions, and prints where an operator sees each
+  soak      causes random faults in five regions for an hour`;
+
+/** Each returns whether all its checks have passed. */
+const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
+  ["pair", pairCommand],
+  ["failures", failuresCommand],
+  ["soak", soakCommand],
+]);
+
+const [name = "", ...args] = process.argv.slice(2);
+const scenario = SCENARIOS.get(name);
+if (scenario === undefined) {
+  console.error(USAGE);
+  process.exit(2);
+}
+try {
+  process.exit((await scenario(args)) ? 0 : 1);
+} catch (error) {
+  console.error(`\n${red(`${name}:`)} ${(error as Error).message}`);
+  process.exit(1);
+}
