@@ -32,7 +32,7 @@ export const MODULES: readonly Module[] = [
   {
     folder: "src/routing/fast-path",
     source: "fast-path.as",
-    target: "compiled.ts",
+    target: "fast-path-code.ts",
     constant: "FAST_PATH_CODE",
     purpose: "The fast path",
     simd: true,
@@ -46,7 +46,7 @@ export const MODULES: readonly Module[] = [
     simd: true,
   },
   {
-    folder: "src/interest/compiled",
+    folder: "src/interest/wasm",
     source: "interest.as",
     target: "interest-code.ts",
     constant: "INTEREST_CODE",

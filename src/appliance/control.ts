@@ -3,7 +3,7 @@
 
 import { type AppliedPlan, type Change, handOverLine, planLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../config/schema/finding.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { SecretWatch } from "./secret-watch.ts";

@@ -7,7 +7,7 @@ import type { Configuration } from "../config/blocks/config.ts";
 import { loadConfiguration } from "../config/load.ts";
 import type { Overrides } from "../config/read/overrides.ts";
 import type { Loaded } from "../config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../config/schema/finding.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../config/schema/diagnostic.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import { credentialsProblems } from "../server/auth/credentials-problems.ts";
 import type { Invocation } from "./command.ts";

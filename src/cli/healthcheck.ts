@@ -1,6 +1,6 @@
 // `isthmus healthcheck`: queries a health endpoint and exits with 0 or 1, for container health checks.
 
-import type { Healthz } from "../documents/shapes/servers.ts";
+import type { Healthz } from "../monitoring-api/shapes/servers.ts";
 import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";

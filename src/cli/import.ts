@@ -6,7 +6,7 @@ import { importConfiguration, loadClusterFile, writeNewFile } from "../config/lo
 import type { Imported } from "../config/nats-conf/import.ts";
 import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
-import { type Finding, formatFinding } from "../config/schema/finding.ts";
+import { type Finding, formatFinding } from "../config/schema/diagnostic.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";

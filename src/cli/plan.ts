@@ -3,7 +3,7 @@
 
 import { isNatsConf, loadConfiguration, readText } from "../config/load.ts";
 import { type Change, planLine, planOf } from "../config/plan.ts";
-import { ConfigurationError, type Finding } from "../config/schema/finding.ts";
+import { ConfigurationError, type Finding } from "../config/schema/diagnostic.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { ServerClient } from "./server-client.ts";

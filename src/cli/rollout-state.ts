@@ -1,9 +1,9 @@
 // What `isthmus rollout` reads from each server of a region, and how it compares that with the state before.
 
 import type { Change } from "../config/plan.ts";
-import type { Gatewayz } from "../documents/shapes/gatewayz.ts";
-import type { Leafz } from "../documents/shapes/leafz.ts";
 import { regionOf } from "../lib/region-name.ts";
+import type { Gatewayz } from "../monitoring-api/shapes/gatewayz.ts";
+import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
 import type { ServerClient } from "./server-client.ts";
 
 export interface ServerState {

@@ -2,7 +2,7 @@
 // first, so a bad configuration or version stops the rollout before it reaches the active server.
 
 import { type Change, planLine } from "../config/plan.ts";
-import { type Finding, formatFinding } from "../config/schema/finding.ts";
+import { type Finding, formatFinding } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";

@@ -1,6 +1,6 @@
 // Runs a command line: finds its command, parses the arguments, and reports errors.
 
-import { ConfigurationError } from "../config/schema/finding.ts";
+import { ConfigurationError } from "../config/schema/diagnostic.ts";
 import { nearest } from "../config/schema/nearest.ts";
 import { printable } from "../lib/printable.ts";
 import { errorReport } from "./check.ts";

@@ -1,13 +1,13 @@
 // Samples of a server's statistics for `isthmus top`, and the rates between two of them.
 
-import { duration, many, millisOf } from "../documents/format.ts";
-import { LINK_STATES, type LinkSummary, linksOf } from "../documents/links.ts";
-import { byRegion, type RegionLink } from "../documents/regions.ts";
-import type { Accstatz, Client, Connz } from "../documents/shapes/clients.ts";
-import type { GatewayAccountInfo, Gatewayz, OwnRegion, Sent } from "../documents/shapes/gatewayz.ts";
-import type { Leafz } from "../documents/shapes/leafz.ts";
-import type { Varz } from "../documents/shapes/servers.ts";
-import { currentUsage } from "../documents/usage.ts";
+import { duration, many, millisOf } from "../monitoring-api/format.ts";
+import { LINK_STATES, type LinkSummary, linksOf } from "../monitoring-api/links.ts";
+import { byRegion, type RegionLink } from "../monitoring-api/regions.ts";
+import type { Accstatz, Client, Connz } from "../monitoring-api/shapes/clients.ts";
+import type { GatewayAccountInfo, Gatewayz, OwnRegion, Sent } from "../monitoring-api/shapes/gatewayz.ts";
+import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
+import type { Varz } from "../monitoring-api/shapes/servers.ts";
+import { currentUsage } from "../monitoring-api/usage.ts";
 import type { ServerClient } from "./server-client.ts";
 
 /** Maximum number of clients in a sample. */

@@ -1,7 +1,7 @@
 // `isthmus top`: shows the current rates of links, accounts and clients, once or continuously.
 
-import { roleText } from "../documents/regions.ts";
-import type { OwnRegion, Sent } from "../documents/shapes/gatewayz.ts";
+import { roleText } from "../monitoring-api/regions.ts";
+import type { OwnRegion, Sent } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";

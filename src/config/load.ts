@@ -8,7 +8,7 @@ import { type Imported, importNatsConf } from "./nats-conf/import.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./read/overrides.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "./read/read.ts";
-import { ConfigurationError } from "./schema/finding.ts";
+import { ConfigurationError } from "./schema/diagnostic.ts";
 import type { EnvironmentVariables, FileText } from "./schema/written.ts";
 
 /** Maximum size of a configuration file, enough for about ten thousand accounts with users. Unit: bytes. */

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { bytes, count, modeMeaning, NONE, sentText, span, timeOf } from "../documents/format.ts";
-import type { GatewayAccountInfo, Gatewayz } from "../documents/shapes/gatewayz.ts";
+import { bytes, count, modeMeaning, NONE, sentText, span, timeOf } from "../monitoring-api/format.ts";
+import type { GatewayAccountInfo, Gatewayz } from "../monitoring-api/shapes/gatewayz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { useAsked, usePage, useResting } from "./hooks.ts";

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
-import { count, duration, millisOf } from "../documents/format.ts";
-import type { LinkHealth } from "../documents/links.ts";
+import { count, duration, millisOf } from "../monitoring-api/format.ts";
+import type { LinkHealth } from "../monitoring-api/links.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
 import { healthOf } from "./health.ts";

@@ -1,9 +1,9 @@
 // Makes the cards of the map: one for each other region, one for all leaf node links to the same cluster,
 // and one for all routes.
 
-import { isAccepted, type LinkHealth, type LinkSummary } from "../documents/links.ts";
-import { regionLinks } from "../documents/regions.ts";
-import type { OwnRegion } from "../documents/shapes/gatewayz.ts";
+import { isAccepted, type LinkHealth, type LinkSummary } from "../monitoring-api/links.ts";
+import { regionLinks } from "../monitoring-api/regions.ts";
+import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 
 /** Number of cards for accepted leaf nodes; a table lists the others. */
 const ACCEPTED_MAX = 5;

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { bytes, count, duration, millisOf, timeOf } from "../documents/format.ts";
-import type { Client, Connz } from "../documents/shapes/clients.ts";
+import { bytes, count, duration, millisOf, timeOf } from "../monitoring-api/format.ts";
+import type { Client, Connz } from "../monitoring-api/shapes/clients.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { useAsked, usePage, useResting } from "./hooks.ts";

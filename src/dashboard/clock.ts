@@ -1,6 +1,6 @@
 // Formats times in the language and time zone of the browser.
 
-import { NONE } from "../documents/format.ts";
+import { NONE } from "../monitoring-api/format.ts";
 
 /** The language of the browser, for times. */
 const LANGUAGE = languageOf(globalThis.navigator?.language);

@@ -1,8 +1,8 @@
 // The servers of other clusters, from the system account.
 
-import { many } from "../documents/format.ts";
-import type { ListedServer } from "../documents/shapes/servers.ts";
 import { regionOf } from "../lib/region-name.ts";
+import { many } from "../monitoring-api/format.ts";
+import type { ListedServer } from "../monitoring-api/shapes/servers.ts";
 
 /** Its region or cluster; the name of the server if it has none. */
 export function clusterOf({ cluster, name }: ListedServer): string {

@@ -1,9 +1,9 @@
 // Merges the events of all links and accounts into one timeline.
 
-import { span, timeOf } from "../documents/format.ts";
-import type { Gatewayz, ModeEvent } from "../documents/shapes/gatewayz.ts";
-import type { Leafz } from "../documents/shapes/leafz.ts";
-import type { EndedLately, HistoryEntry } from "../documents/shapes/parts.ts";
+import { span, timeOf } from "../monitoring-api/format.ts";
+import type { Gatewayz, ModeEvent } from "../monitoring-api/shapes/gatewayz.ts";
+import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
+import type { EndedLately, HistoryEntry } from "../monitoring-api/shapes/parts.ts";
 
 export type EventKind = "up" | "down" | "failed" | "mode";
 

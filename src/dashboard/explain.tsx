@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type ExplanationLine, explanationOf } from "../documents/explanation.ts";
-import type { Explainz } from "../documents/shapes/explainz.ts";
+import { type ExplanationLine, explanationOf } from "../monitoring-api/explanation.ts";
+import type { Explainz } from "../monitoring-api/shapes/explainz.ts";
 import { urlOf } from "./api.ts";
 import { useAsked } from "./hooks.ts";
 import { Field } from "./table.tsx";

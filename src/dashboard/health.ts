@@ -1,8 +1,8 @@
 // The state of the server in one line, for the header.
 
-import { countsOf, type LinkHealth, type LinkSummary } from "../documents/links.ts";
-import { regionLinks } from "../documents/regions.ts";
-import type { OwnRegion } from "../documents/shapes/gatewayz.ts";
+import { countsOf, type LinkHealth, type LinkSummary } from "../monitoring-api/links.ts";
+import { regionLinks } from "../monitoring-api/regions.ts";
+import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 
 /** A missing server of a region that works is a warning. `leafNodes`: the number of accepted leaf nodes. */
 export function healthOf(

@@ -2,11 +2,11 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { modeMeaning } from "../documents/format.ts";
-import { busiestAccount, busiestOf, LINK_KINDS, type LinkSummary } from "../documents/links.ts";
-import type { GatewayAccountInfo, Gatewayz } from "../documents/shapes/gatewayz.ts";
-import type { Leafz } from "../documents/shapes/leafz.ts";
-import type { SubscriptionDetail } from "../documents/shapes/parts.ts";
+import { modeMeaning } from "../monitoring-api/format.ts";
+import { busiestAccount, busiestOf, LINK_KINDS, type LinkSummary } from "../monitoring-api/links.ts";
+import type { GatewayAccountInfo, Gatewayz } from "../monitoring-api/shapes/gatewayz.ts";
+import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
+import type { SubscriptionDetail } from "../monitoring-api/shapes/parts.ts";
 import { urlOf } from "./api.ts";
 import { ExplainPanel } from "./explain.tsx";
 import { useAsked, useFirst, useLive, usePage, useResting } from "./hooks.ts";

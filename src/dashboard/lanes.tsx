@@ -1,8 +1,8 @@
 // The lanes of a slow link: what waits in each, how old it is, and which messages were dropped and why.
 
 import type { JSX } from "preact";
-import { bytes, count, duration, many } from "../documents/format.ts";
-import type { LaneDrop, LaneFields } from "../documents/shapes/parts.ts";
+import { bytes, count, duration, many } from "../monitoring-api/format.ts";
+import type { LaneDrop, LaneFields } from "../monitoring-api/shapes/parts.ts";
 import { Name } from "./state.tsx";
 import { type Column, Table } from "./table.tsx";
 

@@ -2,9 +2,9 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { bytes, count, duration, millisOf } from "../documents/format.ts";
-import { compressionText, type LinkSummary, remoteLink } from "../documents/links.ts";
-import type { Leaf, Leafz } from "../documents/shapes/leafz.ts";
+import { bytes, count, duration, millisOf } from "../monitoring-api/format.ts";
+import { compressionText, type LinkSummary, remoteLink } from "../monitoring-api/links.ts";
+import type { Leaf, Leafz } from "../monitoring-api/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { hrefOf, useAsked, usePage, useResting } from "./hooks.ts";

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { bytes, bytesPerSecond, duration, many, perSecond } from "../documents/format.ts";
-import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../documents/links.ts";
+import { bytes, bytesPerSecond, duration, many, perSecond } from "../monitoring-api/format.ts";
+import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../monitoring-api/links.ts";
 import { AccountsPanel } from "./accounts.tsx";
 import { Chart } from "./chart.tsx";
 import { clock } from "./clock.ts";

@@ -1,6 +1,6 @@
 // The rows of the table of links: rates, and what was sent today and this month.
 
-import type { LinkSummary } from "../documents/links.ts";
+import type { LinkSummary } from "../monitoring-api/links.ts";
 import type { Rates } from "./series.ts";
 
 export interface LinkRow extends Rates {

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { bytes, bytesPerSecond, perSecond } from "../documents/format.ts";
-import type { LinkSummary } from "../documents/links.ts";
+import { bytes, bytesPerSecond, perSecond } from "../monitoring-api/format.ts";
+import type { LinkSummary } from "../monitoring-api/links.ts";
 import { hrefOf, useLive } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
 import { Name, StateIcon } from "./state.tsx";

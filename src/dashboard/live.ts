@@ -1,12 +1,12 @@
 // Polls the monitoring endpoints while the page is visible, and keeps the recent history of each link.
 
-import { timeOf } from "../documents/format.ts";
-import { type LinkSummary, linksOf } from "../documents/links.ts";
-import { routeLinks } from "../documents/routes.ts";
-import type { Gatewayz, OwnRegion } from "../documents/shapes/gatewayz.ts";
-import type { Leafz } from "../documents/shapes/leafz.ts";
-import type { Routez } from "../documents/shapes/routez.ts";
-import type { Varz } from "../documents/shapes/servers.ts";
+import { timeOf } from "../monitoring-api/format.ts";
+import { type LinkSummary, linksOf } from "../monitoring-api/links.ts";
+import { routeLinks } from "../monitoring-api/routes.ts";
+import type { Gatewayz, OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
+import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
+import type { Routez } from "../monitoring-api/shapes/routez.ts";
+import type { Varz } from "../monitoring-api/shapes/servers.ts";
 import { ask, type Params, urlOf } from "./api.ts";
 import { Series } from "./series.ts";
 

@@ -1,10 +1,10 @@
 // The map: this server beside its cluster, other regions above, leaf nodes below, with message rates.
 
 import type { JSX } from "preact";
-import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../documents/format.ts";
-import { countsOf, isAccepted, LINK_KINDS } from "../documents/links.ts";
-import { regionLinks } from "../documents/regions.ts";
-import type { ListedServer } from "../documents/shapes/servers.ts";
+import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../monitoring-api/format.ts";
+import { countsOf, isAccepted, LINK_KINDS } from "../monitoring-api/links.ts";
+import { regionLinks } from "../monitoring-api/regions.ts";
+import type { ListedServer } from "../monitoring-api/shapes/servers.ts";
 import { type Card, cardsOf } from "./cards.ts";
 import { clusterOf } from "./clusters.ts";
 import { hrefOf, useLive } from "./hooks.ts";

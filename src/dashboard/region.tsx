@@ -1,10 +1,10 @@
 // Regions with their servers inside: our own in the centre of the map, and the others on their cards.
 
 import type { JSX } from "preact";
-import { duration, many, timeOf } from "../documents/format.ts";
-import { LINK_STATES, type LinkHealth, type LinkSummary } from "../documents/links.ts";
-import { roleText } from "../documents/regions.ts";
-import type { OwnRegion } from "../documents/shapes/gatewayz.ts";
+import { duration, many, timeOf } from "../monitoring-api/format.ts";
+import { LINK_STATES, type LinkHealth, type LinkSummary } from "../monitoring-api/links.ts";
+import { roleText } from "../monitoring-api/regions.ts";
+import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Picture } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
 

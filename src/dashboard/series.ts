@@ -1,6 +1,6 @@
 // Recent history of a link's statistics: rates and gauges of each poll.
 
-import type { LinkCounts } from "../documents/links.ts";
+import type { LinkCounts } from "../monitoring-api/links.ts";
 
 /** Ten minutes at one poll every two seconds. */
 const LENGTH_MAX = 300;

@@ -1,9 +1,9 @@
 // The servers of other clusters: on the map, and at the other end of a link.
 
 import type { JSX } from "preact";
-import { count, duration, many, timeOf } from "../documents/format.ts";
-import type { LinkSummary } from "../documents/links.ts";
-import type { ListedServer, Serversz } from "../documents/shapes/servers.ts";
+import { count, duration, many, timeOf } from "../monitoring-api/format.ts";
+import type { LinkSummary } from "../monitoring-api/links.ts";
+import type { ListedServer, Serversz } from "../monitoring-api/shapes/servers.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { clusterOf, softwareOf, softwareText, troubleText } from "./clusters.ts";

@@ -1,7 +1,7 @@
 // Icons and badges for the state of a link; each state has its own shape and text besides its colour.
 
 import type { JSX } from "preact";
-import { LINK_STATES, type LinkHealth } from "../documents/links.ts";
+import { LINK_STATES, type LinkHealth } from "../monitoring-api/links.ts";
 
 const SHAPES: Readonly<Record<LinkHealth, JSX.Element>> = {
   up: (

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { Gatewayz } from "../documents/shapes/gatewayz.ts";
-import type { Leafz } from "../documents/shapes/leafz.ts";
+import type { Gatewayz } from "../monitoring-api/shapes/gatewayz.ts";
+import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { type EventKind, eventsOf, isShown, type Shown, type TimelineEvent } from "./events.ts";

@@ -4,7 +4,7 @@
 import { SP } from "../lib/ascii.ts";
 import { copyBytes } from "../lib/bytes.ts";
 import type { NameTable } from "../lib/intern.ts";
-import type { InterestMemory } from "./compiled/interest.ts";
+import type { InterestMemory } from "./wasm/interest.ts";
 import {
   BATCH_TEXT,
   BATCH_TEXT_BYTES,
@@ -15,12 +15,12 @@ import {
   NAME_LENGTH,
   ROWS,
   TEMPLATES,
-} from "./compiled/interest-layout.ts";
+} from "./wasm/interest-layout.ts";
 
 /** Bytes copied at first, because only a few may be interest lines. Later copies use all available room. */
 const FIRST_BYTES = 512;
 
-/** The text around account names in commands; see src/interest/compiled/interest-layout.ts. */
+/** The text around account names in commands; see src/interest/wasm/interest-layout.ts. */
 interface Templates {
   readonly bytes: Uint8Array;
   /** Changes whenever the text changes. */

@@ -1,7 +1,7 @@
 // The records of the interest store: reads nodes, groups and rows by their ids, and follows their links.
 
 import { copyBytes, textOf } from "../lib/bytes.ts";
-import type { InterestMemory } from "./compiled/interest.ts";
+import type { InterestMemory } from "./wasm/interest.ts";
 import {
   ACCOUNT_MAX,
   CLASS_BITS,
@@ -15,7 +15,7 @@ import {
   ROW_OWNER,
   ROW_TAG,
   ROW_WEIGHT,
-} from "./compiled/interest-layout.ts";
+} from "./wasm/interest-layout.ts";
 
 /** A *node* is a pattern of an account. It has *groups*, one for each queue and class of owners, and a group
  *  has *rows*, one for each owner with interest. All ids are integers above 0; 0 means none. An id is valid

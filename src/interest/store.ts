@@ -9,7 +9,8 @@ import { grown } from "../lib/grown.ts";
 import { INTEREST_BYTES_MAX } from "../lib/limits.ts";
 import { SeededRandom } from "../lib/random.ts";
 import { InterestBatchReader } from "./batch-reader.ts";
-import { InterestMemory } from "./compiled/interest.ts";
+import { InterestRecords } from "./records.ts";
+import { InterestMemory } from "./wasm/interest.ts";
 import {
   ACCOUNT_MAX,
   ACCOUNT_NODES,
@@ -36,8 +37,7 @@ import {
   TEXT_BYTES,
   USED_PAGES,
   USED_WORDS,
-} from "./compiled/interest-layout.ts";
-import { InterestRecords } from "./records.ts";
+} from "./wasm/interest-layout.ts";
 
 /** Identifies the interest of one owner in one pattern. Code that runs for each line of a peer reuses one
  *  object. */

@@ -1,21 +1,21 @@
 // The table of monitoring requests, over HTTP and in the system account. Source: nats-server 2.15, monitor.go
 // and events.go.
 
-import type { Accstatz } from "../documents/shapes/clients.ts";
+import type { Accstatz } from "../monitoring-api/shapes/clients.ts";
 import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./common/options.ts";
 import { type BodyShape, RequestError } from "./common/request-body.ts";
 import type { Sliced } from "./common/slices.ts";
 import type { MonitorListener, MonitorSource } from "./common/source.ts";
-import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./documents/accountz.ts";
-import { ACCSTATZ_OPTIONS, accstatz } from "./documents/accstatz.ts";
-import { CONNZ_OPTIONS, connz } from "./documents/connz.ts";
-import { EXPLAINZ_OPTIONS, explainz } from "./documents/explainz.ts";
-import { GATEWAYZ_OPTIONS, gatewayz } from "./documents/gatewayz.ts";
-import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } from "./documents/healthz.ts";
-import { LEAFZ_OPTIONS, leafz } from "./documents/leafz.ts";
-import { ROUTEZ_OPTIONS, routez } from "./documents/routez.ts";
-import { SERVERSZ_OPTIONS, serversz } from "./documents/serversz.ts";
-import { SUBSZ_OPTIONS, subsz } from "./documents/subsz.ts";
+import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./endpoints/accountz.ts";
+import { ACCSTATZ_OPTIONS, accstatz } from "./endpoints/accstatz.ts";
+import { CONNZ_OPTIONS, connz } from "./endpoints/connz.ts";
+import { EXPLAINZ_OPTIONS, explainz } from "./endpoints/explainz.ts";
+import { GATEWAYZ_OPTIONS, gatewayz } from "./endpoints/gatewayz.ts";
+import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } from "./endpoints/healthz.ts";
+import { LEAFZ_OPTIONS, leafz } from "./endpoints/leafz.ts";
+import { ROUTEZ_OPTIONS, routez } from "./endpoints/routez.ts";
+import { SERVERSZ_OPTIONS, serversz } from "./endpoints/serversz.ts";
+import { SUBSZ_OPTIONS, subsz } from "./endpoints/subsz.ts";
 import {
   debugVars,
   IPQUEUESZ_OPTIONS,
@@ -25,8 +25,8 @@ import {
   PROFILEZ_OPTIONS,
   profilez,
   STACKS,
-} from "./documents/unsupported.ts";
-import { varz } from "./documents/varz.ts";
+} from "./endpoints/unsupported.ts";
+import { varz } from "./endpoints/varz.ts";
 import { METRICS_OPTIONS, metrics } from "./metrics/metrics.ts";
 import { METRICS_TYPE } from "./metrics/text.ts";
 import { DASHBOARD_PATH } from "./ui.ts";

@@ -55,7 +55,7 @@ test("a file imports from its own folder and from lower lines only", () => {
 test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {
   const isInBrowser = (path: string): boolean => folderOf(path) === "dashboard" || isShared(path);
   const isShared = (path: string): boolean =>
-    folderOf(path) === "documents" || path === "src/lib/region-name.ts";
+    folderOf(path) === "monitoring-api" || path === "src/lib/region-name.ts";
   const crossing = sources.flatMap(({ path, imports }) =>
     imports
       .filter(({ file }) => file !== "" && !isShared(file) && isInBrowser(path) !== isInBrowser(file))

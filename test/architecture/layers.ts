@@ -7,7 +7,7 @@ export const LAYERS: string[][] = [
   ["dashboard"],
   ["appliance"],
   ["monitoring"],
-  ["documents"],
+  ["monitoring-api"],
   ["config"],
   ["net"],
   ["server"],

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { TlsContexts } from "../../src/appliance/tls-contexts.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
-import { formatFinding } from "../../src/config/schema/finding.ts";
+import { formatFinding } from "../../src/config/schema/diagnostic.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { stringify } from "yaml";
 import { SETTINGS } from "../../src/config/blocks/config.ts";
-import { ConfigurationError } from "../../src/config/schema/finding.ts";
+import { ConfigurationError } from "../../src/config/schema/diagnostic.ts";
 import { allFindings, findings, read } from "./support.ts";
 
 /** True if the text was accepted or refused as expected; other exceptions are passed on. */

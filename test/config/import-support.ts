@@ -3,7 +3,7 @@
 import { importNatsConf } from "../../src/config/nats-conf/import.ts";
 import { readNatsConf } from "../../src/config/nats-conf/written.ts";
 import type { Loaded } from "../../src/config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/finding.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/diagnostic.ts";
 import { isNoDanger, read } from "./support.ts";
 
 export interface World {

@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { isLoopback } from "../../src/config/blocks/listeners.ts";
-import { formatFinding, Places } from "../../src/config/schema/finding.ts";
+import { formatFinding, Places } from "../../src/config/schema/diagnostic.ts";
 import { of, table } from "./lint-table.ts";
 import { allFindings, dangers } from "./support.ts";
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FILE_BYTES_MAX, loadConfiguration } from "../../src/config/load.ts";
 import { planOf } from "../../src/config/plan.ts";
-import { ConfigurationError, formatFinding } from "../../src/config/schema/finding.ts";
+import { ConfigurationError, formatFinding } from "../../src/config/schema/diagnostic.ts";
 import { Operator } from "../lab/operator.ts";
 
 let folder = "";

@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
 import type { ConfValue } from "../../src/config/nats-conf/tree.ts";
-import { ConfigurationError } from "../../src/config/schema/finding.ts";
+import { ConfigurationError } from "../../src/config/schema/diagnostic.ts";
 
 interface Vector {
   readonly text: string;

@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "../../src/config/nats-conf/tree.ts";
-import { ConfigurationError, formatFinding } from "../../src/config/schema/finding.ts";
+import { ConfigurationError, formatFinding } from "../../src/config/schema/diagnostic.ts";
 import { processorMillis } from "../support/processor-time.ts";
 
 interface World {

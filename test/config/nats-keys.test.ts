@@ -2,7 +2,7 @@
 // does not keep the server from starting.
 
 import { expect, test } from "bun:test";
-import { formatFinding } from "../../src/config/schema/finding.ts";
+import { formatFinding } from "../../src/config/schema/diagnostic.ts";
 import { imported } from "./import-support.ts";
 import { configuration, findings, isNoDanger, read } from "./support.ts";
 

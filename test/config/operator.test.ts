@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
 import { type Loaded, readConfiguration } from "../../src/config/read/read.ts";
-import { ConfigurationError, formatFinding } from "../../src/config/schema/finding.ts";
+import { ConfigurationError, formatFinding } from "../../src/config/schema/diagnostic.ts";
 
 const keys = createOperator();
 const [system, red, other] = [createAccount(), createAccount(), createAccount()];

@@ -7,7 +7,7 @@ import { isScalar, parse, parseDocument, visit } from "yaml";
 import { SETTINGS } from "../../src/config/blocks/config.ts";
 import { toJsonSchema } from "../../src/config/json-schema.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
-import { formatFinding, type Path, Places } from "../../src/config/schema/finding.ts";
+import { formatFinding, type Path, Places } from "../../src/config/schema/diagnostic.ts";
 import { SettingsReader } from "../../src/config/schema/reader.ts";
 import { alternative, type Key, type ValueKind } from "../../src/config/schema/schema.ts";
 import { writtenYaml } from "../../src/config/schema/yaml.ts";

@@ -5,7 +5,7 @@ import { expect, test } from "bun:test";
 import { parse } from "yaml";
 import { ClusterFile } from "../../src/config/nats-conf/cluster-file.ts";
 import { planSidecar } from "../../src/config/nats-conf/sidecar.ts";
-import { formatFinding } from "../../src/config/schema/finding.ts";
+import { formatFinding } from "../../src/config/schema/diagnostic.ts";
 
 const REGIONS = new Map(
   ["east", "west"].map((name) => [name, [1, 2].map((at) => ({ host: `gw-${at}.${name}`, port: null }))]),

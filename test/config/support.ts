@@ -2,7 +2,7 @@
 
 import type { Configuration } from "../../src/config/blocks/config.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "../../src/config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/finding.ts";
+import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/diagnostic.ts";
 
 export function read(text: string, source: Partial<ConfigurationSource> = {}): Loaded {
   return readConfiguration(text, { file: "isthmus.yaml", environment: {}, ...source });

@@ -16,18 +16,18 @@ import {
   perSecond,
   sentText,
   timeOf,
-} from "../../src/documents/format.ts";
+} from "../../src/monitoring-api/format.ts";
 import {
   busiestAccount,
   busiestOf,
   compressionText,
   type LinkSummary,
   linksOf,
-} from "../../src/documents/links.ts";
-import { routeLinks } from "../../src/documents/routes.ts";
-import type { Gatewayz } from "../../src/documents/shapes/gatewayz.ts";
-import type { Leaf, Leafz } from "../../src/documents/shapes/leafz.ts";
-import type { Routez } from "../../src/documents/shapes/routez.ts";
+} from "../../src/monitoring-api/links.ts";
+import { routeLinks } from "../../src/monitoring-api/routes.ts";
+import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Leaf, Leafz } from "../../src/monitoring-api/shapes/leafz.ts";
+import type { Routez } from "../../src/monitoring-api/shapes/routez.ts";
 
 describe("figures", () => {
   test("have three digits and a unit", () => {

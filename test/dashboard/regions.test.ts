@@ -4,11 +4,11 @@ import { expect, test } from "bun:test";
 import { cardsOf } from "../../src/dashboard/cards.ts";
 import { healthOf } from "../../src/dashboard/health.ts";
 import { placesOf } from "../../src/dashboard/map-places.ts";
-import { explanationOf } from "../../src/documents/explanation.ts";
-import type { LinkHealth, LinkKind, LinkSummary } from "../../src/documents/links.ts";
-import type { ExplainedRegion, Explainz } from "../../src/documents/shapes/explainz.ts";
-import type { OwnRegion } from "../../src/documents/shapes/gatewayz.ts";
 import { regionOf } from "../../src/lib/region-name.ts";
+import { explanationOf } from "../../src/monitoring-api/explanation.ts";
+import type { LinkHealth, LinkKind, LinkSummary } from "../../src/monitoring-api/links.ts";
+import type { ExplainedRegion, Explainz } from "../../src/monitoring-api/shapes/explainz.ts";
+import type { OwnRegion } from "../../src/monitoring-api/shapes/gatewayz.ts";
 
 const EAST = { name: "east", active: "east/1" } as OwnRegion;
 

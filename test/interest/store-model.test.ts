@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { CLASS_MASK, QUEUE_MAX } from "../../src/interest/compiled/interest-layout.ts";
 import { type Cursor, InterestStore, MatchList } from "../../src/interest/store.ts";
+import { CLASS_MASK, QUEUE_MAX } from "../../src/interest/wasm/interest-layout.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { NaiveStore, type Row } from "./naive-store.ts";
 import { ONE_HASH } from "./one-hash.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { ACCSTATZ_OPTIONS, accstatz } from "../../src/monitoring/documents/accstatz.ts";
+import { ACCSTATZ_OPTIONS, accstatz } from "../../src/monitoring/endpoints/accstatz.ts";
 import { ACCSTATZ, expectShape } from "./shape.ts";
 import { MonitoredInstance } from "./support.ts";
 

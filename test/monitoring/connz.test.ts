@@ -4,8 +4,8 @@ import { describe, expect, test } from "bun:test";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { QueryError } from "../../src/monitoring/common/query.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { CONNZ_OPTIONS, connz } from "../../src/monitoring/documents/connz.ts";
-import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/documents/subsz.ts";
+import { CONNZ_OPTIONS, connz } from "../../src/monitoring/endpoints/connz.ts";
+import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/endpoints/subsz.ts";
 import { CONNZ, expectShape } from "./shape.ts";
 import { dialing, MonitoredInstance, OPTIONS, START } from "./support.ts";
 

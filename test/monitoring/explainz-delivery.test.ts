@@ -2,11 +2,11 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import type { ExplainedReceiver, ExplainedSubject } from "../../src/documents/shapes/explainz.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/documents/explainz.ts";
+import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/endpoints/explainz.ts";
+import type { ExplainedReceiver, ExplainedSubject } from "../../src/monitoring-api/shapes/explainz.ts";
 import type { ImportOptions } from "../../src/routing/imports/options.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/documents/gatewayz.ts";
+import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatewayz.ts";
 import { expectShape, GATEWAYZ } from "./shape.ts";
 import { MonitoredInstance, OPTIONS, START } from "./support.ts";
 

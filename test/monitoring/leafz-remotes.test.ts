@@ -3,8 +3,8 @@
 import { describe, expect, test } from "bun:test";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/documents/leafz.ts";
-import { varz } from "../../src/monitoring/documents/varz.ts";
+import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/endpoints/leafz.ts";
+import { varz } from "../../src/monitoring/endpoints/varz.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
 interface Remote {

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/documents/leafz.ts";
+import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/endpoints/leafz.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
 import { expectShape, LEAFZ } from "./shape.ts";

@@ -1,8 +1,8 @@
 // Paged lists of accounts, leaf nodes and subjects. Without the parameters they have nats-server's format.
 
 import { expect, test } from "bun:test";
-import type { Document } from "../../src/monitoring/common/document.ts";
 import { inUrl } from "../../src/monitoring/common/options.ts";
+import type { Document } from "../../src/monitoring/common/response.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { MonitoredInstance } from "./support.ts";

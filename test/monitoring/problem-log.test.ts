@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import type { Problem } from "../../src/documents/shapes/servers.ts";
 import type { Log } from "../../src/lib/log.ts";
 import { ProblemLog } from "../../src/monitoring/problems/log.ts";
+import type { Problem } from "../../src/monitoring-api/shapes/servers.ts";
 
 /** Returns a function that checks these problems, and returns the lines. */
 function checker(): (problems: readonly Problem[]) => string[] {

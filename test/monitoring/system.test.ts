@@ -6,7 +6,7 @@ import { SeededRandom } from "../../src/lib/random.ts";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { SERVERSZ_OPTIONS, serversz } from "../../src/monitoring/documents/serversz.ts";
+import { SERVERSZ_OPTIONS, serversz } from "../../src/monitoring/endpoints/serversz.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
 import type { Peer } from "../support/peer.ts";

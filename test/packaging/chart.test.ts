@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { parse, parseAllDocuments } from "yaml";
 import { readConfiguration } from "../../src/config/read/read.ts";
-import { formatFinding } from "../../src/config/schema/finding.ts";
+import { formatFinding } from "../../src/config/schema/diagnostic.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { ROOT } from "../architecture/sources.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { parseDocument } from "yaml";
 import { loadConfiguration } from "../../src/config/load.ts";
-import { formatFinding } from "../../src/config/schema/finding.ts";
+import { formatFinding } from "../../src/config/schema/diagnostic.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";

@@ -8,7 +8,7 @@ import { dirname, join, relative } from "node:path";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { usage } from "../../src/cli/usage.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
-import { formatFinding } from "../../src/config/schema/finding.ts";
+import { formatFinding } from "../../src/config/schema/diagnostic.ts";
 import * as limits from "../../src/lib/limits.ts";
 import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";

@@ -41,7 +41,7 @@ const SLOWEST = [
   "test/interop/link/processes-streams.test.ts",
   "test/interop/scenarios/bench.test.ts",
   "test/interop/gateway/jetstream.test.ts",
-  "test/packaging/compiled-code.test.ts",
+  "test/packaging/wasm.test.ts",
 ];
 
 /** Tests are too short for the engine's last optimizer to pay: without it they take a third less processor

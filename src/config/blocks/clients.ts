@@ -1,6 +1,6 @@
 // The listener for clients, and the limits of client connections.
 
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
 import { CHECKS_AGAIN, key } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

@@ -2,7 +2,7 @@
 
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import {
   advertise,
   count,

@@ -2,7 +2,7 @@
 
 import type { CompressionMode, CompressionOptions } from "../../sessions/common/compression.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { duration } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, choice, key, list, scalar, type ValueOf } from "../schema/schema.ts";

@@ -1,7 +1,7 @@
 // The whole configuration: its keys by topic, the rules between blocks, and the form that the server uses.
 
 import { namesServer } from "../../lib/region-name.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { name, text } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, type Keys, key, type ValueOf } from "../schema/schema.ts";
 import { ACCOUNTS, AUTHORIZATION, buildAccounts, checkAccounts } from "./accounts.ts";

@@ -1,6 +1,6 @@
 // The `authorization` of gateways: one login for all remote clusters, or one for a single cluster.
 
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, type UnsupportedKeys, type ValueOf } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";

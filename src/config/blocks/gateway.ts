@@ -3,7 +3,7 @@
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, list } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";

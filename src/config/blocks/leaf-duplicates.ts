@@ -1,6 +1,6 @@
 // Leaf node remotes that together would displace each other, or deliver messages twice.
 
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import type { Settings } from "./config.ts";
 import { type LeafRemoteSettings, leafUrlsOf } from "./leaf-remotes.ts";
 import { writtenTraffic } from "./traffic.ts";

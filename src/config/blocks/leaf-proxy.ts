@@ -2,7 +2,7 @@
 
 import type { LeafProxy } from "../../sessions/leaf/options.ts";
 import { isSecure, type Parsed, parseProxyUrl } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, scalar, type ValueOf } from "../schema/schema.ts";
 import { callerTls, TIME, UNSUPPORTED_CALLER_TLS } from "./tls.ts";

@@ -3,7 +3,7 @@
 import { isSeed } from "../../accounts/jwt/nkey.ts";
 import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
 import { block, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";

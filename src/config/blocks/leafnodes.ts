@@ -2,7 +2,7 @@
 
 import type { LeafAuthorization, LeafUser } from "../../sessions/leaf/options.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import {
   advertise,
   duration,

@@ -3,7 +3,7 @@
 
 import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../sessions/common/lanes/options.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";

@@ -1,7 +1,7 @@
 // What all listeners have in common: host, port, listen, PINGs, and the time limit for logins.
 
 import type { AdvertisedAddress, BoundAddress, ListenAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, host, listen, port } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 

@@ -1,7 +1,7 @@
 // All listeners that a configuration opens: their addresses, the keys that set them, and collisions.
 
 import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import type { Settings } from "./config.ts";
 import { type HostAndPort, LOOPBACK, listenAddress } from "./listener.ts";
 import { monitorAddress, secureMonitorAddress } from "./monitoring.ts";

@@ -1,7 +1,7 @@
 // Monitoring over HTTP and HTTPS: `http`, `https` and their ports.
 
 import type { BoundAddress, ListenAddress } from "../schema/address.ts";
-import type { Places } from "../schema/finding.ts";
+import type { Places } from "../schema/diagnostic.ts";
 import { listen, port, text } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

@@ -7,7 +7,7 @@ import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { hasNoRights } from "../../accounts/jwt/rights.ts";
 import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../accounts/jwt/trust.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { text } from "../schema/kinds.ts";
 import { CHECKS_AGAIN, choice, key, list, scalar, table } from "../schema/schema.ts";
 import type { FileText } from "../schema/written.ts";

@@ -3,7 +3,7 @@
 import { allowedResponses, publishWithResponses } from "../../accounts/jwt/rights.ts";
 import type { Permission } from "../../accounts/permissions/permission.ts";
 import type { AllowedResponses } from "../../accounts/permissions/response-permissions.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { count, duration, flag, subject, subjectOrGroup, subjects } from "../schema/kinds.ts";
 import { block, choice, key, list, type ValueOf } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

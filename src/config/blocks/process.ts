@@ -2,7 +2,7 @@
 
 import { availableParallelism } from "node:os";
 import type { Parsed } from "../schema/address.ts";
-import type { Places } from "../schema/finding.ts";
+import type { Places } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

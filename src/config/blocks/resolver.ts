@@ -3,7 +3,7 @@
 import { STORED_ACCOUNTS_MAX } from "../../accounts/jwt/limits.ts";
 import type { ResolverOptions } from "../../server/operator/resolver.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Places } from "../schema/finding.ts";
+import type { Places } from "../schema/diagnostic.ts";
 import { count, duration, flag, text } from "../schema/kinds.ts";
 import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

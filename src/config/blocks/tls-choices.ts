@@ -2,7 +2,7 @@
 // nats-server 2.15 server/ciphersuites.go, which takes them from Go's crypto/tls.
 
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { flag } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { key, list, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";

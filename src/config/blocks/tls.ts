@@ -1,7 +1,7 @@
 // What the `tls` blocks have in common, and those of gateways and clients.
 
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { CERT_STORE, count, duration, flag, OCSP, OFF, text } from "../schema/kinds.ts";
 import {
   block,

@@ -3,7 +3,7 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../protocol/subject/mapping.ts";
 import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import type { Settings } from "./config.ts";
 import {
   destinationsOf,

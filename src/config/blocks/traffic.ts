@@ -12,7 +12,7 @@ import {
   withJetStream,
 } from "../../routing/imports/options.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path } from "../schema/finding.ts";
+import type { Path } from "../schema/diagnostic.ts";
 import { duration, flag, HOUR_MILLIS, name, OFF, subject, text } from "../schema/kinds.ts";
 import { block, choice, key, list, OTHER_KIND, scalar, table, type ValueOf } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

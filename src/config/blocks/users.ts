@@ -3,7 +3,7 @@
 import { isPublicUserKey } from "../../accounts/jwt/nkey.ts";
 import { CONNECTION_TYPES, type ConnectionType } from "../../accounts/jwt/user-login.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";
 import { block, key, list, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

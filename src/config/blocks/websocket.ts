@@ -1,7 +1,7 @@
 // The `websocket` block: the WebSocket listener for clients and leaf nodes.
 
 import { type Parsed, parseOrigin } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { advertise, duration, flag, text } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, choice, ignored, key, list, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";

@@ -6,7 +6,7 @@ import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
 import { admitsGuests, calledBy, isOperated, writtenUsers } from "../blocks/users.ts";
 import { formatAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { othersOf } from "./links.ts";
 import type { Linted } from "./lint.ts";
 

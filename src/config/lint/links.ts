@@ -11,7 +11,7 @@ import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../b
 import { listOf } from "../blocks/permissions.ts";
 import { isCredentialsFolder } from "../blocks/users.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import type { Linted } from "./lint.ts";
 
 export function lintUnreachable({ listeners, places }: Linted): void {

@@ -2,7 +2,7 @@
 
 import type { Settings } from "../blocks/config.ts";
 import { type ConfiguredListener, listenersOf } from "../blocks/listeners.ts";
-import type { Danger, Places } from "../schema/finding.ts";
+import type { Danger, Places } from "../schema/diagnostic.ts";
 import {
   lintClearText,
   lintNoCredentials,

@@ -8,7 +8,7 @@ import {
   type Finding,
   formatPath,
   type Path,
-} from "../schema/finding.ts";
+} from "../schema/diagnostic.ts";
 import { parseNatsConf } from "./parser.ts";
 import type { ConfSource, ConfValue } from "./tree.ts";
 

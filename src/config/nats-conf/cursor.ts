@@ -1,7 +1,7 @@
 // A cursor over text in nats-server's configuration syntax, with line numbers and comments. Source:
 // nats-server 2.15 conf/lex.go.
 
-import type { FilePlace } from "../schema/finding.ts";
+import type { FilePlace } from "../schema/diagnostic.ts";
 import { type Commented, ConfFault } from "./tree.ts";
 
 /** Returned by `peek` at the end of the text. */

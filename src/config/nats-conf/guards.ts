@@ -1,6 +1,6 @@
 // Keys that an import must not omit, because Isthmus would then allow more than the nats-server did.
 
-import type { Path } from "../schema/finding.ts";
+import type { Path } from "../schema/diagnostic.ts";
 
 /** Unsupported keys that restrict who may connect, or what may be read or sent. */
 const GUARDS: ReadonlySet<string> = new Set([

@@ -11,7 +11,7 @@ import {
   formatPath,
   type Path,
   Places,
-} from "../schema/finding.ts";
+} from "../schema/diagnostic.ts";
 import { knownKey, reportOtherKey, unsupportedKey } from "../schema/key-names.ts";
 import { alternative, type BlockKind, readScalar, scalar, type ValueKind } from "../schema/schema.ts";
 import type { EnvironmentVariables } from "../schema/written.ts";

@@ -2,7 +2,7 @@
 // nats-server 2.15 conf/lex.go and conf/parse.go. Unlike nats-server, it rejects truncated text and keys
 // without a value, which nats-server misinterprets.
 
-import { ConfigurationError } from "../schema/finding.ts";
+import { ConfigurationError } from "../schema/diagnostic.ts";
 import { ConfCursor, END, isSpace, Remarks } from "./cursor.ts";
 import {
   APOSTROPHE,

@@ -3,7 +3,7 @@
 
 import { Document, isCollection, isSeq, visit } from "yaml";
 import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
-import type { Finding } from "../schema/finding.ts";
+import type { Finding } from "../schema/diagnostic.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
 import { checkCluster } from "./sidecar-checks.ts";
 import {

@@ -1,6 +1,6 @@
 // The parsed form of a nats-server configuration, and the limits of parsing one.
 
-import type { FilePlace, Finding } from "../schema/finding.ts";
+import type { FilePlace, Finding } from "../schema/diagnostic.ts";
 import type { EnvironmentVariables, FileText } from "../schema/written.ts";
 
 interface Placed {

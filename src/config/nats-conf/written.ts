@@ -2,7 +2,7 @@
 // name counts, a key may only define a variable, 0 means the default, and listeners use all addresses.
 
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
-import type { Path, Places } from "../schema/finding.ts";
+import type { Path, Places } from "../schema/diagnostic.ts";
 import { knownKey } from "../schema/key-names.ts";
 import { accepts, alternative, type BlockKind, type ValueKind } from "../schema/schema.ts";
 import type { WrittenValue } from "../schema/written.ts";

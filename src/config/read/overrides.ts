@@ -1,7 +1,7 @@
 // Applies command line flags to the settings of the file; flags win key by key, as in nats-server.
 
 import type { Settings } from "../blocks/config.ts";
-import type { Places } from "../schema/finding.ts";
+import type { Places } from "../schema/diagnostic.ts";
 
 /** Validated values of flags; absent: not given. Port 0: any free port. */
 export interface Overrides {

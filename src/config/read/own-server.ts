@@ -4,7 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Settings } from "../blocks/config.ts";
 import { urlsOf } from "../blocks/gateway-remotes.ts";
-import type { Places } from "../schema/finding.ts";
+import type { Places } from "../schema/diagnostic.ts";
 import type { FileText } from "../schema/written.ts";
 
 /**

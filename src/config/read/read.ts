@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
 import { checkOperator } from "../blocks/operator.ts";
 import { lint } from "../lint/lint.ts";
-import { ConfigurationError, type Finding, type Path, Places } from "../schema/finding.ts";
+import { ConfigurationError, type Finding, type Path, Places } from "../schema/diagnostic.ts";
 import { SettingsReader } from "../schema/reader.ts";
 import type { EnvironmentVariables, FileText, WrittenValue } from "../schema/written.ts";
 import { writtenYaml } from "../schema/yaml.ts";

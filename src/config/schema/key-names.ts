@@ -1,6 +1,6 @@
 // Finds the key of the schema for a written name, and reports names that have none.
 
-import type { Path, Places } from "./finding.ts";
+import type { Path, Places } from "./diagnostic.ts";
 import { flag, text } from "./kinds.ts";
 import { nearest } from "./nearest.ts";
 import type { BlockKind, Unsupported, ValueKind } from "./schema.ts";

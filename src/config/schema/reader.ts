@@ -2,7 +2,7 @@
 // gets a finding and is replaced by its default or omitted, so that the other values can still be checked.
 
 import { isDeepStrictEqual } from "node:util";
-import type { FilePlace, Path, Places } from "./finding.ts";
+import type { FilePlace, Path, Places } from "./diagnostic.ts";
 import { type KnownKey, knownKey, reportOtherKey } from "./key-names.ts";
 import { nameProblem } from "./kinds.ts";
 import {

@@ -1,7 +1,7 @@
 // A configuration as it is written, in any syntax. A syntax only opens its values, one level at a time;
 // `reader.ts` does everything else. Values that the schema does not ask for are never opened.
 
-import type { FilePlace, Path } from "./finding.ts";
+import type { FilePlace, Path } from "./diagnostic.ts";
 import type { ValueKind } from "./schema.ts";
 
 export interface WrittenValue {

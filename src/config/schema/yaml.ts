@@ -15,7 +15,7 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import type { FilePlace, Path, Places } from "./finding.ts";
+import type { FilePlace, Path, Places } from "./diagnostic.ts";
 import { accepts, type ValueKind } from "./schema.ts";
 import type {
   EnvironmentVariables,

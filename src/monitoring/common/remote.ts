@@ -1,14 +1,14 @@
 // State, last error and history of configured remotes, gateways and hubs, which nats-server does not report.
 // /gatewayz and /leafz include them.
 
-import type { HistoryEntry, RemoteFields } from "../../documents/shapes/parts.ts";
 import { type Clock, NEVER } from "../../lib/clock.ts";
+import type { HistoryEntry, RemoteFields } from "../../monitoring-api/shapes/parts.ts";
 import type { DownReason } from "../../sessions/common/close.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
-import { omitEmpty } from "./document.ts";
 import { timeText } from "./format.ts";
+import { omitEmpty } from "./response.ts";
 
 /** A connection counts as connected only after the peer accepted it. */
 export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["state"] | "standby" {

@@ -7,8 +7,8 @@ import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { Core } from "../../server/core.ts";
 import type { PastTraffic } from "../../server/statistics/totals.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
-import { linkedLeafs } from "../documents/connection.ts";
-import { countSubscriptions } from "../documents/subsz.ts";
+import { linkedLeafs } from "../endpoints/connection.ts";
+import { countSubscriptions } from "../endpoints/subsz.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
 

@@ -4,7 +4,7 @@ import { CHANGE_REASONS, type ChangeCause, type RegionStatus } from "../../failo
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
-import { whyInactive } from "../documents/region.ts";
+import { whyInactive } from "../endpoints/region.ts";
 import type { OwnMetricsWriter } from "./catalogue.ts";
 import { gatewayLabels } from "./gateways.ts";
 import { labelsOf, withLabels } from "./text.ts";

@@ -1,6 +1,6 @@
 // The kinds of problems, and what an operator does about each. docs/operate/problems.md explains them.
 
-import type { Problem } from "../../documents/shapes/servers.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 
 export const REMEDIES = {
   "name conflict":

@@ -1,8 +1,8 @@
 // Logs each problem that lasts, and its end. One that only a single check finds gets no line.
 
-import type { Problem } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 
 export const PROBLEM_CHECK_MILLIS: Millis = 5_000;
 /** Lines for one kind in one check; a failed cluster is a problem of each of its accounts. */

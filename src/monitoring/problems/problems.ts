@@ -1,7 +1,7 @@
 // The list of problems: what this server finds wrong and cannot cure. It is computed from the present state
 // each time, so an entry disappears with its cause. /healthz, the metrics and the log show this one list.
 
-import type { Problem } from "../../documents/shapes/servers.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import { CLUSTER_CHECKS } from "./cluster.ts";
 import { type Found, REMEDIES } from "./kinds.ts";

@@ -1,9 +1,9 @@
 // Events about connections in the system account: connects, disconnects, failed logins and counts per
 // account. Published only if there is interest. Source: nats-server 2.15, events.go.
 
-import type { AccountStat } from "../../documents/shapes/clients.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { AccountStat } from "../../monitoring-api/shapes/clients.ts";
 import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
@@ -11,11 +11,11 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
-import { type Document, omitEmpty } from "../common/document.ts";
 import { nanosOf, timeText } from "../common/format.ts";
+import { type Document, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
-import { identityFields, nameTag } from "../documents/account-jwt.ts";
-import { accstatz } from "../documents/accstatz.ts";
+import { identityFields, nameTag } from "../endpoints/account-jwt.ts";
+import { accstatz } from "../endpoints/accstatz.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 

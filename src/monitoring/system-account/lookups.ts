@@ -12,11 +12,11 @@ import type { InternalMessage } from "../../routing/receivers/system-subscriptio
 import type { Core } from "../../server/core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
-import { type Document, omitEmpty } from "../common/document.ts";
 import { nanosOf } from "../common/format.ts";
 import { parsedObject, RequestError } from "../common/request-body.ts";
+import { type Document, omitEmpty } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
-import { nameTag } from "../documents/account-jwt.ts";
+import { nameTag } from "../endpoints/account-jwt.ts";
 
 /** The account in `$SYS.REQ.ACCOUNT.<account>.<name>`. */
 export function requestedAccount(subject: string): string {

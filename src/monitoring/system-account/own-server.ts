@@ -1,9 +1,9 @@
 // The description of this server in its documents in the system account. Source: nats-server 2.15, events.go.
 
 import { base62 } from "../../lib/random.ts";
-import { type Document, omitEmpty } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import type { ServerProperties } from "../common/request-body.ts";
+import { type Document, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
 const EVENT_ID_CHARACTERS = 22;

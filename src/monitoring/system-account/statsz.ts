@@ -1,16 +1,16 @@
 // STATSZ: statistics that each server publishes periodically to other servers and tools. Source: nats-server
 // 2.15, events.go.
 
-import type { CountsByKind } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { CountsByKind } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import { type Document, omitEmpty } from "../common/document.ts";
+import { type Document, omitEmpty } from "../common/response.ts";
 import { inOneStep } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
-import { linkedLeafs } from "../documents/connection.ts";
-import { varz } from "../documents/varz.ts";
+import { linkedLeafs } from "../endpoints/connection.ts";
+import { varz } from "../endpoints/varz.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 

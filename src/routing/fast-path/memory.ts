@@ -1,7 +1,7 @@
 // The compiled fast path and its memory, which also contains the receive window and the output buffers. On
 // machines without WebAssembly SIMD there is no fast path, and all messages take the slow path.
 
-import { FAST_PATH_CODE } from "./compiled.ts";
+import { FAST_PATH_CODE } from "./fast-path-code.ts";
 
 /** Sizes and positions in the memory, as exported by fast-path.as. */
 export type Layout = Readonly<

@@ -23,7 +23,7 @@ import { InterestKind, Kind } from "../common/kind.ts";
 import { OwnedRows } from "../common/owned-rows.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
 import type { Connection } from "../common/session.ts";
-import { AwayQueues } from "./away-queues.ts";
+import { AwayQueues } from "./disconnected-queues.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";

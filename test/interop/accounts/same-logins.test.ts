@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { IsthmusServer } from "../../../src/appliance/appliance.ts";
 import { loadConfiguration } from "../../../src/config/load.ts";
-import { ConfigurationError } from "../../../src/config/schema/finding.ts";
+import { ConfigurationError } from "../../../src/config/schema/diagnostic.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";

@@ -2,7 +2,7 @@
 // fails: endpoints, metrics, alerts, commands and the log.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Gatewayz } from "../../../src/documents/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { isthmus } from "../../lab/admin.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";

@@ -1,9 +1,9 @@
 // A leaf node of one account attacks the election. The other account goes on.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Problem } from "../../../src/documents/shapes/servers.ts";
 import { MARK_PREFIX, type Mark, markSubject, readMark } from "../../../src/failover/presence.ts";
 import { LACK_MILLIS } from "../../../src/failover/times.ts";
+import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import type { Member } from "../../lab/member.ts";
 import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";

@@ -3,7 +3,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Gatewayz } from "../../../src/documents/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { SuperCluster } from "../../lab/topology/peers.ts";

@@ -1,6 +1,6 @@
 // Gateway connections as a server's monitoring shows them; tests wait for these instead of fixed times.
 
-import type { Problem } from "../../../src/documents/shapes/servers.ts";
+import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import type { Member } from "../member.ts";
 import { until } from "../wait.ts";
 

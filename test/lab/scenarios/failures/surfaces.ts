@@ -2,7 +2,7 @@
 // metrics, health and dashboard.
 
 import type { Browser, Page } from "playwright-core";
-import type { Problem } from "../../../../src/documents/shapes/servers.ts";
+import type { Problem } from "../../../../src/monitoring-api/shapes/servers.ts";
 import type { Member } from "../../member.ts";
 import { findChromium, launchBrowser, openPage } from "../../tools/browser.ts";
 import type { Subject } from "./failures.ts";

@@ -1,15 +1,15 @@
 // /subsz: the subscriptions of clients. As in nats-server, those of leaf nodes are only counted, and interest
 // of remote clusters is not included (gateway.md §9.2).
 
-import type { AccountSubscription, SublistStats, Subsz } from "../../documents/shapes/clients.ts";
 import { bytesOf } from "../../lib/bytes.ts";
+import type { AccountSubscription, SublistStats, Subsz } from "../../monitoring-api/shapes/clients.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { head, page } from "../common/document.ts";
 import { declared, flag, int, type OptionValue, parsed, text } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
+import { head, page } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { inAccount, linkedLeafs } from "./connection.ts";

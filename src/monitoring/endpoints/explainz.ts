@@ -1,6 +1,8 @@
 // /explainz: who would receive a message, by which rule and connection, and how many bytes it would take.
 // Uses the same resolver as real messages, but changes no counters.
 
+import { bytesOf, textOf } from "../../lib/bytes.ts";
+import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import type {
   ExplainedQueue,
   ExplainedReceiver,
@@ -9,9 +11,7 @@ import type {
   Explainz,
   MappedReceivers,
   ServiceReceivers,
-} from "../../documents/shapes/explainz.ts";
-import { bytesOf, textOf } from "../../lib/bytes.ts";
-import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
+} from "../../monitoring-api/shapes/explainz.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
 import {
@@ -36,9 +36,9 @@ import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { head, omitEmpty } from "../common/document.ts";
 import { declared, type OptionValue, parsed, text, uint } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
+import { head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { problemsOfAccount } from "../problems/problems.ts";

@@ -1,11 +1,11 @@
 // The parts of /explainz on gateways and leaf nodes: which of their patterns match the subject, and for each
 // remote cluster whether it would get the message, and why.
 
-import type { DeniedRegion, ExplainedRegion } from "../../documents/shapes/explainz.ts";
 import { MatchList } from "../../interest/store.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import type { DeniedRegion, ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
 import type { TargetSet } from "../../routing/receivers/targets.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
@@ -13,8 +13,8 @@ import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundMode, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
-import { omitEmpty } from "../common/document.ts";
 import { remoteState } from "../common/remote.ts";
+import { omitEmpty } from "../common/response.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import type { Cost, ExplainedMessage } from "./explainz-cost.ts";
 import { costFields } from "./usage.ts";

@@ -1,8 +1,8 @@
 // Answers for features that do not exist here: JetStream, Raft, Go's queues and stacks. They have the
 // shape that a nats-server without these features returns, so that tools can parse them.
 
-import { type Document, head } from "../common/document.ts";
 import { declared, flag, int, text } from "../common/options.ts";
+import { type Document, head } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
 /** The answer of a nats-server without JetStream. */

@@ -1,16 +1,16 @@
 // Lists of subjects in the monitoring documents: subscriptions of clients, and the subjects that a peer
 // wants, with paging and a filter. Source: monitoring.md.
 
-import type { SubjectFields, SubscriptionDetail } from "../../documents/shapes/parts.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
+import type { SubjectFields, SubscriptionDetail } from "../../monitoring-api/shapes/parts.ts";
 import { collides } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Core } from "../../server/core.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import type { Budget } from "../common/document.ts";
 import { declared, int, type Option, parsed, text } from "../common/options.ts";
 import type { Subs } from "../common/query.ts";
+import type { Budget } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
 
 export interface SubjectOptions {

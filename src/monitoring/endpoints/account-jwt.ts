@@ -1,11 +1,11 @@
 // Fields of JWT accounts and users in the monitoring documents. Source: monitoring.md, nats-server 2.15.
 
-import type { AccountDetail, IdentityFields } from "../../documents/shapes/clients.ts";
 import { dateOf } from "../../lib/clock.ts";
+import type { AccountDetail, IdentityFields } from "../../monitoring-api/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
 import type { ShownIdentity } from "../../server/statistics/ended.ts";
-import { omitEmpty } from "../common/document.ts";
 import { dateText } from "../common/format.ts";
+import { omitEmpty } from "../common/response.ts";
 
 const MILLIS = 1_000;
 

@@ -1,15 +1,15 @@
 // /routez: nats-server's fields of the routes to the other servers of this cluster, plus the servers that
 // this one dials. Source: monitoring.md, nats-server 2.15.
 
-import type { RouteConnection, RouteRemoteInfo, Routez } from "../../documents/shapes/routez.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { RouteConnection, RouteRemoteInfo, Routez } from "../../monitoring-api/shapes/routez.ts";
 import type { Core } from "../../server/core.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import { Budget, head, omitEmpty } from "../common/document.ts";
 import { rttText, timeText, uptimeText } from "../common/format.ts";
 import { declared, type OptionValue, SUBS } from "../common/options.ts";
+import { Budget, head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { tlsFields, trafficFields, wireFields } from "./connection.ts";

@@ -1,9 +1,9 @@
 // /healthz, /livez and /readyz: whether the server accepts connections. Problems are listed in
 // the details but do not make the server unhealthy: a restart would not help.
 
-import type { Healthz } from "../../documents/shapes/servers.ts";
-import { type Document, omitEmpty } from "../common/document.ts";
+import type { Healthz } from "../../monitoring-api/shapes/servers.ts";
 import { declared, flag, text } from "../common/options.ts";
+import { type Document, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { problemsOf } from "../problems/problems.ts";
 import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";

@@ -1,13 +1,13 @@
 // /accstatz: connections, subscriptions and traffic of each account. Source: monitoring.md.
 
-import type { AccountStat, Accstatz, DataStatsByKind } from "../../documents/shapes/clients.ts";
+import type { AccountStat, Accstatz, DataStatsByKind } from "../../monitoring-api/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
 import type { AccountVolumes } from "../../server/statistics/account-volumes.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { head } from "../common/document.ts";
 import { declared, flag, type OptionValue, texts } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
+import { head } from "../common/response.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";

@@ -3,14 +3,14 @@
 import { advertisedAddress, type ListenerAddresses } from "../../config/blocks/listener.ts";
 import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import type { Running } from "../../config/running.ts";
-import type { CountsByKind, Varz } from "../../documents/shapes/servers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { CountsByKind, Varz } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
-import { type Document, omitEmpty } from "../common/document.ts";
 import { dateText, nanosOf, timeText, uptimeText } from "../common/format.ts";
+import { type Document, omitEmpty } from "../common/response.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { countSubscriptions } from "./subsz.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { InterestMemory } from "../../src/interest/compiled/interest.ts";
-import { KEY_COUNT, KEYS, TEXT } from "../../src/interest/compiled/interest-layout.ts";
+import { InterestMemory } from "../../src/interest/wasm/interest.ts";
+import { KEY_COUNT, KEYS, TEXT } from "../../src/interest/wasm/interest-layout.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 

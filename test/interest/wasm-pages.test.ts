@@ -1,12 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { InterestMemory } from "../../src/interest/compiled/interest.ts";
-import {
-  KEY_COUNT,
-  PAGE_BYTES,
-  USED_PAGES,
-  USED_WORDS,
-} from "../../src/interest/compiled/interest-layout.ts";
+import { InterestMemory } from "../../src/interest/wasm/interest.ts";
+import { KEY_COUNT, PAGE_BYTES, USED_PAGES, USED_WORDS } from "../../src/interest/wasm/interest-layout.ts";
 
 const PAGE_WORDS = PAGE_BYTES / 4;
 

@@ -1,7 +1,7 @@
 // The lanes of a link in /gatewayz and /leafz: what waits in each, how old it is, and what was dropped and
 // why.
 
-import type { LaneFields } from "../../documents/shapes/parts.ts";
+import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
 import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { Session } from "../../sessions/common/session.ts";
 

@@ -1,11 +1,11 @@
 // Parts shared by all monitoring documents: the head, Go's `omitempty`, paging and limits.
 
-import type { DocumentHead } from "../../documents/shapes/parts.ts";
 import { dateOf } from "../../lib/clock.ts";
+import type { DocumentHead } from "../../monitoring-api/shapes/parts.ts";
 import { dateText } from "./format.ts";
 import type { MonitorSource } from "./source.ts";
 
-/** A JSON object that no part of Isthmus reads. The others have a type in src/documents/shapes. */
+/** A JSON object that no part of Isthmus reads. The others have a type in src/monitoring-api/shapes. */
 export type Document = Record<string, unknown>;
 
 /** Maximum number of subscriptions or connections in one answer; clients fetch more with `offset`. */

@@ -1,13 +1,13 @@
 // Accounts of one gateway connection in /gatewayz: interest mode, traffic and subjects.
 
+import type { Millis } from "../../lib/clock.ts";
 import type {
   GatewayAccountInfo,
   GatewayAccounts,
   ModeFields,
   TransitionFields,
-} from "../../documents/shapes/gatewayz.ts";
-import type { SubjectFields, SubscriptionDetail } from "../../documents/shapes/parts.ts";
-import type { Millis } from "../../lib/clock.ts";
+} from "../../monitoring-api/shapes/gatewayz.ts";
+import type { SubjectFields, SubscriptionDetail } from "../../monitoring-api/shapes/parts.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -16,10 +16,10 @@ import { changesOf } from "../../sessions/gateway/mode-history.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundAccount, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { OutboundAccounts } from "../../sessions/gateway/outbound-accounts.ts";
-import { type Budget, omitEmpty } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import { pick } from "../common/pick.ts";
 import type { Subs } from "../common/query.ts";
+import { type Budget, omitEmpty } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
 import { isPaged, type Listing, type Orders, selectionOf } from "./listing.ts";
 import { type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";

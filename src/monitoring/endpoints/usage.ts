@@ -1,7 +1,7 @@
 // What was sent to a remote cluster by day and month, in the bytes that a provider bills.
 
-import type { ExplainedRegion } from "../../documents/shapes/explainz.ts";
-import type { Sent, UsageByDate } from "../../documents/shapes/gatewayz.ts";
+import type { ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
+import type { Sent, UsageByDate } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { Core } from "../../server/core.ts";
 import type { Period } from "../../server/statistics/wire-usage.ts";
 import { optionsOf } from "../../sessions/gateway/options.ts";

@@ -1,15 +1,15 @@
 // Connections in /connz, /gatewayz and /leafz: which are listed, and their fields. Source: monitoring.md,
 // gateway.md §9.1.
 
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import type {
   ConnectionInfo,
   PendingFields,
   TlsFields,
   TrafficFields,
   WireFields,
-} from "../../documents/shapes/parts.ts";
-import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
-import { Count } from "../../lib/counters.ts";
+} from "../../monitoring-api/shapes/parts.ts";
 import type { Core } from "../../server/core.ts";
 import type { EndedSession } from "../../server/statistics/ended.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";

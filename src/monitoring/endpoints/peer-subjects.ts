@@ -1,13 +1,13 @@
 // Subjects that the peers of leaf node connections and routes want. Each account's interest is scanned once,
 // whatever its number of connections.
 
-import type { SubjectFields } from "../../documents/shapes/parts.ts";
+import type { SubjectFields } from "../../monitoring-api/shapes/parts.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind, Kind } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import type { Budget } from "../common/document.ts";
 import type { Subs } from "../common/query.ts";
+import type { Budget } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
 import { type SubjectOptions, SubjectPage } from "./subject-list.ts";
 

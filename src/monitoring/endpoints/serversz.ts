@@ -1,12 +1,12 @@
 // /serversz: the other servers of the super-cluster, as they describe themselves in the system account.
 // nats-server has no such endpoint.
 
-import type { ListedServer, Serversz } from "../../documents/shapes/servers.ts";
-import { head, omitEmpty } from "../common/document.ts";
+import type { ListedServer, Serversz } from "../../monitoring-api/shapes/servers.ts";
 import { timeText } from "../common/format.ts";
 import { declared, type OptionValue, parsed } from "../common/options.ts";
 import type { OtherServer } from "../common/other-servers.ts";
 import { pick } from "../common/pick.ts";
+import { head, omitEmpty } from "../common/response.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { listingOptions, type Orders, selectionOf } from "./listing.ts";

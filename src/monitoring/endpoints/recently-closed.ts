@@ -2,12 +2,12 @@
 // remote that could be shown as down. /healthz lists all of them, /gatewayz and /leafz with history the
 // closed ones of their kind.
 
-import type { EndedLately } from "../../documents/shapes/parts.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LogFields } from "../../lib/log.ts";
+import type { EndedLately } from "../../monitoring-api/shapes/parts.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import type { Document } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
+import type { Document } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
 /** How long a closed connection is listed: long enough to look into an alert. */

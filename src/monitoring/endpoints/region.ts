@@ -1,7 +1,7 @@
 // Which server of our region is active, since when and why.
 
-import type { OwnRegion } from "../../documents/shapes/gatewayz.ts";
 import { carries } from "../../failover/roles.ts";
+import type { OwnRegion } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { Core } from "../../server/core.ts";
 import { timeText } from "../common/format.ts";
 

@@ -1,11 +1,11 @@
 // /accountz: the list of accounts, and details of one account. Source: monitoring.md.
 
-import type { AccountDetail, Accountz } from "../../documents/shapes/clients.ts";
+import type { AccountDetail, Accountz } from "../../monitoring-api/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
-import { head } from "../common/document.ts";
 import { declared, type OptionValue, text } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
 import { QueryError } from "../common/query.ts";
+import { head } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";

@@ -1,9 +1,9 @@
 // /leafz: nats-server's fields of leaf node connections, plus traffic, errors and configured remotes. Source:
 // monitoring.md.
 
-import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../documents/shapes/leafz.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../monitoring-api/shapes/leafz.ts";
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
 import { Kind } from "../../sessions/common/kind.ts";
@@ -13,11 +13,11 @@ import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { Budget, head, omitEmpty } from "../common/document.ts";
 import { rttText, timeText, uptimeText } from "../common/format.ts";
 import { declared, flag, type Option, type OptionValue, text, uint } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
 import { remoteFields, remoteHistory, remoteState } from "../common/remote.ts";
+import { Budget, head, omitEmpty } from "../common/response.ts";
 import { rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { inAccount, linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";

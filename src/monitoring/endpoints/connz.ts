@@ -1,11 +1,11 @@
 // /connz: open and closed connections of clients and leaf nodes. Gateways are in /gatewayz. Source:
 // monitoring.md, nats-server 2.15.
 
-import type { Client, Connz } from "../../documents/shapes/clients.ts";
-import type { SubjectFields } from "../../documents/shapes/parts.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { Client, Connz } from "../../monitoring-api/shapes/clients.ts";
+import type { SubjectFields } from "../../monitoring-api/shapes/parts.ts";
 import { collides } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
@@ -15,7 +15,6 @@ import { ClientSession } from "../../sessions/client/session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { Budget, head, omitEmpty, page } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import {
   declared,
@@ -30,6 +29,7 @@ import {
 } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
 import { QueryError, type Subs } from "../common/query.ts";
+import { Budget, head, omitEmpty, page } from "../common/response.ts";
 import { forEachInSlices, Pace, rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";

@@ -1,6 +1,9 @@
 // /gatewayz: nats-server's fields of gateway connections, plus the history of each remote. Source: gateway.md
 // §9.1.
 
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { regionOf } from "../../lib/region-name.ts";
 import type {
   GatewayAccounts,
   GatewayConnection,
@@ -9,11 +12,8 @@ import type {
   ModeEvent,
   OtherRegion,
   OutboundGateway,
-} from "../../documents/shapes/gatewayz.ts";
-import type { LaneFields } from "../../documents/shapes/parts.ts";
-import { type Millis, NEVER } from "../../lib/clock.ts";
-import { Count } from "../../lib/counters.ts";
-import { regionOf } from "../../lib/region-name.ts";
+} from "../../monitoring-api/shapes/gatewayz.ts";
+import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import { gatewayKey, LinkTotals } from "../../server/statistics/totals.ts";
@@ -23,10 +23,10 @@ import type { ModeHistory } from "../../sessions/gateway/mode-history.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { Budget, head, omitEmpty } from "../common/document.ts";
 import { timeText } from "../common/format.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../common/options.ts";
 import { remoteFields, remoteHistory } from "../common/remote.ts";
+import { Budget, head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { connectionFields, noConnection, pendingFields, tlsFields } from "./connection.ts";
