@@ -53,14 +53,6 @@ export const MODULES: readonly Module[] = [
     purpose: "The interest store",
     simd: false,
   },
-  {
-    folder: "src/net/resumable/compiled",
-    source: "predictor.as",
-    target: "predictor-code.ts",
-    constant: "PREDICTOR_CODE",
-    purpose: "The compression of short chunks",
-    simd: false,
-  },
 ];
 
 const COMPILER: string = "assemblyscript/asc";

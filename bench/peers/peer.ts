@@ -130,7 +130,7 @@ export class Peers {
     const peer = await this.greeted(this.ports.leaf);
     await Bun.sleep(DISTANCE_MILLIS);
     const before = peer.receivedBytes;
-    const connect = Buffer.from(connectLine({ ...this.#leafLogin(), isthmus_resumable: 2 }));
+    const connect = Buffer.from(connectLine({ ...this.#leafLogin(), isthmus_resumable: 1 }));
     const open = openFrame({ id: randomBytes(16).toHex(), exists: false, received: 0 });
     peer.end.send(Buffer.concat([connect, open]));
     peer.encode = (part) => chunkFrame(Frame.Plain, part);

@@ -3,8 +3,7 @@
 
 import { parseCredentials } from "../../src/accounts/credentials.ts";
 import { signNonce } from "../../src/accounts/jwt/nkey.ts";
-import { Predictors } from "../../src/net/resumable/compiled/predictor.ts";
-import { acknowledgeFrame, Frame } from "../../src/net/resumable/frame.ts";
+import { acknowledgeFrame } from "../../src/net/resumable/frame.ts";
 import { Operator } from "../../test/lab/operator.ts";
 import { scratchDir, until } from "../lib/process.ts";
 import { benchTls } from "../lib/tls.ts";
@@ -23,7 +22,7 @@ import {
   subscriptions,
   times,
 } from "./loads.ts";
-import { chunkFrame, connectLine, LOGIN, loggedIn } from "./peer.ts";
+import { connectLine, LOGIN, loggedIn } from "./peer.ts";
 import { SERVER_WORK } from "./server-work.ts";
 
 /** Logins do not time out while the load is prepared. */
@@ -249,20 +248,6 @@ export const WORK: readonly PeerWork[] = [
       (each) => `LMSG a ${MB}\r\n${"x".repeat(MB)}\r\n`.repeat(each),
       S2,
     ),
-  },
-  {
-    name: "predicted chunks expand 32-fold",
-    amount: [2_000, "chunk"],
-    bound: `${INPUT}; 4 KiB a chunk`,
-    async prepare(start, count) {
-      const peer = await (await start()).resumable();
-      const predictor = new Predictors().open()!;
-      const plain = Buffer.from(`LMSG a 4000\r\n${"x".repeat(4_000)}\r\n`);
-      const frames = Array.from({ length: count }, () =>
-        chunkFrame(Frame.Predicted, predictor.encode(plain)),
-      );
-      return () => peer.sync(Buffer.concat(frames));
-    },
   },
   {
     name: "frames of a resumable link that carry nothing",

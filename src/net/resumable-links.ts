@@ -7,8 +7,6 @@ import type { ResumableRequest } from "../sessions/common/resumable.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
-import { Predictors } from "./resumable/compiled/predictor.ts";
-import type { ResumableContext } from "./resumable/compression.ts";
 import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./resumable/frame.ts";
 import { ResumableTransport } from "./resumable/resumable-transport.ts";
 
@@ -38,7 +36,6 @@ interface Entry {
 export class ResumableLinks {
   /** By link id. */
   readonly #entries = new Map<string, Entry>();
-  readonly #context: ResumableContext = { now: () => this.driver.clock.now(), predictors: new Predictors() };
 
   constructor(private readonly driver: Driver) {}
 
@@ -136,7 +133,7 @@ export class ResumableLinks {
   #add(link: Link, session: Session, id: string, owner: string, request: ResumableRequest) {
     const { driver } = this;
     const { clock } = driver;
-    const transport = new ResumableTransport(id, owner, request, this.#context, {
+    const transport = new ResumableTransport(id, owner, request.options, clock, {
       data: (bytes) => {
         above.dataPart(bytes);
         driver.received(above, bytes.length);

@@ -4,7 +4,7 @@
 const FIELD = "isthmus_resumable";
 
 /** The highest version of resumable links that we know. Both ends use the lower one of their two. */
-const VERSION = 2;
+const VERSION = 1;
 
 export const resumableField = (isThere: boolean): object => (isThere ? { [FIELD]: VERSION } : {});
 

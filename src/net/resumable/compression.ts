@@ -1,9 +1,7 @@
 // Compresses the chunks of a resumable link where that is worth its processor time.
 
-import type { Millis } from "../../lib/clock.ts";
+import type { Clock, Millis } from "../../lib/clock.ts";
 import type { LinkCompression } from "../../sessions/common/resumable.ts";
-import type { Predictor, Predictors } from "./compiled/predictor.ts";
-import { PLAIN_BYTES } from "./compiled/predictor-layout.ts";
 import { type ChunkFrame, Frame } from "./frame.ts";
 import { ZstdEncoder } from "./zstd.ts";
 
@@ -33,12 +31,6 @@ const BUSY_MILLIS_MAX: Millis = 1_000;
 /** A lowered level stays for this long. */
 const LOWERED_MILLIS: Millis = 60_000;
 
-/** Maximum plain bytes that are predicted in each second, at 0.1 µs a byte for both ends. It makes single
- *  messages half as large as zstd does, but costs three times as much. */
-const PREDICTED_BYTES_MAX = 128 * 1024;
-/** The first version of links with predicted chunks. */
-const PREDICTION_VERSION = 2;
-
 /** What the decision depends on. */
 export interface LinkState {
   readonly setting: LinkCompression;
@@ -47,15 +39,8 @@ export interface LinkState {
   readonly isMetered: boolean;
 }
 
-/** What all links of a server share. */
-export interface ResumableContext {
-  now(): Millis;
-  readonly predictors: Predictors;
-}
-
 export class Compression {
   #encoder: ZstdEncoder | null = null;
-  #predictor: Predictor | null = null;
   #level = 0;
   /** Not above this, since a higher level took too much time. */
   #levelMax = Number.POSITIVE_INFINITY;
@@ -63,16 +48,10 @@ export class Compression {
   #chosenAt = Number.NEGATIVE_INFINITY;
   /** Time used beyond the share. */
   #busyMillis = 0;
-  /** Bytes predicted since the last choice. */
-  #predictedBytes = 0;
   #skipped = SKIPPED_CHUNKS;
   #wasUseless = false;
 
-  constructor(
-    private readonly context: ResumableContext,
-    /** The version of the link. */
-    private readonly version: number,
-  ) {}
+  constructor(private readonly clock: Clock) {}
 
   /** The current level; 0: chunks are sent as they are. */
   get level(): number {
@@ -81,15 +60,15 @@ export class Compression {
 
   /** Returns the chunk as it is sent, and its kind of frame. Valid until the next call. */
   encode(chunk: Uint8Array, link: LinkState): readonly [ChunkFrame, Uint8Array] {
-    const before = this.context.now();
+    const before = this.clock.now();
     if (this.#busyMillis > BUSY_MILLIS_MAX || before - this.#chosenAt >= CHOICE_MILLIS)
       this.#choose(link, before);
     if (this.#level === 0 || chunk.length < LEAST_BYTES || this.#skipped < SKIPPED_CHUNKS) {
       this.#skipped++;
       return [Frame.Plain, chunk];
     }
-    const encoded = this.#mayPredict(chunk) ? this.#predict(chunk) : this.#compress(chunk);
-    this.#busyMillis += this.context.now() - before;
+    const encoded = this.#compress(chunk);
+    this.#busyMillis += this.clock.now() - before;
     const isUseless = encoded[1].length > chunk.length * USEFUL_RATIO;
     if (isUseless && this.#wasUseless) this.#skipped = 0;
     this.#wasUseless = isUseless;
@@ -98,8 +77,7 @@ export class Compression {
 
   close(): void {
     this.#encoder?.close();
-    this.#predictor?.close();
-    this.#encoder = this.#predictor = null;
+    this.#encoder = null;
   }
 
   #choose({ setting, rttMillis, isMetered }: LinkState, now: Millis): void {
@@ -110,22 +88,9 @@ export class Compression {
     } else if (now - this.#loweredAt >= LOWERED_MILLIS) this.#levelMax = Number.POSITIVE_INFINITY;
     this.#busyMillis = Math.max(0, this.#busyMillis - (now - this.#chosenAt) * BUSY_SHARE);
     this.#chosenAt = now;
-    this.#predictedBytes = 0;
     const auto = rttMillis > NEAR_MILLIS || isMetered ? AUTO_LEVEL : 0;
     const wanted = setting === "auto" ? auto : setting === "off" ? 0 : setting;
     this.#level = Math.min(wanted, this.#levelMax);
-  }
-
-  #mayPredict({ length }: Uint8Array): boolean {
-    const isAllowed = this.version >= PREDICTION_VERSION && length <= PLAIN_BYTES;
-    return isAllowed && this.#predictedBytes + length <= PREDICTED_BYTES_MAX;
-  }
-
-  #predict(chunk: Uint8Array): readonly [ChunkFrame, Uint8Array] {
-    this.#predictedBytes += chunk.length;
-    this.#predictor ??= this.context.predictors.open();
-    if (this.#predictor === null) return this.#compress(chunk);
-    return [Frame.Predicted, this.#predictor.encode(chunk)];
   }
 
   #compress(chunk: Uint8Array): readonly [ChunkFrame, Uint8Array] {

@@ -1,8 +1,6 @@
 // Decompresses the chunks that a resumable link receives.
 
-import type { Millis } from "../../lib/clock.ts";
-import type { Predictor } from "./compiled/predictor.ts";
-import type { ResumableContext } from "./compression.ts";
+import type { Clock, Millis } from "../../lib/clock.ts";
 import { type ChunkFrame, Frame } from "./frame.ts";
 import { ZstdDecoder } from "./zstd.ts";
 
@@ -13,21 +11,16 @@ const CONTEXTS_MILLIS: Millis = 1_000;
 
 export class Decompression {
   #decoder: ZstdDecoder | null = null;
-  #predictor: Predictor | null = null;
   /** Contexts that the peer began in the current period, and when that period began. */
   #begun = 0;
   #begunSince = Number.NEGATIVE_INFINITY;
 
-  constructor(private readonly context: ResumableContext) {}
+  constructor(private readonly clock: Clock) {}
 
   /** Returns the plain chunk, valid until the next call; null if it is damaged, or there is no memory to
    *  decode it. */
   decode(frame: ChunkFrame, chunk: Uint8Array): Uint8Array | null {
     if (frame === Frame.Plain) return chunk;
-    if (frame === Frame.Predicted) {
-      this.#predictor ??= this.context.predictors.open();
-      return this.#predictor?.decode(chunk) ?? null;
-    }
     if (frame === Frame.CompressedAnew) {
       if (!this.#mayBeginContext()) return null;
       this.#decoder?.close();
@@ -38,12 +31,11 @@ export class Decompression {
 
   close(): void {
     this.#decoder?.close();
-    this.#predictor?.close();
-    this.#decoder = this.#predictor = null;
+    this.#decoder = null;
   }
 
   #mayBeginContext(): boolean {
-    const now = this.context.now();
+    const now = this.clock.now();
     if (now - this.#begunSince >= CONTEXTS_MILLIS) {
       this.#begunSince = now;
       this.#begun = 0;

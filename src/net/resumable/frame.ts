@@ -14,17 +14,10 @@ export const Frame = {
   Open: 5,
   /** The link is over: one byte with the reason. */
   End: 6,
-  /** A chunk like the first ones, compressed with the predictions of the earlier ones of its kind. Since
-   *  version 2. */
-  Predicted: 7,
 } as const;
 
 /** The frames that are kept and sent again. */
-export type ChunkFrame =
-  | typeof Frame.Plain
-  | typeof Frame.Compressed
-  | typeof Frame.CompressedAnew
-  | typeof Frame.Predicted;
+export type ChunkFrame = typeof Frame.Plain | typeof Frame.Compressed | typeof Frame.CompressedAnew;
 
 /** Why a link is over, as sent. */
 export const End = {
@@ -52,7 +45,6 @@ export const HEAD_BYTES: readonly (number | undefined)[] = [
   ACKNOWLEDGE_BYTES,
   OPEN_BYTES,
   2,
-  CHUNK_HEAD_BYTES,
 ];
 
 /** The content of an Open frame. */

@@ -2,12 +2,12 @@
 // the other.
 
 import { textOf } from "../../lib/bytes.ts";
-import { type Millis, NEVER } from "../../lib/clock.ts";
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import type { ResumableRequest } from "../../sessions/common/resumable.ts";
+import type { ResumableOptions } from "../../sessions/common/resumable.ts";
 import type { Carried, Link } from "../link/link.ts";
 import type { Transport } from "../link/transport.ts";
-import { Compression, type LinkState, type ResumableContext } from "./compression.ts";
+import { Compression, type LinkState } from "./compression.ts";
 import { Decompression } from "./decompression.ts";
 import { type ChunkFrame, End, endFrame } from "./frame.ts";
 import { ENDINGS, type Ending, ResumableLink } from "./resumable-link.ts";
@@ -81,13 +81,13 @@ export class ResumableTransport implements Transport, Carried {
     id: string,
     /** Who may continue the link; "" if this end dials. */
     readonly owner: string,
-    private readonly request: Pick<ResumableRequest, "options" | "version">,
-    private readonly context: ResumableContext,
+    private readonly options: () => ResumableOptions,
+    private readonly clock: Clock,
     private readonly events: ResumableEvents,
   ) {
-    this.#resumable = new ResumableLink(id, request.options().keptBytesMax);
-    this.#compression = new Compression(context, request.version);
-    this.#decompression = new Decompression(context);
+    this.#resumable = new ResumableLink(id, options().keptBytesMax);
+    this.#compression = new Compression(clock);
+    this.#decompression = new Decompression(clock);
     this.#isUnanswered = owner === "";
   }
 
@@ -113,7 +113,7 @@ export class ResumableTransport implements Transport, Carried {
    *  we only log in again, and is used until the peer answers. */
   ask(link: Link): void {
     this.#forgetAsked();
-    this.#asked = { link, since: this.context.now() };
+    this.#asked = { link, since: this.clock.now() };
     link.carried = { drained() {}, disconnected: (reason) => this.#refused(reason) };
     link.input = (input) => this.#answered(link, input);
     const opening = this.#resumable.ask();
@@ -125,10 +125,10 @@ export class ResumableTransport implements Transport, Carried {
     // Instead of a frame, the peer sent a line that says why it refuses the login.
     if (input[0] === MINUS) return this.#refused(textOf(input).trim());
     this.#asked = null;
-    this.#awaySince = Math.min(this.#awaySince, this.context.now());
+    this.#awaySince = Math.min(this.#awaySince, this.clock.now());
     this.#attach(link);
     this.#resumable.answered();
-    this.#silentSince = this.context.now();
+    this.#silentSince = this.clock.now();
     this.#feed(input);
   }
 
@@ -165,7 +165,7 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   #opened(): void {
-    this.#silentSince = this.context.now();
+    this.#silentSince = this.clock.now();
     this.#pump();
     this.#continued();
   }
@@ -186,8 +186,8 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#lostFor !== null) return;
     this.#resumable.disconnected();
     this.#silentSince = NEVER;
-    if (this.#isEnding || this.request.options().awayMillisMax === 0) return this.giveUp("");
-    if (this.#awaySince === NEVER) this.#awaySince = this.context.now();
+    if (this.#isEnding || this.options().awayMillisMax === 0) return this.giveUp("");
+    if (this.#awaySince === NEVER) this.#awaySince = this.clock.now();
     if (this.#asked === null) this.events.paused(reason);
   }
 
@@ -209,7 +209,7 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Must be called several times a second. */
   tick(now: Millis): void {
-    const { awayMillisMax: awayMax, keptBytesMax } = this.request.options();
+    const { awayMillisMax: awayMax, keptBytesMax } = this.options();
     if (now - this.#awaySince >= awayMax) return this.giveUp(`not resumed within ${awayMax / 1_000} s`);
     this.#resumable.keptBytesMax = keptBytesMax;
     if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
@@ -283,7 +283,7 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   #linkState(): LinkState {
-    const { compression: setting, isMetered } = this.request.options();
+    const { compression: setting, isMetered } = this.options();
     return { setting, rttMillis: this.events.rttMillis(), isMetered };
   }
 

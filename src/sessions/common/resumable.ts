@@ -46,9 +46,8 @@ export class ResumableState {
   constructor(public request: ResumableRequest | null = null) {}
 }
 
-/** How the resumable link begins. `options` returns them as they are now, and `version` is what both ends
- *  know. */
-export type ResumableRequest = { readonly options: () => ResumableOptions; readonly version: number } & (
+/** How the resumable link begins. `options` returns them as they are now. */
+export type ResumableRequest = { readonly options: () => ResumableOptions } & (
   | {
       readonly side: "dialer";
       /** The id of a new resumable link, 32 hexadecimal digits. */

@@ -60,14 +60,14 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
   admit(now: Millis): void {
     const { session } = this;
     const login = session.login!;
-    const { gateway, resumableVersion: version } = login.asked;
+    const { gateway, resumableVersion } = login.asked;
     session.gateway = gateway;
     session.rules = rulesOf(session.options, gateway, session.core);
     session.startPings(now);
-    if (version === 0 || !offersResumable(session.options.resumable)) return;
+    if (resumableVersion === 0 || !offersResumable(session.options.resumable)) return;
     const options = (): ResumableOptions => session.host.resumableOptions(gateway);
     const entry = `gateway ${limitsKeyOf(session.options, gateway)}`;
-    session.requestResumable({ side: "acceptor", version, owner: ownerOf(login), login: entry, options });
+    session.requestResumable({ side: "acceptor", owner: ownerOf(login), login: entry, options });
   }
 
   readBeat(now: Millis): void {

@@ -103,15 +103,15 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
       return session.close("Duplicate Remote Gateway");
     const { url, options } = session;
     session.egress.text(connectLine(options.identity, ...loginFor(url, options), isResumable));
-    if (isResumable) this.#requestResumable(info.resumableVersion, earlier);
+    if (isResumable) this.#requestResumable(earlier);
     else this.on("Open", now);
   }
 
-  #requestResumable(version: number, earlier: GatewayOutbound | null): void {
+  #requestResumable(earlier: GatewayOutbound | null): void {
     const { session } = this;
     const options = (): ResumableOptions => session.host.resumableOptions(session.gateway);
     const id = makeLinkId(session.core.random);
-    session.requestResumable({ side: "dialer", version, id, earlier, options });
+    session.requestResumable({ side: "dialer", id, earlier, options });
   }
 
   introduce(now: Millis): void {

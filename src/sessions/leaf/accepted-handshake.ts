@@ -97,7 +97,6 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
     const [asked, login] = this.#admitted!;
     session.requestResumable({
       side: "acceptor",
-      version: asked.resumableVersion,
       owner: ownerOf(asked, login, session.certificate),
       login: `${login.account} ${login.user}`,
       options: () => session.host.resumableOptions,

@@ -152,7 +152,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
         beginsResumable,
       }),
     );
-    if (beginsResumable) this.#requestResumable(info.resumableVersion, earlier);
+    if (beginsResumable) this.#requestResumable(earlier);
     session.allowLargeBlocks(); // The hub's next lines are a list of all its interest.
     session.permit({ ...info, import: null, export: null });
     this.#discover(info, true);
@@ -183,11 +183,11 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     session.payload.announce(info.maxPayload);
   }
 
-  #requestResumable(version: number, earlier: LeafSession | null): void {
+  #requestResumable(earlier: LeafSession | null): void {
     const { session } = this;
     const options = (): ResumableOptions => session.host.resumableOptions;
     const id = makeLinkId(session.core.random);
-    session.requestResumable({ side: "dialer", version, id, earlier, options });
+    session.requestResumable({ side: "dialer", id, earlier, options });
   }
 
   /** Each INFO after CONNECT may bring permissions and URLs. */

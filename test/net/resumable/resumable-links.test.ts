@@ -4,7 +4,6 @@ import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../../src/lib/bytes.ts";
 import { Count } from "../../../src/lib/counters.ts";
-import { Frame } from "../../../src/net/resumable/frame.ts";
 import type { LinkCompression } from "../../../src/sessions/common/resumable.ts";
 import { DrivenServer } from "../driven-server.ts";
 
@@ -12,31 +11,6 @@ function hubWith(compression: LinkCompression): DrivenServer {
   const resumable = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
   return new DrivenServer({ leaf: { resumable } });
 }
-
-test("links share one WebAssembly memory, which does not grow while they come and go", () => {
-  const hub = hubWith(1);
-  const { Memory } = WebAssembly;
-  const memories: WebAssembly.Memory[] = [];
-  class Counted extends Memory {
-    constructor(...size: ConstructorParameters<typeof Memory>) {
-      super(...size);
-      memories.push(this);
-    }
-  }
-  Object.assign(WebAssembly, { Memory: Counted });
-  const sizes = new Set<number>();
-  try {
-    for (let i = 0; i < 40; i++) {
-      const leaf = hub.resumable();
-      expect(leaf.written.at(-1)![0]).toBe(Frame.Predicted);
-      leaf.send(Uint8Array.of(Frame.End, 0));
-      sizes.add(memories[0]!.buffer.byteLength);
-    }
-  } finally {
-    Object.assign(WebAssembly, { Memory });
-  }
-  expect([memories.length, sizes.size]).toEqual([1, 1]);
-});
 
 test("leaf nodes that all got the offer before one logged in begin no more than 1,000 links", () => {
   const hub = hubWith("off");

@@ -2,7 +2,6 @@
 
 import type { Clock } from "../../../src/lib/clock.ts";
 import { Link } from "../../../src/net/link/link.ts";
-import { Predictors } from "../../../src/net/resumable/compiled/predictor.ts";
 import { OPEN_BYTES, readOpening } from "../../../src/net/resumable/frame.ts";
 import { ResumableTransport } from "../../../src/net/resumable/resumable-transport.ts";
 import type { ResumableOptions } from "../../../src/sessions/common/resumable.ts";
@@ -113,20 +112,24 @@ export class End {
       ...options,
     };
     const id = "00112233445566778899aabbccddeeff";
-    const request = { options: () => all, version: 2 };
-    const context = { now: () => time.now, predictors: new Predictors() };
-    this.transport = new ResumableTransport(id, owner, request, context, {
-      data: (bytes) => {
-        this.received = Buffer.concat([this.received, bytes]);
+    this.transport = new ResumableTransport(
+      id,
+      owner,
+      () => all,
+      { now: () => time.now },
+      {
+        data: (bytes) => {
+          this.received = Buffer.concat([this.received, bytes]);
+        },
+        writable: () => {},
+        paused: (why) => void this.events.push(`paused: ${why}`),
+        refused: (why) => void this.events.push(`refused: ${why}`),
+        overdue: () => {},
+        resumed: () => void this.events.push("resumed"),
+        rttMillis: () => 50,
+        over: (reason, why) => void this.events.push(`over: ${reason}: ${why}`),
       },
-      writable: () => {},
-      paused: (why) => void this.events.push(`paused: ${why}`),
-      refused: (why) => void this.events.push(`refused: ${why}`),
-      overdue: () => {},
-      resumed: () => void this.events.push("resumed"),
-      rttMillis: () => 50,
-      over: (reason, why) => void this.events.push(`over: ${reason}: ${why}`),
-    });
+    );
   }
 
   /** Writes as much as is taken, and returns the rest. */
