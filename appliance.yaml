@@ -948,9 +948,6 @@ http: 127.0.0.1:8222
 
 # ── The process ──────────────────────────────────────────────────────────────────────────────────────
 
-# Number of servers to start from this file, as one cluster; auto: one for each processor core.
-#processes: 1
-
 # Unix socket for commands such as reload, stop and tap (default: none). The path alone is also accepted.
 # Example:
 #admin:

@@ -2,7 +2,6 @@
 
 import { run as capacity, text as capacityText } from "./capacity/capacity.ts";
 import { run as polling, text as pollingText } from "./capacity/polling.ts";
-import { run as cores, text as coresText } from "./cores/cores.ts";
 import { run as interest, text as interestText } from "./interest/interest.ts";
 import { run as latency, text as latencyText } from "./latency/latency.ts";
 import type { Report, SuiteOptions } from "./lib/report.ts";
@@ -68,12 +67,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   tails: suite("the slowest messages while a server does other work", tails, tailsText),
   request: suite("CPU time and latency of requests to a service in another region", request, requestText),
   micro: suite("parts of the message path without sockets, in nanoseconds", micro, microText),
-  cores: suite(
-    "what each process adds, compared with nats-server on as many threads (only if named)",
-    cores,
-    coresText,
-    false,
-  ),
   capacity: suite(
     "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions (only if named)",
     capacity,

@@ -39,7 +39,7 @@ const REFUSED = [
 
 /** Keys that nats-server doesn't have. */
 const OURS = [
-  /^(log_format|processes|admin\.(socket|mode))$/,
+  /^(log_format|admin\.(socket|mode))$/,
   /(^|\.)connection_rate$/,
   /^cluster\.bridge$/,
   /\.other_(password|token)$/,

@@ -1,13 +1,12 @@
 #!/usr/bin/env bun
 // Entry point: runs the command line. The only file that ends the process.
 
-import { commandLine } from "./appliance/processes/child.ts";
 import { Out } from "./cli/output.ts";
 import { runCommandLine } from "./cli/run.ts";
 
 const exit = (code: number): void => process.exit(code);
 
 const out = new Out();
-const exitCode = await runCommandLine(commandLine(), { environment: process.env, exit }, out);
+const exitCode = await runCommandLine(process.argv.slice(2), { environment: process.env, exit }, out);
 await out.flushed();
 exit(exitCode);

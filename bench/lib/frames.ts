@@ -36,8 +36,6 @@ export interface LoadSpec {
   /** Queue groups with interest, named in each message line; none means plain interest. Not for clients,
    *  which get one message per group. */
   readonly queues?: readonly string[];
-  /** Number of processes of the system that dial the load's gateway; default 1. */
-  readonly processes?: number;
   /** Number of clients that receive every message; default 1. Only for loads with clients as receivers, and
    *  equal to `connections`. */
   readonly fanout?: number;
@@ -67,11 +65,6 @@ const MANY = 90_000;
 const WILDCARD = "bench.orders.*";
 const REPLY = "_INBOX.bench.reply";
 const HEADER = `NATS/1.0${CRLF}Bench: a header${CRLF}${CRLF}`;
-
-/** Number of processes that dial the gateway of the load. */
-export function processesOf(spec: LoadSpec): number {
-  return spec.processes ?? 1;
-}
 
 export function peersOf(direction: Direction): { from: Peer; to: Peer } {
   const [from, to] = direction.split("-to-") as [Peer, Peer];

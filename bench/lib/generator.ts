@@ -14,7 +14,6 @@ import {
   type Peer,
   peersOf,
   periodOf,
-  processesOf,
   sentText,
   shareOf,
   subscriptionsOf,
@@ -57,7 +56,7 @@ class Generator {
   readonly #arriving: Arriving;
   readonly #copies: number;
   readonly #tls: Tls | null;
-  #welcomed = 0;
+  #isWelcomed = false;
   #failure: Error | null = null;
   #senders: RawEnd[] = [];
   #sinks: RawEnd[] = [];
@@ -92,7 +91,7 @@ class Generator {
     if (this.#from !== "raw") {
       const isWelcomed = (): boolean => {
         if (this.#failure !== null) throw this.#failure;
-        return this.#welcomed === processesOf(this.#spec);
+        return this.#isWelcomed;
       };
       await until("the system to dial our gateway", isWelcomed, HANDSHAKE_MILLIS);
     }
@@ -192,7 +191,7 @@ class Generator {
   #welcome(end: RawEnd, interest: readonly string[]): void {
     welcomeGateway(end, this.#listener.port, interest).then(
       () => {
-        this.#welcomed++;
+        this.#isWelcomed = true;
       },
       (error: Error) => {
         this.#failure = error;
@@ -200,9 +199,9 @@ class Generator {
     );
   }
 
-  /** There is always one gateway connection per process. */
+  /** There is always one gateway connection. */
   #indexes(peer: Peer): number[] {
-    return indexes(peer === "gateway" ? processesOf(this.#spec) : this.#spec.connections);
+    return indexes(peer === "gateway" ? 1 : this.#spec.connections);
   }
 
   #tlsOf(peer: Peer): Tls | null {
@@ -226,20 +225,16 @@ class Generator {
   async #sender(at: number, ports: ListenPorts): Promise<RawEnd> {
     const interest = interestOf(this.#spec, indexes(this.#spec.subjects));
     if (this.#from === "leaf") return this.#leaf("SENDER", at, ports, NOTHING_ARRIVES, interest);
-    if (this.#from === "gateway") return this.#gateway(ports.gateway, at, new Set(interest));
+    if (this.#from === "gateway") return this.#gateway(ports.gateway, new Set(interest));
     const end = await dial(ports.client, NOTHING_ARRIVES, this.#tlsOf("client"));
     if (this.#from !== "raw") await loginClient(end);
     return end;
   }
 
-  /** If several processes share the port, the connection must come to the process with this number. */
-  async #gateway(port: number, at: number, interest: ReadonlySet<string>): Promise<RawEnd> {
-    for (;;) {
-      const end = await dial(port, NOTHING_ARRIVES, this.#tlsOf("gateway"));
-      const server = await loginGateway(end, this.port, interest);
-      if (processesOf(this.#spec) === 1 || server.endsWith(`-${at + 1}`)) return end;
-      end.end();
-    }
+  async #gateway(port: number, interest: ReadonlySet<string>): Promise<RawEnd> {
+    const end = await dial(port, NOTHING_ARRIVES, this.#tlsOf("gateway"));
+    await loginGateway(end, this.port, interest);
+    return end;
   }
 
   async #leaf(

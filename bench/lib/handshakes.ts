@@ -32,22 +32,20 @@ export async function subscribe(
   await answered(end);
 }
 
-/** Logs in as a dialing remote gateway, and waits until the remote end has sent all of `interest`. Returns
- *  the server's name. */
+/** Logs in as a dialing remote gateway, and waits until the remote end has sent all of `interest`. */
 export async function loginGateway(
   end: RawEnd,
   listenPort: number,
   interest: ReadonlySet<string>,
-): Promise<string> {
+): Promise<void> {
   const received = new Set<string>();
-  let server: string | undefined;
+  let hasInfo = false;
   end.onLine = (line) => {
-    if (line.startsWith("INFO "))
-      server ??= (JSON.parse(line.slice(5)) as { server_name: string }).server_name;
+    hasInfo ||= line.startsWith("INFO ");
     const [verb, account, ...args] = line.split(" ");
     if (verb === "RS+" && account === ACCOUNT) recordInterest(args, interest, received);
   };
-  await held(end, "INFO to a gateway", () => server !== undefined);
+  await held(end, "INFO to a gateway", () => hasInfo);
   const connect = {
     verbose: false,
     pedantic: false,
@@ -57,7 +55,6 @@ export async function loginGateway(
   };
   end.send(`CONNECT ${JSON.stringify(connect)}\r\n${gatewayInfo(listenPort)}`);
   await held(end, "interest in every subject", () => received.size === interest.size);
-  return server!;
 }
 
 /** Logs in as a spoke with a cluster of its own, and waits until the hub has sent all of `interest`. Both

@@ -58,15 +58,6 @@ export function machineText(machine: Machine): string {
   ].join("\n");
 }
 
-/** A core of its own for each of `count` processes of a system, and any core for the load; null if that is
- *  impossible. */
-export function spreadPinning(count: number): Pinning | null {
-  if (Bun.which("taskset") === null) return null;
-  const cores = allowedCores();
-  if (cores.length < count) return null;
-  return { system: cores.slice(-count).join(","), load: cores.join(",") };
-}
-
 /** The cores on which this process may run; a container may have only some. */
 function allowedCores(): number[] {
   let list: string | undefined;

@@ -16,8 +16,6 @@ import { benchTls } from "./tls.ts";
 export interface Candidate {
   readonly name: string;
   readonly spec: LoadSpec;
-  /** The cores of its processes and its load, if they differ from the others'. */
-  readonly pinned?: Pinning | null;
   /** Minimum number of warm-up turns: more than one for code that is compiled while it runs, none for
    *  programs without a JIT compiler. */
   readonly warmTurns?: number;
@@ -47,8 +45,6 @@ export interface Method {
  *  of messages that arrived. */
 export interface Sample {
   readonly cpuMicros: number;
-  /** The same for each process. */
-  readonly each: readonly number[];
   /** The same for the load. */
   readonly loadMicros: number;
   /** Messages per second that arrived. */
@@ -165,7 +161,7 @@ export function ratioBy(
 }
 
 async function startRun(candidate: Candidate, slot: number, method: Method): Promise<Run> {
-  const pinned = candidate.pinned === undefined ? method.pinned : candidate.pinned;
+  const { pinned } = method;
   const load = new Load(pinned?.load ?? null);
   try {
     const loadPort = await load.listen(candidate.spec, tlsOf(candidate.spec));
@@ -208,7 +204,6 @@ async function sample({ candidate, processes, load }: Run, lead: number, turn: T
   }
   return {
     cpuMicros: micros / round.arrived,
-    each: each.map((one) => one / round.arrived),
     loadMicros: loaded / round.arrived,
     rate: (round.arrived * 1e9) / round.nanos,
     busy: (micros * 1e3) / round.nanos,

@@ -44,8 +44,6 @@ export interface SystemConfig {
   /** Top-level keys that replace those made from the other fields. */
   readonly keys?: Readonly<Record<string, unknown>>;
   readonly ports: Ports;
-  /** Number of processes of Isthmus; default 1. */
-  readonly processes?: number;
 }
 
 /** Loopback ports of the listeners. */
@@ -126,9 +124,7 @@ export async function startSystem(
       `${system.name} to be ready`,
       () => {
         if (child.ended()) throw new Error(`${system.name} ended at once`);
-        return child
-          .log()
-          .includes(config.processes === undefined ? "Server is ready" : "All servers are ready");
+        return child.log().includes("Server is ready");
       },
       READY_MILLIS,
     );
@@ -164,9 +160,7 @@ function configText(config: SystemConfig): string {
     {
       server_name: config.serverName,
       listen: `127.0.0.1:${ports.client}`,
-      ...(config.processes === undefined
-        ? { http: `127.0.0.1:${ports.monitor}` }
-        : { processes: config.processes }),
+      http: `127.0.0.1:${ports.monitor}`,
       ...(Object.keys(accounts).length === 0 ? {} : { accounts }),
       ...(config.systemAccount === undefined ? {} : { system_account: config.systemAccount }),
       ...(config.leafCompression === undefined

@@ -61,11 +61,10 @@ export class AccountFiles implements AccountDisk {
     }
   }
 
-  /** Writes a new file and renames it, so that a crash never leaves a partial JWT. The servers of
-   *  `processes` have the same directory, and may save the same account at the same time. */
+  /** Writes a new file and renames it, so that a crash never leaves a partial JWT. */
   save(account: string, jwt: string): void {
     const file = this.#fileOf(account);
-    const written = `${file}.${process.pid}.new`;
+    const written = `${file}.new`;
     writeFileSync(written, jwt, { mode: FILE_MODE });
     renameSync(written, file);
   }

@@ -22,7 +22,7 @@ import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
 import { Driver } from "../net/driver.ts";
-import { SHARED_PORT_SOCKETS, SYSTEM_SOCKETS } from "../net/link/sockets.ts";
+import { SYSTEM_SOCKETS } from "../net/link/sockets.ts";
 import { Core } from "../server/core.ts";
 import { wouldInterrupt } from "../server/interruptions.ts";
 import { accountSource } from "./account-source.ts";
@@ -95,8 +95,7 @@ export class IsthmusServer {
     this.#runFiles = new RunFiles(this.log);
     this.#tls = new TlsContexts(configuration);
     this.#certificates = new CertificateWatch(this.#tls.uses, this.#clock, this.log);
-    const sockets = configuration.processes === 1 ? SYSTEM_SOCKETS : SHARED_PORT_SOCKETS;
-    this.#driver = new Driver(this.#clock, this.#tls, sockets);
+    this.#driver = new Driver(this.#clock, this.#tls, SYSTEM_SOCKETS);
     this.#driver.connectionRates.set(configuration.connectionRates);
     this.#listeners = new Listeners(this.#driver, this.log);
     this.#descriptors = new DescriptorWatch(

@@ -3,9 +3,6 @@
 import { IsthmusServer } from "../appliance/appliance.ts";
 import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
-import { ownMember, reportToStarter } from "../appliance/processes/child.ts";
-import { configurationOf } from "../appliance/processes/member.ts";
-import { Starter } from "../appliance/processes/starter.ts";
 import { warmUp } from "../appliance/warm-up.ts";
 import { SETTINGS } from "../config/blocks/config.ts";
 import { loadConfiguration, loadText } from "../config/load.ts";
@@ -118,14 +115,8 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
 }
 
 /** Signal handlers are installed before the first listener opens, so that every stop is clean. */
-async function runServer(read: Load, exit: Invocation["exit"]): Promise<void> {
-  const member = ownMember();
-  const load: Load = (text) => {
-    const file = read(text);
-    return member === null ? file : { ...file, configuration: configurationOf(file.configuration, member) };
-  };
+async function runServer(load: Load, exit: Invocation["exit"]): Promise<void> {
   const loaded = load();
-  if (member === null && loaded.configuration.processes > 1) return new Starter(loaded.configuration).run();
   const server = new IsthmusServer(loaded, load);
   const warm = Promise.resolve().then(() => warmUp());
   handleSignals(server, exit, warm);
@@ -135,7 +126,6 @@ async function runServer(read: Load, exit: Invocation["exit"]): Promise<void> {
   Bun.gc(true);
   await Promise.race([server.start(), server.ended]);
   server.control.watchSecrets(loaded);
-  if (member !== null) reportToStarter(() => void server.stop());
   await server.ended;
 }
 

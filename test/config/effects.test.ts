@@ -41,7 +41,6 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
     "test/appliance/log/file.test.ts",
     "over the size limit is renamed with the time",
   ],
-  [/^processes$/, "test/cli/processes.test.ts", "clients of one port reach all processes"],
   [/^admin\./, "test/cli/admin.test.ts", "has the mode that is configured"],
   [/^pid_file$|^ports_file_dir$/, "test/cli/life.test.ts", "contain process id and listen addresses"],
   [/^lame_duck_/, "test/server/lame-duck.test.ts", "connections stay open for the grace period"],

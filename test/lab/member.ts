@@ -109,7 +109,7 @@ export class Member {
       name: this.name,
       command: [...(this.command ?? commandFor(this.kind)), "-c", file],
       cwd: this.kind === "isthmus" && !HAS_STAND_IN ? REPO_ROOT : this.#dir,
-      ready: this.#config.includes('"processes"') ? /All servers are ready/ : /Server is ready/,
+      ready: /Server is ready/,
     });
   }
 

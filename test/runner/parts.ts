@@ -38,7 +38,6 @@ const SLOWEST = [
   "test/packaging/pages.test.ts",
   "test/interop/examples/demo.test.ts",
   "test/interop/leaf/compression.test.ts",
-  "test/interop/link/processes-streams.test.ts",
   "test/interop/scenarios/bench.test.ts",
   "test/interop/gateway/jetstream.test.ts",
   "test/packaging/wasm.test.ts",

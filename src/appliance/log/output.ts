@@ -65,8 +65,6 @@ export interface LogOptions extends Partial<LogFileOptions> {
   /** Whether lines start with the time. */
   readonly logtime: boolean;
   readonly format: "text" | "json";
-  /** Written in each line, to tell processes apart. */
-  readonly process?: string | null;
 }
 
 export interface LogOutput extends LogSink {
@@ -80,13 +78,11 @@ export interface LogOutput extends LogSink {
 /** Repeated lines are held back for a second and counted; they are flushed when the process exits. `recent`:
  *  the last lines of the output that this one replaces. Throws the system's error for the file. */
 export function openLogOutput(options: LogOptions, pid: number, recent = new LogTail()): LogOutput {
-  const { file, logtime, format, process: name = null, sizeLimit = null, filesMax = null } = options;
+  const { file, logtime, format, sizeLimit = null, filesMax = null } = options;
   const timeOf = timeFormatter();
   const line = (level: Level, at: Millis, message: string, fields?: LogFields): string => {
-    const who = name === null ? {} : { process: name };
-    if (format === "json") return jsonLine(level, at, message, logtime, { ...who, ...fields });
-    const text = printable(name === null ? message : `${name}: ${message}`);
-    return `[${pid}]${logtime ? ` ${timeOf(at)}` : ""} [${TAGS[level]}] ${text}\n`;
+    if (format === "json") return jsonLine(level, at, message, logtime, fields);
+    return `[${pid}]${logtime ? ` ${timeOf(at)}` : ""} [${TAGS[level]}] ${printable(message)}\n`;
   };
   const target =
     file === null

@@ -187,7 +187,7 @@ export function checkCluster(settings: Settings, places: Places): void {
 }
 
 /** Only a bridge has different names for its cluster and its gateway. */
-function checkBridge({ gateway, processes }: Settings, cluster: ClusterSettings, places: Places): void {
+function checkBridge({ gateway }: Settings, cluster: ClusterSettings, places: Places): void {
   const differs = cluster.name !== undefined && gateway?.name !== undefined && cluster.name !== gateway.name;
   const refuse = (key: string, message: string): void => places.onValue([...HERE, key], message);
   if (!cluster.bridge) {
@@ -196,7 +196,6 @@ function checkBridge({ gateway, processes }: Settings, cluster: ClusterSettings,
   } else if (!differs)
     refuse("bridge", "a bridge needs two names; write cluster.name and another gateway.name");
   else if (listenAddress(cluster) === null) refuse("bridge", "a bridge needs routes; write port: 6222");
-  else if (processes !== 1) refuse("bridge", "a bridge is one process; remove processes");
 }
 
 function checkAuthorization({ authorization }: ClusterSettings, places: Places): void {

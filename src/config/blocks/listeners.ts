@@ -5,7 +5,6 @@ import type { Path, Places } from "../schema/diagnostic.ts";
 import type { Settings } from "./config.ts";
 import { type HostAndPort, LOOPBACK, listenAddress } from "./listener.ts";
 import { monitorAddress, secureMonitorAddress } from "./monitoring.ts";
-import { processCount } from "./process.ts";
 
 export interface ConfiguredListener {
   readonly is: keyof typeof NAMES;
@@ -82,35 +81,21 @@ export function isLoopback(host: string): boolean {
   return /^(::ffff:)?127(\.\d+){1,3}$/.test(bare) || /^(0*:){2,7}0*1$/.test(bare);
 }
 
-/** With `processes`, each server has a port of its own for these: the configured one and the next ones. */
-const NUMBERED: ReadonlySet<ConfiguredListener["is"]> = new Set(["routes", "monitoring", "secureMonitoring"]);
-
-const PORT_MAX = 65_535;
-
 /** Records a finding for each listener whose port another one has already. */
 export function checkCollisions(settings: Settings, places: Places): void {
   const listeners = listenersOf(settings);
-  const count = processCount(settings);
-  const lastPort = ({ is, address }: ConfiguredListener): number =>
-    address.port + (NUMBERED.has(is) ? count - 1 : 0);
-  const numbered = `${count} processes need ${count} ports in a row for monitoring and for routes`;
-  for (const [at, listener] of listeners.entries()) {
-    const { is, port: path, address } = listener;
-    if (lastPort(listener) > PORT_MAX) places.onValue(path, `is too high; ${numbered}`);
+  for (const [at, { is, port: path, address }] of listeners.entries()) {
     for (const before of listeners.slice(0, at)) {
-      const port = Math.max(before.address.port, address.port);
-      if (port > Math.min(lastPort(before), lastPort(listener)) || !mayCollide(before.address, address))
-        continue;
+      if (!collide(before.address, address)) continue;
       const there = before.is === "monitoring" ? "monitoring is" : `${NAMES[before.is]} do`;
-      const message = `${NAMES[is]} cannot listen on ${address.host}:${port}, where ${there}`;
-      places.onValue(path, before.address.port === address.port ? message : `${message}; ${numbered}`);
+      places.onValue(path, `${NAMES[is]} cannot listen on ${address.host}:${address.port}, where ${there}`);
     }
   }
 }
 
-/** Reports whether two listeners have a host in common; port 0 selects a free port and never collides. */
-function mayCollide(a: BoundAddress, b: BoundAddress): boolean {
-  if (a.port === 0 || b.port === 0) return false;
+/** Port 0 selects a free port and never collides. */
+function collide(a: BoundAddress, b: BoundAddress): boolean {
+  if (a.port === 0 || a.port !== b.port) return false;
   const [left, right] = [canonicalHost(a.host), canonicalHost(b.host)];
   return left === right || isWildcard(left) || isWildcard(right);
 }

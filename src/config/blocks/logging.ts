@@ -46,8 +46,6 @@ export function buildLog(settings: Settings) {
     trace: settings.trace || settings.trace_verbose,
     traceVerbose: settings.trace_verbose,
     logtime: settings.logtime,
-    /** Name of this process in each line; null: there is only one process. */
-    process: null as string | null,
     /** Null: standard error. */
     file: settings.log_file ?? null,
     format: settings.log_format,

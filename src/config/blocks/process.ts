@@ -1,9 +1,8 @@
-// The process, or processes: their number, admin socket, pid file, ports file, and lame duck mode.
+// The process: admin socket, pid file, ports file, and lame duck mode.
 
-import { availableParallelism } from "node:os";
 import type { Parsed } from "../schema/address.ts";
 import type { Places } from "../schema/diagnostic.ts";
-import { count, duration, HOUR_MILLIS, text } from "../schema/kinds.ts";
+import { duration, HOUR_MILLIS, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
 
@@ -29,17 +28,6 @@ function fileMode() {
   });
 }
 
-/** More processes than any machine of today has cores. */
-const PROCESSES_MAX = 256;
-
-function processes() {
-  const number = count("processes", { min: 1, max: PROCESSES_MAX });
-  const note = { wants: "a number of processes, or auto", example: "4" };
-  return scalar(["string", "number"], note, (value): Parsed<number | "auto"> => {
-    return value === "auto" ? { value } : number.read(value as never);
-  });
-}
-
 const ADMIN = choice(
   [
     socketPath(),
@@ -59,11 +47,6 @@ const ADMIN = choice(
 const LAME_DUCK_MILLIS_MIN = 30_000;
 
 export const PROCESS = {
-  processes: key(
-    processes(),
-    "Number of servers to start from this file, as one cluster; auto: one for each processor core.",
-    { default: 1, restart: true },
-  ),
   admin: key(ADMIN, "Unix socket for commands such as reload, stop and tap (default: none).", {
     restart: true,
   }),
@@ -85,13 +68,7 @@ export const PROCESS = {
 };
 
 export function checkProcess(settings: Settings, places: Places): void {
-  const { lame_duck_duration, lame_duck_grace_period, leafnodes, processes } = settings;
-  if (processes !== 1 && (leafnodes?.remotes ?? []).some(({ disabled }) => !disabled)) {
-    const message =
-      "cannot be combined with leafnodes.remotes: messages would reach the hub by each process; " +
-      "write processes: 1, or connect the hub by a gateway";
-    places.onKey(["processes"], message);
-  }
+  const { lame_duck_duration, lame_duck_grace_period } = settings;
   if (lame_duck_grace_period < lame_duck_duration) return;
   const isGiven = places.isGiven(["lame_duck_grace_period"]);
   const path = [isGiven ? "lame_duck_grace_period" : "lame_duck_duration"];
@@ -100,7 +77,6 @@ export function checkProcess(settings: Settings, places: Places): void {
 
 export function buildProcess(settings: Settings) {
   return {
-    processes: processCount(settings),
     pidFile: settings.pid_file ?? null,
     /** Null: no admin socket. */
     admin: buildAdmin(settings),
@@ -111,11 +87,6 @@ export function buildProcess(settings: Settings) {
       gracePeriodMillis: settings.lame_duck_grace_period,
     },
   };
-}
-
-/** `auto` is one process for each processor core. */
-export function processCount({ processes }: Settings): number {
-  return processes === "auto" ? availableParallelism() : processes;
 }
 
 const ADMIN_MODE = 0o600;

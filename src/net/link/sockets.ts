@@ -2,7 +2,6 @@
 // and drives everything else of this folder unchanged.
 
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
-import { authority, listenError } from "../../lib/system-error.ts";
 import { Epoll } from "../linux/epoll.ts";
 import { SocketOptions } from "../linux/socket-options.ts";
 import type { Link } from "./link.ts";
@@ -34,28 +33,3 @@ export const SYSTEM_SOCKETS: Sockets = {
   openLimiter: SocketOptions.open,
   afterReads: (act) => void setImmediate(act),
 };
-
-/** Other processes can listen on the same ports, and the system spreads connections over all of them. */
-export const SHARED_PORT_SOCKETS: Sockets = {
-  ...SYSTEM_SOCKETS,
-  // An option that is missing in Bun's types.
-  listen: (options) => Bun.listen(Object.assign(options, { reusePort: true })),
-};
-
-/** Opens ports for this process alone, and closes them. Returns them, free ones for 0. Throws an Error that
- *  names the address and the cause if another program has one. */
-export function probePorts(addresses: readonly { readonly host: string; readonly port: number }[]): number[] {
-  const opened: TCPSocketListener[] = [];
-  try {
-    for (const { host, port } of addresses) {
-      try {
-        opened.push(Bun.listen({ hostname: host, port, socket: { data: () => {} } }));
-      } catch (error) {
-        throw listenError(authority(host, port), error);
-      }
-    }
-    return opened.map(({ port }) => port);
-  } finally {
-    for (const listener of opened) listener.stop(true);
-  }
-}

@@ -12,10 +12,6 @@ import { type CloseReason, reasonOfError } from "./close.ts";
 import { Remote, Remotes } from "./remotes.ts";
 import type { Session } from "./session.ts";
 
-/** Several processes may listen at one address, and the system chooses one of them for each connection. This
- *  many attempts find one of eight with 98 percent. */
-const DETOURS_MAX = 30;
-
 /** An entry in the history of a remote, for monitoring. */
 export interface RemoteEvent {
   readonly at: Millis;
@@ -27,16 +23,12 @@ export interface RemoteEvent {
 export interface ReachedServer {
   readonly id: string;
   readonly name: string;
-  /** The dialed `host:port`. */
-  readonly address: string;
 }
 
 export abstract class ResumableRemote<S, More extends string = never> extends Remote<S, More> {
   /** The session that tries to continue the resumable link of `session`, until the peer has answered. The
    *  state is "dialing" meanwhile. */
   next: S | null = null;
-  /** Connections since the last cut that another process at the same address answered. */
-  detours = 0;
   everConnected = false;
   /** Number of sessions after the first one. */
   reconnects = 0;
@@ -84,14 +76,12 @@ export abstract class ResumableRemotes<
     const hasRestarted = reached.name === wanted.name;
     const what = hasRestarted ? "was started again" : `does not answer, but "${reached.name}" does`;
     const why = `"${wanted.name}" ${what}`;
-    const isDetour = !hasRestarted && reached.address === wanted.address && ++remote.detours <= DETOURS_MAX;
     remote.next = null;
     // A resumable link that only needs a new login still has its connection, and keeps it.
-    if (isDetour || earlier.awaySince === NEVER) {
+    if (earlier.awaySince === NEVER) {
       session.isReplaced = true;
       session.close("Not Resumed", null, true);
-      if (isDetour) this.attempt(remote, now);
-      else this.dialFailed(remote, why, now);
+      this.dialFailed(remote, why, now);
       return "elsewhere";
     }
     earlier.refuse("Not Resumed", why, null);
@@ -121,7 +111,6 @@ export abstract class ResumableRemotes<
    *  works. */
   renew(remote: R, now: Millis): void {
     if (remote.state === "dialing") return;
-    remote.detours = 0;
     remote.enter("waiting", now);
     this.tick(now);
   }

@@ -298,8 +298,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.wait(remote, now + (isSoon ? REDIAL_SOON_MILLIS : REDIAL_MILLIS));
   }
 
-  protected serverOf({ serverId, serverName, url }: GatewayOutbound): ReachedServer {
-    return { id: serverId, name: serverName, address: urlKey(url) };
+  protected serverOf({ serverId, serverName }: GatewayOutbound): ReachedServer {
+    return { id: serverId, name: serverName };
   }
 
   protected wordsFor({ gateway }: GatewayOutbound) {

@@ -222,8 +222,8 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.wait(remote, now + pause + extra, Math.floor(pause / 10) + 1);
   }
 
-  protected serverOf({ remoteServerId, remoteName, url }: LeafSolicited): ReachedServer {
-    return { id: remoteServerId, name: remoteName, address: leafUrlKey(url) };
+  protected serverOf({ remoteServerId, remoteName }: LeafSolicited): ReachedServer {
+    return { id: remoteServerId, name: remoteName };
   }
 
   protected wordsFor({ remoteName }: LeafSolicited) {
