@@ -14,7 +14,7 @@ const ROUND_MILLIS = 20;
 const WITHIN_MILLIS = 120_000;
 
 /** connected: the server has read all its subscriptions. */
-type State = "away" | "logging in" | "connected";
+type State = "disconnected" | "logging in" | "connected";
 
 interface SubscriberSpec {
   /** Also the first token of its subjects. */
@@ -31,7 +31,7 @@ export class Subscriber {
   lost = 0;
   /** The number in the last message that it got. */
   heard = 0;
-  #state: State = "away";
+  #state: State = "disconnected";
   #end: WireEnd | undefined;
   #dialAt = 0;
   #closes = 0;
@@ -47,9 +47,9 @@ export class Subscriber {
     return this.#state;
   }
 
-  /** Returns false if it is not away, or still has to wait. */
+  /** Returns false if it is not disconnected, or still has to wait. */
   dial(): boolean {
-    if (this.state !== "away" || performance.now() < this.#dialAt) return false;
+    if (this.state !== "disconnected" || performance.now() < this.#dialAt) return false;
     this.#state = "logging in";
     dialWire(this.port, { onEnd: (end) => this.#opened(end) }).catch(() => this.#lose());
     return true;
@@ -66,7 +66,7 @@ export class Subscriber {
   close(): void {
     this.#end?.end();
     this.#end = undefined;
-    this.#state = "away";
+    this.#state = "disconnected";
     this.#closes++;
   }
 

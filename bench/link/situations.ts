@@ -88,7 +88,7 @@ export const SITUATIONS: readonly Situation[] = [
   },
   {
     name: "outage",
-    says: "100 messages a second, all connections reset, the link away for 10 s",
+    says: "100 messages a second, all connections reset, the link disconnected for 10 s",
     figures: [
       { name: "not delivered", unit: "messages", most: 0 },
       { name: "of these not counted", unit: "messages", most: 0 },

@@ -263,7 +263,7 @@ export const WORK: readonly PeerWork[] = [
     },
   },
   {
-    name: "messages wait for 30 leaf nodes that are away",
+    name: "messages wait for 30 leaf nodes that are disconnected",
     amount: [600, "100 kB"],
     bound: "128 MiB for all, beside the largest",
     async prepare(start, count) {

@@ -34,7 +34,7 @@ const REPORTS: Flow = { ...ALARMS, subject: "reports.daily", perSecond: 100 };
 const PHOTOS: Flow = { ...ALARMS, account: "B", subject: "photos.new", perSecond: 200, body: 1_000 };
 
 export async function showSlowLink(output: Steps): Promise<void> {
-  output.section("A link of 1 Mbit/s that gets 1.8 times as much, and is away for 2 seconds");
+  output.section("A link of 1 Mbit/s that gets 1.8 times as much, and is disconnected for 2 seconds");
   const world = await LinkWorld.start("isthmus", BYTES_PER_SECOND, LINK);
   try {
     const load = await Load.connect(world, [ALARMS, REPORTS, PHOTOS]);

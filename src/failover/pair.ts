@@ -159,7 +159,7 @@ export class Region {
     const isAnswerDue = replacesOther || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
     if (!isBack) this.#stoodDownAt = now;
     for (const session of [...this.core.inbounds]) {
-      if (session.awaySince !== NEVER || (isAnswerDue && !session.isSynced)) drop(session);
+      if (session.disconnectedAt !== NEVER || (isAnswerDue && !session.isSynced)) drop(session);
       else if (!isBack && session.ready && !this.core.sidecar.isPartner(session.gateway)) session.sync();
     }
   }

@@ -338,14 +338,14 @@ export class HandOver {
   #dropCutRegions(now: Millis): void {
     const links = [...this.core.inbounds, ...this.core.outbounds];
     const isCut = (link: Session): boolean =>
-      now - link.awaySince >= UNREACHABLE_MILLIS ||
+      now - link.disconnectedAt >= UNREACHABLE_MILLIS ||
       (this.#late.has(link) && now - link.lastActivity >= PATIENCE_MILLIS);
     const cut = new Set(links.filter(isCut).map(({ gateway }) => gateway));
     for (const link of links) if (cut.has(link.gateway)) link.close("Standby", null, true);
   }
 
   #waitsFor(region: Session): boolean {
-    return region.awaySince === NEVER && !this.#late.has(region);
+    return region.disconnectedAt === NEVER && !this.#late.has(region);
   }
 
   #tellHubs(lines: number): void {

@@ -15,10 +15,10 @@ type Dialing = Extract<ResumableRequest, { side: "dialer" }>;
 
 /** Maximum number of accepted links that wait for their next connection. Each may hold the whole interest
  *  of a region. */
-const AWAY_COUNT_MAX = 1_000;
+const DISCONNECTED_COUNT_MAX = 1_000;
 /** Maximum bytes that they hold together. The largest does not count, so that a single one can use all that
  *  the configuration allows it. Checked at each tick. */
-const AWAY_BYTES_MAX = 128 * 1024 * 1024;
+const DISCONNECTED_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Maximum number of links of leaf nodes. A hub stops offering them at half as many, but any number of
  *  connections may have the offer by then. A refused leaf node dials again and gets a plain connection. */
@@ -40,12 +40,12 @@ export class ResumableLinks {
   constructor(private readonly driver: Driver) {}
 
   tick(now: Millis): void {
-    let isAnyAway = false;
+    let isAnyDisconnected = false;
     for (const { transport } of this.#entries.values()) {
       transport.tick(now);
-      isAnyAway ||= transport.isAway;
+      isAnyDisconnected ||= transport.isDisconnected;
     }
-    if (isAnyAway) this.#limitAway();
+    if (isAnyDisconnected) this.#limitDisconnected();
   }
 
   /** The session of this connection requested a link, and everything before it is sent. */
@@ -108,14 +108,16 @@ export class ResumableLinks {
   }
 
   /** Peers choose how many links this server accepts. The configuration limits those that it dials. */
-  #limitAway(): void {
-    const away = (): Entry[] =>
-      [...this.#entries.values()].filter(({ transport, login }) => transport.isAway && login !== null);
-    for (const { transport } of excessOf(away(), () => 1, AWAY_COUNT_MAX))
+  #limitDisconnected(): void {
+    const disconnected = (): Entry[] =>
+      [...this.#entries.values()].filter(
+        ({ transport, login }) => transport.isDisconnected && login !== null,
+      );
+    for (const { transport } of excessOf(disconnected(), () => 1, DISCONNECTED_COUNT_MAX))
       transport.giveUp("too many others wait");
-    const largest = Math.max(0, ...away().map(heldBytes));
-    for (const { transport } of excessOf(away(), heldBytes, AWAY_BYTES_MAX + largest))
-      transport.giveUp("too many bytes wait for peers that are away");
+    const largest = Math.max(0, ...disconnected().map(heldBytes));
+    for (const { transport } of excessOf(disconnected(), heldBytes, DISCONNECTED_BYTES_MAX + largest))
+      transport.giveUp("too many bytes wait for peers that are disconnected");
   }
 
   /** The connection belongs to the link of an earlier session now. */

@@ -28,7 +28,7 @@ import { FastPath } from "./fast-path/fast-path.ts";
 import type { FastPathMemory } from "./fast-path/memory.ts";
 import { ImportRouter } from "./import-router.ts";
 import { SubjectMapper } from "./mapper.ts";
-import { hasOnlyAwayLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
+import { hasOnlyDisconnectedLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import { isForAny, isNamed } from "./receivers/queue-list.ts";
 import { othersWant, plainTarget, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
@@ -161,12 +161,12 @@ export class Forwarder {
     const set = this.#targets(from, Source.Local, frame);
     countOmitted(set, 1);
     const gateways = set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from);
-    // A request does not wait for links that are away: it would arrive after the client has given up.
+    // A request does not wait for links that are disconnected: it would arrive after the client has given up.
     const wantsStatus = from.noResponders && frame.replyTo > frame.replyFrom;
-    const isAway = wantsStatus && set.imports === null && gateways.every(isUnreachable);
-    if (isAway && hasOnlyAwayLeafs(set)) return sendNoResponders(this.#resolver, frame, from);
+    const isDisconnected = wantsStatus && set.imports === null && gateways.every(isUnreachable);
+    if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return sendNoResponders(this.#resolver, frame, from);
     let reached = this.delivery.fanOut(frame, set, views, from, false, now);
-    if (gateways.length > 0 && (!isAway || reached > 0)) {
+    if (gateways.length > 0 && (!isDisconnected || reached > 0)) {
       const prefixes = this.replyRouter.prefixesFor(frame, now);
       reached += this.delivery.toGateways(frame, views.forServers, gateways, prefixes, false);
     }

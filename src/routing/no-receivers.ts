@@ -25,8 +25,8 @@ export function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientS
   from.counters[Count.OutBytes]! += status.length;
 }
 
-/** Whether the only receivers on this side are leaf nodes whose link is away. */
-export function hasOnlyAwayLeafs({ plain, queues, leafs, routes }: TargetSet): boolean {
+/** Whether the only receivers on this side are leaf nodes whose link is disconnected. */
+export function hasOnlyDisconnectedLeafs({ plain, queues, leafs, routes }: TargetSet): boolean {
   const isElsewhere = plain.length + routes.length > 0 || queues.some(({ members }) => members.length > 0);
   return !isElsewhere && leafs.length > 0 && leafs.every(isUnreachable);
 }

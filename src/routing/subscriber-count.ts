@@ -145,7 +145,7 @@ export class SubscriberCount {
   #isReflected(owner: number): boolean {
     return (
       this.#isLoopSubject &&
-      this.host.outbounds.some(({ id, awaySince }) => id === owner && awaySince !== NEVER)
+      this.host.outbounds.some(({ id, disconnectedAt }) => id === owner && disconnectedAt !== NEVER)
     );
   }
 }

@@ -129,11 +129,11 @@ test("a new account does not get the rules of one whose id it takes over", () =>
   expect(readable(remote.received())).toEqual(["start NEW", "complete NEW"]);
 });
 
-test("a region that connects is not told of the queue groups of a leaf node that is away", () => {
+test("a region that connects is not told of the queue groups of a leaf node that is disconnected", () => {
   const server = new TestServer();
   const spoke = server.spoke("L");
   spoke.send("LS+ work q 1");
-  // What AwayQueues does after a second without a connection.
+  // What DisconnectedQueues does after a second without a connection.
   for (const row of spoke.session.rows) server.core.interest.changeWeight(row, 0);
   const remote = server.inbound("B");
   expect(readable(remote.received())).not.toContain("RS+ $G work q 1");

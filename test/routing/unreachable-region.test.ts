@@ -1,4 +1,4 @@
-// A region whose connection is away and may come back: messages wait for it, requests don't.
+// A region whose connection is disconnected and may come back: messages wait for it, requests don't.
 
 import { expect, test } from "bun:test";
 import { ResumableState } from "../../src/sessions/common/resumable.ts";

@@ -47,7 +47,7 @@ test("it copies as many subjects and reads as many rows beside 200 others as bes
   expect(workBeside(200)).toEqual(workBeside(5));
 });
 
-test("the number of an account's leaf nodes leaves out those that are away or closed", () => {
+test("the number of an account's leaf nodes leaves out those that are disconnected or closed", () => {
   const { server, others } = serverWith(3);
   const count = () => server.core.leafs!.linkedCount(server.account("$G"));
   const [back, gone] = others.map(({ session }) => session);

@@ -9,31 +9,31 @@ const users = ["owner", "other"].map((user) => ({ user, password: user, account:
 const accounts = { users, noAuthUser: "owner" };
 const as = (user: string) => ({ user, pass: user });
 
-test("the resumable link of a leaf node that is away ends only when the same user takes its name", () => {
+test("the resumable link of a leaf node that is disconnected ends only when the same user takes its name", () => {
   const server = new TestServer({ accounts });
-  const away = server.spoke("edge", as("owner"));
-  away.session.resumable ??= new ResumableState();
-  away.session.linkPaused("Read Error", server.now);
+  const disconnected = server.spoke("edge", as("owner"));
+  disconnected.session.resumable ??= new ResumableState();
+  disconnected.session.linkPaused("Read Error", server.now);
   server.spoke("edge", as("other"));
-  expect(away.ended).toBeNull();
+  expect(disconnected.ended).toBeNull();
   server.spoke("edge", as("owner"));
-  expect(away.ended).toBe("Not Resumed");
+  expect(disconnected.ended).toBe("Not Resumed");
 });
 
-test("the link of a gateway that is away ends only when the same certificate takes its name", () => {
+test("the link of a gateway that is disconnected ends only when the same certificate takes its name", () => {
   const server = new TestServer();
   const connect = (holder: string, id: string) => {
     const peer = server.rawInbound({ hosts: [holder], all: [holder] });
     peer.send(`CONNECT ${JSON.stringify({ gateway: "B", name: id })}`, infoOf("B", { server_id: id }));
     return peer;
   };
-  const away = connect("owner", "N1");
-  away.session.resumable ??= new ResumableState();
-  away.session.linkPaused("Read Error", server.now);
+  const disconnected = connect("owner", "N1");
+  disconnected.session.resumable ??= new ResumableState();
+  disconnected.session.linkPaused("Read Error", server.now);
   connect("other", "N2");
-  expect(away.ended).toBeNull();
+  expect(disconnected.ended).toBeNull();
   connect("owner", "N3");
-  expect(away.ended).toBe("Not Resumed");
+  expect(disconnected.ended).toBe("Not Resumed");
 });
 
 test("a message size that a leaf node refused still reaches another user with its server id", () => {

@@ -51,7 +51,7 @@ export class Checker {
     for (const letter of letters) {
       const window = windowOf(letter.at, pauses);
       if (letter.role === "reply" || window.until > this.endedAt) continue;
-      // A request fails at once if its only receivers are away.
+      // A request fails at once if its only receivers are disconnected.
       if (letter.role === "request" && window.isDelayed) continue;
       const wanting = lives.filter((life) => isWanting(life, letter));
       this.#allowed(letter);

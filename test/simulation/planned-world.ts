@@ -39,7 +39,7 @@ export interface Report {
 }
 
 const RESUMABLE = {
-  awayMillisMax: 30_000,
+  resumeMillisMax: 30_000,
   keptBytesMax: 1_048_576,
   compression: "auto",
   isMetered: false,

@@ -1,4 +1,4 @@
-// Resumable links between instances: a link that breaks, stalls or is away for a while loses nothing.
+// Resumable links between instances: a link that breaks, stalls or is disconnected for a while loses nothing.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { GATEWAYS } from "./scenarios.ts";

@@ -14,7 +14,7 @@ import { omitEmpty } from "./response.ts";
 export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["state"] | "standby" {
   const { session } = remote;
   // While it logs in again, or was refused, messages use the connection that it has.
-  if (session instanceof GatewayOutbound && session.confirmed && session.awaySince === NEVER)
+  if (session instanceof GatewayOutbound && session.confirmed && session.disconnectedAt === NEVER)
     return "connected";
   if (remote.state !== "connected") return remote.state;
   if (session !== null && "isStandby" in session && session.isStandby && remote.reason === "Standby")

@@ -141,6 +141,6 @@ export function linkedLeafs(core: Core): LeafSession[] {
   return [...(core.leafs?.all ?? [])].filter(isLinked).sort((a, b) => a.id - b.id);
 }
 
-function isLinked({ ready, closing, awaySince }: LeafSession): boolean {
-  return ready && closing === null && awaySince === NEVER;
+function isLinked({ ready, closing, disconnectedAt }: LeafSession): boolean {
+  return ready && closing === null && disconnectedAt === NEVER;
 }

@@ -64,7 +64,7 @@ export function explainGateways(
     }
     const queues = target.queues === null ? "" : textOf(target.queues);
     const bytes = cost.gateway(core.accounts.text(account), textOf(subject), queues, asked);
-    const isLost = session.awaySince !== NEVER;
+    const isLost = session.disconnectedAt !== NEVER;
     const reason = !target.plain ? "queue" : by.length > 0 ? "interest" : "optimistic";
     return shown(remote.name, isLost ? "waits" : reason, {
       ...fields,

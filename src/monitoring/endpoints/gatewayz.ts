@@ -120,7 +120,7 @@ class GatewayView {
     const byName = new Map<string, GatewayEntry[]>();
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
-      if (!ready || session.awaySince !== NEVER || !this.#isAsked(gateway)) continue;
+      if (!ready || session.disconnectedAt !== NEVER || !this.#isAsked(gateway)) continue;
       const document = this.#inbound(session, yield* this.#accountsOf(session));
       const list = byName.get(gateway);
       if (list === undefined) byName.set(gateway, [document]);
@@ -185,7 +185,7 @@ class GatewayView {
     for (const state of session.accounts.kept.values()) suppressed += state.suppressed;
     const connection = { ...this.#connection(session, session.serverId, session.interestCount), suppressed };
     // While the connection is lost, messages wait and the counters go on.
-    return session.awaySince === NEVER ? connection : { ...connection, cid: 0 };
+    return session.disconnectedAt === NEVER ? connection : { ...connection, cid: 0 };
   }
 
   #connection(session: Session, serverId: string, rows: number): GatewayConnection {

@@ -52,7 +52,7 @@ function scrapeLink(
   const of = labelsOf({ leaf: name.join("\n"), account: core.accounts.text(Number(account)), role });
   const totals = new LinkTotals(past.leafs.get(key), sessions);
   const open = sessions.filter(({ closing }) => closing === null);
-  scrape.add("isthmus_leaf_links", of, open.filter(({ awaySince }) => awaySince === NEVER).length);
+  scrape.add("isthmus_leaf_links", of, open.filter(({ disconnectedAt }) => disconnectedAt === NEVER).length);
   scrape.add("isthmus_leaf_rtt_seconds", of, rttSeconds(open));
   scrape.add("isthmus_leaf_pending_bytes", of, pendingBytes(open));
   scrape.add("isthmus_leaf_pending_age_seconds", of, pendingAgeSeconds(open, core.now()));

@@ -102,8 +102,8 @@ export class Link extends LinkInput {
     const isTls = this.tls !== null && transport.isReady === undefined;
     const offered = transport.chunkBytes ?? (isTls && egress.lanes !== null ? OFFERED_BYTES_MAX : Infinity);
     egress.begunBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
-    const isAway = session.awaySince !== NEVER;
-    if (session.abort || (isAway && session.closing !== null)) return this.#end();
+    const isDisconnected = session.disconnectedAt !== NEVER;
+    if (session.abort || (isDisconnected && session.closing !== null)) return this.#end();
     if (this.closeReason !== null && session.closing === null) return;
     if (this.#isSecuring) return session.closing === null ? undefined : this.#end();
     let progress = false;
@@ -127,7 +127,7 @@ export class Link extends LinkInput {
     if (wireBytes !== undefined) egress.wireBytes = wireBytes;
     const now = this.clock.now();
     const waits = egress.pendingBytes > 0;
-    if (!waits || isAway) session.blockedSince = NEVER;
+    if (!waits || isDisconnected) session.blockedSince = NEVER;
     else if (progress || session.blockedSince === NEVER) session.blockedSince = now;
     session.isLoginQueued &&= this.hasDeferredInput || this.isOutputQueued;
     session.flushed(now);

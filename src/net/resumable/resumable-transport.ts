@@ -66,7 +66,7 @@ export class ResumableTransport implements Transport, Carried {
   /** A write was refused or taken in part. */
   #isFull = false;
   /** Since when there is no connection; NEVER while there is one that can send. */
-  #awaySince: Millis = NEVER;
+  #disconnectedAt: Millis = NEVER;
   /** Since when nothing arrived although the peer owes something. */
   #silentSince: Millis = NEVER;
   #isOverdue = false;
@@ -125,7 +125,7 @@ export class ResumableTransport implements Transport, Carried {
     // Instead of a frame, the peer sent a line that says why it refuses the login.
     if (input[0] === MINUS) return this.#refused(textOf(input).trim());
     this.#asked = null;
-    this.#awaySince = Math.min(this.#awaySince, this.clock.now());
+    this.#disconnectedAt = Math.min(this.#disconnectedAt, this.clock.now());
     this.#attach(link);
     this.#resumable.answered();
     this.#silentSince = this.clock.now();
@@ -172,8 +172,8 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Tells the session once that the link goes on. */
   #continued(): void {
-    if (this.#awaySince === NEVER || !this.#resumable.isOpen) return;
-    this.#awaySince = NEVER;
+    if (this.#disconnectedAt === NEVER || !this.#resumable.isOpen) return;
+    this.#disconnectedAt = NEVER;
     this.events.resumed();
     this.#hasRoom();
   }
@@ -186,13 +186,13 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#lostFor !== null) return;
     this.#resumable.disconnected();
     this.#silentSince = NEVER;
-    if (this.#isEnding || this.options().awayMillisMax === 0) return this.giveUp("");
-    if (this.#awaySince === NEVER) this.#awaySince = this.clock.now();
+    if (this.#isEnding || this.options().resumeMillisMax === 0) return this.giveUp("");
+    if (this.#disconnectedAt === NEVER) this.#disconnectedAt = this.clock.now();
     if (this.#asked === null) this.events.paused(reason);
   }
 
-  get isAway(): boolean {
-    return this.#awaySince !== NEVER;
+  get isDisconnected(): boolean {
+    return this.#disconnectedAt !== NEVER;
   }
 
   /** Ends the link. `why`: "" on purpose, else why it is given up. */
@@ -209,8 +209,9 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Must be called several times a second. */
   tick(now: Millis): void {
-    const { awayMillisMax: awayMax, keptBytesMax } = this.options();
-    if (now - this.#awaySince >= awayMax) return this.giveUp(`not resumed within ${awayMax / 1_000} s`);
+    const { resumeMillisMax, keptBytesMax } = this.options();
+    if (now - this.#disconnectedAt >= resumeMillisMax)
+      return this.giveUp(`not resumed within ${resumeMillisMax / 1_000} s`);
     this.#resumable.keptBytesMax = keptBytesMax;
     if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
       this.#asked.link.close("Stale Connection");
@@ -218,7 +219,7 @@ export class ResumableTransport implements Transport, Carried {
     if (!isOwed) this.#silentSince = NEVER;
     else if (this.#silentSince === NEVER) this.#silentSince = now;
     // Closing the silent connection does not bring the acknowledgement.
-    const isOverdue = now - this.#silentSince >= DOUBT_MILLIS || (this.#isOverdue && this.isAway);
+    const isOverdue = now - this.#silentSince >= DOUBT_MILLIS || (this.#isOverdue && this.isDisconnected);
     if (isOverdue !== this.#isOverdue) this.events.overdue(isOverdue);
     this.#isOverdue = isOverdue;
     if (now - this.#silentSince >= SILENCE_MILLIS) this.#link?.close("Stale Connection");

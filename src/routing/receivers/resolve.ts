@@ -245,7 +245,7 @@ export class Resolver {
     queue: number,
     weight: number,
   ): void {
-    // The weight is 0 while the connection of the leaf node is away.
+    // The weight is 0 while the connection of the leaf node is disconnected.
     if (weight === 0 || isSkipped(target, work.except)) return;
     const { groups } = target.session;
     if (!groups.isOpen) this.#dependsOnSubject = true;

@@ -19,7 +19,7 @@ export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSess
   for (const other of others) {
     if (other.cluster !== cluster || other.remoteAccount !== remoteAccount) continue;
     if (other.resumable !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
-    if (other.awaySince !== NEVER) {
+    if (other.disconnectedAt !== NEVER) {
       // The leaf node has restarted, and does not continue the resumable link that it lost.
       other.close("Not Resumed", null, true);
       continue;
@@ -35,7 +35,8 @@ export function closeOlderInbounds(session: GatewayInbound, others: Iterable<Gat
   const keyOf = ({ gateway, serverName, login }: GatewayInbound): string =>
     JSON.stringify([gateway, serverName, login && loginOf(login.asked.user, login.certificate)]);
   for (const other of others) {
-    if (other.awaySince !== NEVER && keyOf(other) === keyOf(session)) other.close("Not Resumed", null, true);
+    if (other.disconnectedAt !== NEVER && keyOf(other) === keyOf(session))
+      other.close("Not Resumed", null, true);
   }
 }
 

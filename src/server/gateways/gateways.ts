@@ -279,7 +279,7 @@ export class Gateways implements GatewayHost {
     this.remotes.resumed(session, now);
     // Leaf nodes that connected meanwhile have not received the region's loop detection subjects.
     for (const leaf of this.core.leafs?.all ?? [])
-      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.awaySince) leaf.sendLoopSubjectsAgain();
+      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.disconnectedAt) leaf.sendLoopSubjectsAgain();
   }
 
   reachabilityChanged(): void {

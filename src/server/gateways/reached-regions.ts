@@ -92,7 +92,7 @@ export class ReachedRegions {
   get configured(): Pick<Reach, "reaches" | "lacks"> {
     const { options, outbounds, inbounds } = this.gateways;
     const since = this.core.now() - UNREACHABLE_MILLIS;
-    const accepted = [...inbounds].filter(({ ready, awaySince }) => ready && awaySince > since);
+    const accepted = [...inbounds].filter(({ ready, disconnectedAt }) => ready && disconnectedAt > since);
     const connected = outbounds.filter(
       (one) => one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway),
     );

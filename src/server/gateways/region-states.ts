@@ -37,8 +37,10 @@ export function regionStates(core: Core): Map<string, RegionState> {
 }
 
 /** Leaves out resumable links that wait for their next connection. */
-function liveNames(sessions: readonly { gateway: string; awaySince: Millis }[]): Set<string> {
-  return new Set(sessions.filter(({ awaySince }) => awaySince === NEVER).map(({ gateway }) => gateway));
+function liveNames(sessions: readonly { gateway: string; disconnectedAt: Millis }[]): Set<string> {
+  return new Set(
+    sessions.filter(({ disconnectedAt }) => disconnectedAt === NEVER).map(({ gateway }) => gateway),
+  );
 }
 
 /** Logs when a region of several servers is reached or lost. The lines of single gateways do not say that. */

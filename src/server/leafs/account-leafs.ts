@@ -9,7 +9,7 @@ const PASS_ISOLATION: Holders = RECEIVERS.isolatedSpoke.interest | RECEIVERS.iso
 export class AccountLeafs {
   readonly all = new Set<LeafSession>();
   /** Those whose resumable link has no connection. */
-  readonly away = new Set<LeafSession>();
+  readonly disconnected = new Set<LeafSession>();
   readonly #unisolated = new Set<LeafSession>();
   /** Only the accepted ones. The lists are replaced, because one may be iterated when its member closes. */
   readonly #byName = new Map<string, readonly LeafSession[]>();
@@ -22,7 +22,7 @@ export class AccountLeafs {
   }
 
   remove(session: LeafSession): void {
-    for (const set of [this.all, this.away, this.#unisolated]) set.delete(session);
+    for (const set of [this.all, this.disconnected, this.#unisolated]) set.delete(session);
     const namesakes = this.named(session.remoteName).filter((other) => other !== session);
     if (namesakes.length === 0) this.#byName.delete(session.remoteName);
     else this.#byName.set(session.remoteName, namesakes);

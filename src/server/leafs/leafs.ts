@@ -157,10 +157,10 @@ export class Leafs implements LeafHost {
     return this.#ready.get(account)?.interestedIn(holder) ?? this.#none;
   }
 
-  /** The number of an account's leaf nodes, without those that are away. */
+  /** The number of an account's leaf nodes, without those that are disconnected. */
   linkedCount(account: number): number {
     const leafs = this.#ready.get(account);
-    return leafs === undefined ? 0 : leafs.all.size - leafs.away.size;
+    return leafs === undefined ? 0 : leafs.all.size - leafs.disconnected.size;
   }
 
   accountsInUse(): number[] {
@@ -256,13 +256,13 @@ export class Leafs implements LeafHost {
   }
 
   leafPaused(session: LeafSession, why: string, now: Millis): void {
-    this.#ready.get(session.account)?.away.add(session);
+    this.#ready.get(session.account)?.disconnected.add(session);
     this.duplicates.left(session);
     this.remotes.paused(session, why, now);
   }
 
   leafResumed(session: LeafSession, now: Millis): void {
-    this.#ready.get(session.account)?.away.delete(session);
+    this.#ready.get(session.account)?.disconnected.delete(session);
     this.duplicates.joined(session);
     this.remotes.resumed(session, now);
   }

@@ -156,7 +156,7 @@ export abstract class InterestSender<List extends { readonly account: number }> 
     return node !== 0 && this.queuesAt(node, holders).some((each) => each !== queue);
   }
 
-  /** Members behind a leaf node that is away do not count: their rows have weight 0. */
+  /** Members behind a leaf node that is disconnected do not count: their rows have weight 0. */
   #hasMembers(group: number): boolean {
     const { store } = this.core;
     let row = store.groupFirstRow(group);

@@ -78,7 +78,7 @@ export abstract class ResumableRemotes<
     const why = `"${wanted.name}" ${what}`;
     remote.next = null;
     // A resumable link that only needs a new login still has its connection, and keeps it.
-    if (earlier.awaySince === NEVER) {
+    if (earlier.disconnectedAt === NEVER) {
       session.isReplaced = true;
       session.close("Not Resumed", null, true);
       this.dialFailed(remote, why, now);
@@ -95,7 +95,7 @@ export abstract class ResumableRemotes<
     const remote = this.remoteOf(session);
     // A closed session, such as a refused one, has nothing to continue. Its end plans the next dial.
     if (remote?.session !== session || session.closing !== null) return;
-    if (session.awaySince === now) {
+    if (session.disconnectedAt === now) {
       const { connection, peer } = this.wordsFor(remote.session);
       const text = `${connection} is lost: ${why} - messages wait for the next one`;
       this.log.warn(`${session.name} - ${text}`, { ...session.fields, peer, reason: why });
@@ -123,14 +123,14 @@ export abstract class ResumableRemotes<
     this.dialFailed(remote, why, now);
   }
 
-  /** The session's resumable link continues on a new connection. Call it before `awaySince` is reset. */
+  /** The session's resumable link continues on a new connection. Call it before `disconnectedAt` is reset. */
   resumed(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote?.session !== session) return;
-    const { name, awaySince, fields } = session;
+    const { name, disconnectedAt, fields } = session;
     const { connection, peer } = this.wordsFor(remote.session);
-    const seconds = ((now - awaySince) / 1_000).toFixed(1);
-    const what = awaySince === NEVER ? "logged in again" : `resumed after ${seconds} s`;
+    const seconds = ((now - disconnectedAt) / 1_000).toFixed(1);
+    const what = disconnectedAt === NEVER ? "logged in again" : `resumed after ${seconds} s`;
     this.log.info(`${name} - ${connection} ${what}`, { ...fields, peer });
     remote.next = null;
     remote.enter("connected");

@@ -11,7 +11,7 @@ export type LinkCompression = "auto" | "off" | number;
 /** How resumable links are used. A reload changes this for open ones too. */
 export interface ResumableOptions {
   /** Time for which a resumable link waits for its next connection; 0: it ends with its connection. */
-  readonly awayMillisMax: Millis;
+  readonly resumeMillisMax: Millis;
   /** Maximum bytes that were sent and not acknowledged. */
   readonly keptBytesMax: number;
   readonly compression: LinkCompression;
@@ -24,20 +24,20 @@ export const UNREACHABLE_MILLIS: Millis = 1_000;
 
 /** Connections are plain, as with every other server. */
 export const PLAIN_LINK: ResumableOptions = {
-  awayMillisMax: 0,
+  resumeMillisMax: 0,
   keptBytesMax: 0,
   compression: "off",
   isMetered: false,
 };
 
-export function isPlain({ awayMillisMax, compression }: ResumableOptions): boolean {
-  return awayMillisMax === 0 && compression === "off";
+export function isPlain({ resumeMillisMax, compression }: ResumableOptions): boolean {
+  return resumeMillisMax === 0 && compression === "off";
 }
 
 /** What a session knows of its resumable link. */
 export class ResumableState {
   /** Since when the resumable link is without a connection; NEVER while it has one. */
-  awaySince: Millis = NEVER;
+  disconnectedAt: Millis = NEVER;
   /** Bytes that may not have arrived when the resumable link was over. */
   unconfirmedBytes = 0;
 
@@ -59,7 +59,7 @@ export type ResumableRequest = { readonly options: () => ResumableOptions } & (
       readonly side: "acceptor";
       /** The login or certificate. Only the same one may continue the resumable link later. */
       readonly owner: string;
-      /** Resumable links of one login share the limits of links that are away. Absent: the same as
+      /** Resumable links of one login share the limits of links that are disconnected. Absent: the same as
        *  `owner`. */
       readonly login?: string;
     }

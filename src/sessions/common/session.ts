@@ -156,7 +156,7 @@ export abstract class Session {
   /** When to call tick next. */
   get deadline(): Millis {
     if (this.closing !== null) return NEVER;
-    const heartbeat = this.awaySince === NEVER ? this.heartbeat.deadline : NEVER;
+    const heartbeat = this.disconnectedAt === NEVER ? this.heartbeat.deadline : NEVER;
     return Math.min(heartbeat, this.prefixed.deadline);
   }
 
@@ -175,8 +175,8 @@ export abstract class Session {
   tlsEstablished(_certificate: CertificateNames | null, _now: Millis): void {}
 
   /** Since when the resumable link is without a connection; NEVER while it has one, and without a link. */
-  get awaySince(): Millis {
-    return this.resumable?.awaySince ?? NEVER;
+  get disconnectedAt(): Millis {
+    return this.resumable?.disconnectedAt ?? NEVER;
   }
 
   /** From now on, everything written goes into the resumable link. */
@@ -185,7 +185,7 @@ export abstract class Session {
   /** The resumable link lost its connection, or an attempt to continue it failed. `why`: "" or a readable
    *  reason. */
   linkPaused(_why: string, now: Millis): void {
-    this.resumable!.awaySince = Math.min(this.awaySince, now);
+    this.resumable!.disconnectedAt = Math.min(this.disconnectedAt, now);
     if (this.closing !== null) this.egress.mark(); // Its last bytes are not worth another connection.
   }
 
@@ -197,7 +197,7 @@ export abstract class Session {
 
   /** The resumable link goes on, over a new connection. */
   linkResumed(now: Millis): void {
-    this.resumable!.awaySince = NEVER;
+    this.resumable!.disconnectedAt = NEVER;
     this.lastActivity = now;
   }
 
@@ -302,7 +302,7 @@ export abstract class Session {
   /** Sends PING when it is due, and closes a stale peer. */
   protected checkHeartbeat(now: Millis): void {
     this.prefixed.expire(now);
-    if (this.awaySince !== NEVER) return;
+    if (this.disconnectedAt !== NEVER) return;
     const beat = this.heartbeat.due(now, this.lastActivity);
     if (beat === "stale") this.close("Stale Connection", "Stale Connection");
     if (beat === "pong") this.egress.text("PONG\r\n");

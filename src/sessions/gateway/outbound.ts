@@ -114,7 +114,7 @@ export class GatewayOutbound extends ProtocolSession {
 
   override get deadline(): Millis {
     if (this.closing !== null) return super.deadline;
-    const unreachableAt = this.isUnreachable ? NEVER : this.awaySince + UNREACHABLE_MILLIS;
+    const unreachableAt = this.isUnreachable ? NEVER : this.disconnectedAt + UNREACHABLE_MILLIS;
     return this.ready
       ? Math.min(super.deadline, this.#interest.switchLog.dueAt, unreachableAt)
       : this.#handshake.deadline;
@@ -154,7 +154,7 @@ export class GatewayOutbound extends ProtocolSession {
     else if (this.ready) {
       this.#logSwitches(now);
       this.checkHeartbeat(now);
-      if (!this.isUnreachable && now >= this.awaySince + UNREACHABLE_MILLIS) this.#reaches(false);
+      if (!this.isUnreachable && now >= this.disconnectedAt + UNREACHABLE_MILLIS) this.#reaches(false);
     }
   }
 

@@ -166,7 +166,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
       const why = "it has no login of its own; list its URL in gateway.gateways, or give that entry a login";
       if (known === undefined && !this.all.has(regionOf(name))) this.limits.refuse("login", name, why, now);
     } else if (known === undefined) this.#discover(name, texts, now, source);
-    else if (source === "region" || known.session?.ready !== true || known.session.awaySince !== NEVER)
+    else if (source === "region" || known.session?.ready !== true || known.session.disconnectedAt !== NEVER)
       known.urls.add(source, texts, this.limits.urlsMaxOf(name));
   }
 
@@ -266,7 +266,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.failed(remote, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
     note(remote, { at: now, what: "dial failed", why: lastError });
     const isRefused = reason !== "Dial Failed" || lastError.startsWith("-ERR");
-    const isCut = session !== null && session.awaySince !== NEVER && !isRefused;
+    const isCut = session !== null && session.disconnectedAt !== NEVER && !isRefused;
     this.wait(remote, now + (isCut ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)));
   }
 

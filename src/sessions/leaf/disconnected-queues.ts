@@ -6,7 +6,7 @@ import type { SessionCore } from "../common/core.ts";
 import type { OwnedRows } from "../common/owned-rows.ts";
 import { UNREACHABLE_MILLIS } from "../common/resumable.ts";
 
-export class AwayQueues {
+export class DisconnectedQueues {
   deadline: Millis = NEVER;
   isUnreachable = false;
   /** The number of members by interest row, while the store has 0. */
@@ -14,12 +14,12 @@ export class AwayQueues {
 
   constructor(
     private readonly core: SessionCore,
-    /** The peer's interest, which does not change while it is away. */
+    /** The peer's interest, which does not change while it is disconnected. */
     private readonly rows: OwnedRows,
   ) {}
 
-  paused(awaySince: Millis): void {
-    if (!this.isUnreachable) this.deadline = awaySince + UNREACHABLE_MILLIS;
+  paused(disconnectedAt: Millis): void {
+    if (!this.isUnreachable) this.deadline = disconnectedAt + UNREACHABLE_MILLIS;
   }
 
   tick(now: Millis): void {

@@ -23,7 +23,7 @@ import { InterestKind, Kind } from "../common/kind.ts";
 import { OwnedRows } from "../common/owned-rows.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
 import type { Connection } from "../common/session.ts";
-import { AwayQueues } from "./disconnected-queues.ts";
+import { DisconnectedQueues } from "./disconnected-queues.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
@@ -74,7 +74,7 @@ export abstract class LeafSession extends CompressibleSession {
   readonly host: LeafHost;
   readonly rows: OwnedRows;
   readonly #replyInterest: ReplyInterest;
-  readonly #awayQueues: AwayQueues;
+  readonly #disconnectedQueues: DisconnectedQueues;
   readonly interestSender: LeafInterestSender;
 
   constructor(connection: Connection, { limits, core, host }: LeafContext, isHub: boolean) {
@@ -90,7 +90,7 @@ export abstract class LeafSession extends CompressibleSession {
       (account, reply, weight) =>
         this.interestSender.tellReply(reply, weight, this.#replyInterest.isSubscribed(account, reply)),
     );
-    this.#awayQueues = new AwayQueues(core, this.rows);
+    this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
   }
 
   /** true for the end that connected. */
@@ -245,14 +245,14 @@ export abstract class LeafSession extends CompressibleSession {
   override get deadline(): Millis {
     if (this.closing !== null) return NEVER;
     if (!this.ready) return this.handshakeDeadline;
-    return Math.min(super.deadline, this.#replyInterest.deadline, this.#awayQueues.deadline);
+    return Math.min(super.deadline, this.#replyInterest.deadline, this.#disconnectedQueues.deadline);
   }
 
   tick(now: Millis): void {
     if (this.closing !== null) return;
     if (this.ready) {
       this.#replyInterest.expire(now);
-      this.#awayQueues.tick(now);
+      this.#disconnectedQueues.tick(now);
       this.payload.expire(now);
       this.checkHeartbeat(now);
     } else if (now >= this.handshakeDeadline) this.onHandshakeDue(now);
@@ -265,13 +265,13 @@ export abstract class LeafSession extends CompressibleSession {
 
   /** The resumable link has been without a connection for a second. */
   get isUnreachable(): boolean {
-    return this.#awayQueues.isUnreachable;
+    return this.#disconnectedQueues.isUnreachable;
   }
 
   override linkPaused(why: string, now: Millis): void {
     super.linkPaused(why, now);
     if (this.ready && this.closing === null) {
-      this.#awayQueues.paused(this.awaySince);
+      this.#disconnectedQueues.paused(this.disconnectedAt);
       return this.host.leafPaused(this, why, now);
     }
     this.close("Client Closed");
@@ -280,7 +280,7 @@ export abstract class LeafSession extends CompressibleSession {
   }
 
   override linkResumed(now: Millis): void {
-    this.#awayQueues.resumed();
+    this.#disconnectedQueues.resumed();
     this.host.leafResumed(this, now);
     super.linkResumed(now);
   }

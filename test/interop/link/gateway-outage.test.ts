@@ -43,7 +43,7 @@ async function carriesAll(all: SuperCluster): Promise<void> {
   );
 }
 
-test("messages in both directions arrive once and in order although all connections are reset and the link is away", async () => {
+test("messages in both directions arrive once and in order although all connections are reset and the link is disconnected", async () => {
   await carriesAll(await linked());
 });
 
@@ -66,7 +66,7 @@ test("almost no interest is sent again after a cut, although the regions have 50
   const told = all.tap("WEST").bytes("back");
   expect(told).toBeGreaterThan(500_000);
   for (const name of NAMES) all.tap(name).sever();
-  await until("the region is away", async () => (await remoteOf(all)).state !== "connected");
+  await until("the region is disconnected", async () => (await remoteOf(all)).state !== "connected");
   for (const name of NAMES) all.tap(name).mend();
   await until("the link is back", async () => (await remoteOf(all)).resumptions === 1);
   await reaches(near!, far!);

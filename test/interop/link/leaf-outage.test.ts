@@ -53,7 +53,7 @@ async function remoteOf(all: LeafWorld): Promise<{ state: string; resumptions?: 
 
 async function away(all: LeafWorld): Promise<void> {
   all.tap("HUB").sever();
-  await until("the hub is away", async () => (await remoteOf(all)).state !== "connected");
+  await until("the hub is disconnected", async () => (await remoteOf(all)).state !== "connected");
 }
 
 async function back(all: LeafWorld): Promise<void> {
@@ -61,7 +61,7 @@ async function back(all: LeafWorld): Promise<void> {
   await until("the link is resumed", async () => (await remoteOf(all)).resumptions === 1, 20_000);
 }
 
-test("messages in both directions arrive once and in order although the link is away", async () => {
+test("messages in both directions arrive once and in order although the link is disconnected", async () => {
   const { all, hub, edge } = await linked();
   await losesNothing([hub, edge], [all.tap("HUB")]);
   expect(await remoteOf(all)).toMatchObject({ state: "connected", resumptions: 1, reconnects: 0 });
@@ -92,7 +92,7 @@ test("almost no interest is sent again after a cut, although the hub has 20,000 
   expect(all.tap("HUB").bytes("back") - told).toBeLessThan(20_000);
 });
 
-test("while a leaf node is away, other members of its queue groups get all messages", async () => {
+test("while a leaf node is disconnected, other members of its queue groups get all messages", async () => {
   const { all, hub, edge } = await linked();
   const subject = unique("work");
   const here = await collect(hub, subject, "crew");
@@ -134,7 +134,7 @@ test("requests to an away leaf node fail after a second, and other messages wait
   expect(there.texts).not.toContain("late");
 });
 
-test("a leaf node that is started again while its link is away gets a new session at once", async () => {
+test("a leaf node that is started again while its link is disconnected gets a new session at once", async () => {
   const { all, hub } = await linked();
   await away(all);
   await all.member("EDGE").kill();

@@ -153,7 +153,7 @@ describeWith("two bridges between two nats-servers and a region", ["isthmus", HO
     expect(heard.texts).toEqual(["once"]);
   });
 
-  test("while the region is away, requests to it fail at once", async () => {
+  test("while the region is disconnected, requests to it fail at once", async () => {
     const [near] = await clients("ONE", ["M"]);
     const responder = await world.client("R", { account: "ONE" });
     const subject = unique("away");
@@ -171,7 +171,7 @@ describeWith("two bridges between two nats-servers and a region", ["isthmus", HO
     await allReach(near!, await world.client("R", { account: "ONE" }));
   });
 
-  test("a server of the cluster that was away hears of the region's interest again", async () => {
+  test("a server of the cluster that was disconnected hears of the region's interest again", async () => {
     const far = await world.client("R", { account: "ONE" });
     const subject = unique("again");
     const heard = await collect(far, subject);

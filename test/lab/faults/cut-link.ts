@@ -8,8 +8,8 @@ import type { LinkTap } from "./link-tap.ts";
 
 const INTERVAL_MILLIS = 10;
 
-/** Publishes at both ends, and resets all connections of the taps while the link is away for 300 messages.
- *  All must arrive once and in order. */
+/** Publishes at both ends, and resets all connections of the taps while the link is disconnected for 300
+ *  messages. All must arrive once and in order. */
 export async function losesNothing(
   clients: readonly [NatsConnection, NatsConnection],
   taps: readonly LinkTap[],

@@ -8,7 +8,7 @@ import type { LinkCompression } from "../../../src/sessions/common/resumable.ts"
 import { DrivenServer } from "../driven-server.ts";
 
 function hubWith(compression: LinkCompression): DrivenServer {
-  const resumable = { awayMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
+  const resumable = { resumeMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
   return new DrivenServer({ leaf: { resumable } });
 }
 
@@ -22,7 +22,7 @@ test("leaf nodes that all got the offer before one logged in begin no more than 
   expect(again.take()).toMatch(/^INFO (?!.*isthmus_resumable)/);
 });
 
-test("links that are away hold 128 MiB beside the largest; the login with most bytes loses its own", () => {
+test("links that are disconnected hold 128 MiB beside the largest; the login with most bytes loses its own", () => {
   const hub = hubWith("off");
   const otherLogin = { user: "a", pass: "a" };
   const other = hub.resumable("LS+ big\r\n", otherLogin);

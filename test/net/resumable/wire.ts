@@ -105,7 +105,7 @@ export class End {
 
   constructor(time: Time, owner: string, options: Partial<ResumableOptions> = {}) {
     const all: ResumableOptions = {
-      awayMillisMax: 30_000,
+      resumeMillisMax: 30_000,
       keptBytesMax: 2 ** 24,
       compression: "off",
       isMetered: false,

@@ -8,41 +8,41 @@ import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 /** A server whose resumable link to region B was just cut. Its first dial is under way. */
 function cut() {
-  const resumable = { others: { ...PLAIN_LINK, awayMillisMax: 30_000 }, remotes: new Map() };
+  const resumable = { others: { ...PLAIN_LINK, resumeMillisMax: 30_000 }, remotes: new Map() };
   const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }], resumable } });
-  const away = server.outbound("B");
-  away.session.resumable ??= new ResumableState();
-  away.session.linkPaused("Read Error", server.now);
+  const disconnected = server.outbound("B");
+  disconnected.session.resumable ??= new ResumableState();
+  disconnected.session.linkPaused("Read Error", server.now);
   server.wait(1);
   /** The dial reaches the same process, and hands its connection to the resumable link, as the network
    *  does. */
   const handOver = (): void => {
     const next = server.rawOutbound("B");
     next.send(infoOf("B", resumableField(true)));
-    expect(next.session.resumable?.request).toHaveProperty("earlier.id", away.session.id);
+    expect(next.session.resumable?.request).toHaveProperty("earlier.id", disconnected.session.id);
     next.session.isReplaced = true;
     next.disconnect();
   };
-  return { server, away, handOver, remote: server.core.remotes!.all.get("B")! };
+  return { server, disconnected, handOver, remote: server.core.remotes!.all.get("B")! };
 }
 
 test("a failed handshake and a refused resumption are failed dials, and the link continues after them", () => {
-  const { server, away, handOver, remote } = cut();
+  const { server, disconnected, handOver, remote } = cut();
   server.rawOutbound("B").disconnect();
   server.wait(250);
   handOver();
-  away.session.resumable ??= new ResumableState();
-  away.session.linkPaused("Read Error", server.now);
+  disconnected.session.resumable ??= new ResumableState();
+  disconnected.session.linkPaused("Read Error", server.now);
   expect([remote.state, remote.outage.attempts, remote.lastClose]).toEqual(["waiting", 2, ""]);
   server.wait(250);
   handOver();
-  away.session.linkResumed(server.now);
+  disconnected.session.linkResumed(server.now);
   expect([remote.state, remote.resumptions, remote.reconnects]).toEqual(["connected", 1, 0]);
 });
 
 test("a resumable link that ends during the dial causes no second dial", () => {
-  const { server, away, remote } = cut();
-  away.disconnect();
+  const { server, disconnected, remote } = cut();
+  disconnected.disconnect();
   server.wait(1_500);
   expect(server.dials).toHaveLength(1);
   server.outbound("B");
@@ -50,31 +50,31 @@ test("a resumable link that ends during the dial causes no second dial", () => {
 });
 
 test("a resumable link that ends during the handshake leaves its place to the new session", () => {
-  const { server, away, remote } = cut();
+  const { server, disconnected, remote } = cut();
   const next = server.rawOutbound("B");
-  away.disconnect();
+  disconnected.disconnect();
   next.send(infoOf("B"), "PING");
   expect([next.ended, remote.state, remote.reconnects]).toEqual([null, "connected", 1]);
 });
 
 test("a resumable link that ends while it waits for the peer's answer is followed by a new dial", () => {
-  const { server, away, handOver } = cut();
+  const { server, disconnected, handOver } = cut();
   handOver();
-  away.disconnect();
+  disconnected.disconnect();
   server.wait(1_100);
   expect(server.dials).toHaveLength(1);
 });
 
-test("another process at the same address is turned away thirty times, and then accepted", () => {
-  const { server, away } = cut();
+test("another process at the same address is turned disconnected thirty times, and then accepted", () => {
+  const { server, disconnected } = cut();
   const answer = () => server.outbound("B", { server_id: "N2", server_name: "second" }).ended;
   expect(Array.from({ length: 31 }, answer)).toEqual([...Array(30).fill("Not Resumed"), null]);
-  expect([away.ended, server.dials]).toEqual(["Not Resumed", []]);
+  expect([disconnected.ended, server.dials]).toEqual(["Not Resumed", []]);
 });
 
 test("a refused login is a failed attempt, also if the connection ends before the session", () => {
-  const { server, away, remote } = cut();
-  away.disconnect();
+  const { server, disconnected, remote } = cut();
+  disconnected.disconnect();
   const refused = server.rawOutbound("B");
   refused.send(infoOf("B"));
   refused.session.resumable ??= new ResumableState();
@@ -89,9 +89,9 @@ test("a refused login is a failed attempt, also if the connection ends before th
 test.each(["Authorization Violation", "any other text"])(
   "a resumable link refused with '%s' waits a second",
   (text) => {
-    const { server, away, handOver, remote } = cut();
+    const { server, disconnected, handOver, remote } = cut();
     handOver();
-    away.session.linkPaused(`-ERR '${text}'`, server.now);
+    disconnected.session.linkPaused(`-ERR '${text}'`, server.now);
     expect(remote.nextAt - server.now).toBeWithin(1_000, 1_100);
   },
 );

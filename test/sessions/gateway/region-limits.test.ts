@@ -90,7 +90,7 @@ describe("a listed region", () => {
 
   test("counts as one login among the links that wait to be resumed", () => {
     const server = started({
-      resumable: { others: { ...PLAIN_LINK, awayMillisMax: 1_000 }, remotes: new Map() },
+      resumable: { others: { ...PLAIN_LINK, resumeMillisMax: 1_000 }, remotes: new Map() },
     });
     const logins = ["us/1", "us/2", "eu"].map((gateway) => {
       const { session } = server.rawInbound();

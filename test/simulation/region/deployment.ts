@@ -13,7 +13,7 @@ export const PAUSE_MILLIS_MAX = 1_000;
 export const SLEEP_MILLIS = 1_700;
 /** A fault explains a change for this time after its end: connections must come back first. */
 const AFTERMATH_MILLIS = 4_000;
-/** Less than the 30 seconds for which a leaf node stays away after a loop. */
+/** Less than the 30 seconds for which a leaf node stays disconnected after a loop. */
 const RECOVERY_MILLIS_MAX = 20_000;
 /** Messages must arrive for this time, and may take that time. */
 const SERVED_MILLIS = 500;

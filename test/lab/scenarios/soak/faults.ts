@@ -194,7 +194,7 @@ const CUTS: readonly Fault[] = [
     seconds: [...SHORT, 12],
   }),
   ...at(["edge"], "cut: a leaf node of Isthmus is silent", "wait", hubsCut("unplug"), { seconds: LONG }),
-  ...at(["edge"], "cut: a leaf node of Isthmus is away for too long", "loss", notResumed, {
+  ...at(["edge"], "cut: a leaf node of Isthmus is disconnected for too long", "loss", notResumed, {
     seconds: [32],
     holds: ["edge", "bulk"],
   }),

@@ -36,7 +36,7 @@ export function reportOf(runs: readonly Run[]): string {
   return [
     runsTable(runs),
     faultsTable(rounds),
-    `Full links, and links that were away for too long, lost ${sum("lost")} bulk messages, and the servers counted ${sum("counted")}.`,
+    `Full links, and links that were disconnected for too long, lost ${sum("lost")} bulk messages, and the servers counted ${sum("counted")}.`,
     holdingsTable(runs.reduce((longest, run) => (run.seconds > longest.seconds ? run : longest))),
     broken.length === 0
       ? "All promises held."
