@@ -24,7 +24,7 @@ export interface Latency {
 /** Results of the messages with interest that were planned in a time span. */
 export interface Interval extends Latency {
   readonly lost: number;
-  readonly doubled: number;
+  readonly duplicated: number;
   /** Messages that arrived although there was no interest in them. */
   readonly wasted: number;
 }
@@ -104,7 +104,7 @@ export class Live {
    *  "written" leaves out the pauses of the load itself. */
   between(from: number, to: number, since: "planned" | "written" = "planned"): Interval {
     const latencies = histogram();
-    let [lost, doubled, wasted] = [0, 0, 0];
+    let [lost, duplicated, wasted] = [0, 0, 0];
     const first = Math.max(0, Math.ceil((from - this.#startedAt) / this.#gap));
     const end = Math.min(this.sent, Math.ceil((to - this.#startedAt) / this.#gap));
     for (let number = first; number < end; number++) {
@@ -115,9 +115,9 @@ export class Live {
       }
       if (seen === 0) lost++;
       else latencies.recordValue(Math.min(LATENCY_MAX, this.#micros(number, since)));
-      if (seen > 1) doubled++;
+      if (seen > 1) duplicated++;
     }
-    return { ...latencyOf(latencies), lost, doubled, wasted };
+    return { ...latencyOf(latencies), lost, duplicated, wasted };
   }
 
   /** The maximum latency in each of `points` steps from `from` to `to`: [ms from `zero`, microseconds]. */

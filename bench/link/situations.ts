@@ -274,7 +274,7 @@ function outage(kind: Kind, quick: boolean): Promise<Measured> {
     const values = {
       "not delivered": orders.lost,
       "of these not counted": await uncounted(orders, world),
-      "delivered twice": orders.doubled,
+      "delivered twice": orders.duplicated,
       "out of order": orders.reordered,
     };
     return { values, points: deliveredBySecond(orders) };

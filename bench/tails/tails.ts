@@ -141,8 +141,8 @@ function failuresOf(turns: Turns<Sample>): string[] {
   return SERVERS.flatMap((system) => {
     const intervals = turns[system].flatMap((sample) => Object.entries<Interval>(sample));
     const wrong = intervals
-      .filter(([, { lost, doubled }]) => lost + doubled > 0)
-      .map(([name, { lost, doubled }]) => `${name}: ${lost} messages lost, ${doubled} doubled`);
+      .filter(([, { lost, duplicated }]) => lost + duplicated > 0)
+      .map(([name, { lost, duplicated }]) => `${name}: ${lost} messages lost, ${duplicated} duplicated`);
     return [turns.failures[system] ?? [], wrong].flat().map((why) => `${TITLES[system]}: ${why}`);
   });
 }

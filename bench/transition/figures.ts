@@ -156,15 +156,15 @@ export function lossesOf(result: CaseResult): string[] {
     return why === null ? [] : [`${spec.name}, ${TITLES[name]}: ${why}`];
   });
   const lost = intervalsOf(result, "isthmus").flatMap((interval) => {
-    if (interval.lost === 0 && interval.doubled === 0) return [];
-    return [`${spec.name}, Isthmus: ${interval.lost} messages lost, ${interval.doubled} doubled`];
+    if (interval.lost === 0 && interval.duplicated === 0) return [];
+    return [`${spec.name}, Isthmus: ${interval.lost} messages lost, ${interval.duplicated} duplicated`];
   });
   return [...failed, ...lost];
 }
 
 export function natsLossesOf(result: CaseResult): string[] {
-  return intervalsOf(result, "nats").flatMap(({ lost, doubled, count }) => {
-    if (lost === 0 && doubled === 0) return [];
+  return intervalsOf(result, "nats").flatMap(({ lost, duplicated, count }) => {
+    if (lost === 0 && duplicated === 0) return [];
     const share = ((100 * lost) / (lost + count)).toFixed(1);
     return [`${result.spec.name}: nats-server lost ${lost} of ${lost + count} messages (${share} %)`];
   });

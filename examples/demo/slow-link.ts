@@ -68,7 +68,7 @@ async function showArrivals(output: Steps, { flows }: Load, world: LinkWorld): P
   const [alarms] = flows as [Sent];
   output.check(
     "every alarm arrived once and in order, before all that waited",
-    alarms.lost + alarms.doubled + alarms.reordered === 0,
+    alarms.lost + alarms.duplicated + alarms.reordered === 0,
   );
   output.check(
     `${grouped(lost())} messages waited for over 2 s and were dropped; the server counts each of them`,

@@ -1,5 +1,5 @@
-// An orderly hand-over from the active server to its heir. It avoids a gap and doubled messages, except for
-// the races in docs/develop/decisions/0016-one-active-server.md.
+// An orderly hand-over from the active server to its heir. It avoids a gap and duplicated messages, except
+// for the races in docs/develop/decisions/0016-one-active-server.md.
 //
 // For a moment both carry, as members of one queue group. So the server at which a message is published
 // chooses one of them, and names the group in the message line. Each of them carries only what names the

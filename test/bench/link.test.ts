@@ -15,8 +15,8 @@ function sentAs(count: number, numbers: readonly number[]): Sent {
   return sent;
 }
 
-test("lost, doubled and reordered messages are counted separately", () => {
-  const counts = ({ lost, doubled, reordered }: Sent): number[] => [lost, doubled, reordered];
+test("lost, duplicated and reordered messages are counted separately", () => {
+  const counts = ({ lost, duplicated, reordered }: Sent): number[] => [lost, duplicated, reordered];
   expect(counts(sentAs(4, [0, 1, 2, 3]))).toEqual([0, 0, 0]);
   expect(counts(sentAs(4, [0, 3]))).toEqual([2, 0, 0]);
   expect(counts(sentAs(4, [0, 1, 1, 2, 3]))).toEqual([0, 1, 0]);

@@ -69,10 +69,10 @@ test("no fault excuses a second copy", () => {
   expect(broken(4, { copies: 2 }, { events: [fault("loss")], changed: ["east"] })).toBe("arrived twice");
 });
 
-test("a message may be overtaken only briefly, when the active server changes", () => {
+test("a message may be reordered only briefly, when the active server changes", () => {
   expect(broken(4, { arrivedAt: 4_150 }, { changed: ["east"] })).toBe("");
-  expect(broken(4, { arrivedAt: 4_150 }, { changed: ["west"] })).toBe("were overtaken");
-  expect(broken(4, { arrivedAt: 4_900 }, { changed: ["east"] })).toBe("were overtaken");
+  expect(broken(4, { arrivedAt: 4_150 }, { changed: ["west"] })).toBe("were reordered");
+  expect(broken(4, { arrivedAt: 4_900 }, { changed: ["east"] })).toBe("were reordered");
 });
 
 test("a seed decides its faults and the next seed, and a run comes to each fault", () => {

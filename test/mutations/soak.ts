@@ -24,12 +24,12 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
     finding: /messages from .* were lost,/,
   },
   {
-    what: "doubled: it delivers that chunk twice",
+    what: "duplicated: it delivers that chunk twice",
     ...afterResumption("if (isFirst) this.events.data(plain.slice()); this.events.data(plain);"),
     finding: /arrived twice/,
   },
   {
-    what: "overtaken: from then on, it delivers one chunk after the other 0.3 s late",
+    what: "reordered: from then on, it delivers one chunk after the other 0.3 s late",
     // One chunk may have no message whose order is promised, and a long one may end within a message.
     ...afterResumption(`this.isResumed ||= isFirst;
       const wasShort = this.isShort; this.isShort = plain.length < 4000;
@@ -40,7 +40,7 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
       if (this.held && this.isShort && Date.now() > this.due) {
         this.events.data(this.held); this.held = null;
       }`),
-    finding: /were overtaken/,
+    finding: /were reordered/,
   },
   {
     what: "a leak: a kilobyte stays of each connection",

@@ -26,7 +26,7 @@ export interface Disturbance {
 class Arrivals {
   /** By the number of the message. */
   readonly counts: number[] = [];
-  doubled = 0;
+  duplicated = 0;
   lastAt: Millis = Number.POSITIVE_INFINITY;
 }
 
@@ -137,7 +137,8 @@ export class Probes {
     const { periodMillis } = this;
     const now = this.world.clock.now();
     counts[number] = (counts[number] ?? 0) + 1;
-    if (counts[number] === 2) this.#note("twiceMillis", ++arrivals.doubled * periodMillis, sender, receiver);
+    if (counts[number] === 2)
+      this.#note("twiceMillis", ++arrivals.duplicated * periodMillis, sender, receiver);
     // Members of a group have no common order.
     if (typeof receiver === "string") return;
     this.#note("lateMillis", (counts.length - 1 - number) * periodMillis, sender, receiver);

@@ -6,7 +6,7 @@ import { runAll, sum } from "./support.ts";
 
 setDefaultTimeout(120_000);
 
-test("nothing is lost, doubled or reordered while the link between two instances breaks again and again", () => {
+test("nothing is lost, duplicated or reordered while the link between two instances breaks again and again", () => {
   const reports = runAll(GATEWAYS.resumable, [1, 2]);
   expect(sum(reports, ({ owed }) => owed.delayed)).toBeGreaterThan(1_000);
 });

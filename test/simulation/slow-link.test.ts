@@ -1,5 +1,5 @@
 // A link between two regions that stands still now and then: what waits for it is put in order, and nothing
-// is lost, doubled or reordered on its subject.
+// is lost, duplicated or reordered on its subject.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { PlannedWorld } from "./planned-world.ts";

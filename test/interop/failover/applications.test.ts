@@ -40,7 +40,7 @@ class Tally {
     this.times.set(number, (this.times.get(number) ?? 0) + 1);
   }
 
-  get doubled(): string[] {
+  get duplicated(): string[] {
     return [...this.times].filter(([, count]) => count > 1).map(([number]) => number);
   }
 }
@@ -118,7 +118,7 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
       }
       for (const { stop } of uses) stop();
       for (const { what, tally, mayRepeat } of uses)
-        if (!mayRepeat) expect([what, tally.doubled]).toEqual([what, []]);
+        if (!mayRepeat) expect([what, tally.duplicated]).toEqual([what, []]);
     },
   );
 

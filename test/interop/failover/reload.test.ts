@@ -118,7 +118,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       await until("messages cross", () => flows.every(({ count }) => count > 10));
       await change();
       await roles();
-      const whole = { lost: 0, doubled: 0 };
+      const whole = { lost: 0, duplicated: 0 };
       expect(await Promise.all(flows.map((flow) => flow.stop()))).toMatchObject([whole, whole]);
     } finally {
       for (const flow of flows) flow.stopPublishing();

@@ -1,4 +1,4 @@
-// What an operator plans loses and doubles no message, and none overtakes another by more than a moment.
+// What an operator plans loses and duplicates no message, and reorders none by more than a moment.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";

@@ -72,7 +72,7 @@ describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
     } finally {
       results = await Promise.all(all.map((traffic) => traffic.stop()));
     }
-    expect(results.map(({ doubled }) => doubled)).toEqual([0, 0, 0, 0]);
+    expect(results.map(({ duplicated }) => duplicated)).toEqual([0, 0, 0, 0]);
     expect(results.slice(bridged.length).map(({ lost }) => lost)).toEqual([0, 0]);
     expect(
       world

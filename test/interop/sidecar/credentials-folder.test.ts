@@ -90,7 +90,7 @@ async function losesNothing(change: () => Promise<unknown>): Promise<string> {
     const logs = SIDECARS.map((name) => logFromNow(world.member(name)));
     await change();
     await flow();
-    for (const each of flows) expect(await each.stop()).toMatchObject({ lost: 0, doubled: 0 });
+    for (const each of flows) expect(await each.stop()).toMatchObject({ lost: 0, duplicated: 0 });
     return logs.map((read) => read()).join("");
   } finally {
     for (const each of flows) each.stopPublishing();

@@ -40,7 +40,7 @@ export class Sent {
     return this.count - new Set(this.arrivals.map(({ number }) => number)).size;
   }
 
-  get doubled(): number {
+  get duplicated(): number {
     return this.arrivals.length - new Set(this.arrivals.map(({ number }) => number)).size;
   }
 

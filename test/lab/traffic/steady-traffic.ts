@@ -1,4 +1,4 @@
-// Numbered messages at a steady rate, and what became of them: lost, doubled, overtaken, and the longest
+// Numbered messages at a steady rate, and what became of them: lost, duplicated, reordered, and the longest
 // time without a delivery.
 
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -6,17 +6,17 @@ import { until } from "../wait.ts";
 import { unique } from "./messages.ts";
 
 const INTERVAL_MILLIS = 5;
-/** How long `stop` waits for the last message, and then for copies and for overtaken ones. */
+/** How long `stop` waits for the last message, and then for copies and for reordered ones. */
 const LAST_MILLIS = 2_000;
 const LATE_MILLIS = 100;
 
 export interface Delivery {
   readonly sent: number;
   readonly lost: number;
-  readonly doubled: number;
+  readonly duplicated: number;
   /** Messages that arrived behind a later one, and the longest time by which one did. */
-  readonly overtaken: number;
-  readonly overtakenByMillis: number;
+  readonly reordered: number;
+  readonly reorderedByMillis: number;
   readonly longestGapMillis: number;
 }
 
@@ -25,7 +25,7 @@ export class SteadyTraffic {
   /** By number: when that message or a later one first arrived. */
   readonly #reachedAt: number[] = [];
   readonly #distinct = new Set<number>();
-  readonly #overtakenByMillis: number[] = [];
+  readonly #reorderedByMillis: number[] = [];
   readonly #timer: Timer;
   #sent = 0;
   #count = 0;
@@ -47,7 +47,7 @@ export class SteadyTraffic {
     this.#count++;
     if (this.#distinct.has(number)) return;
     this.#distinct.add(number);
-    if (number < this.#reachedAt.length) this.#overtakenByMillis.push(now - this.#reachedAt[number]!);
+    if (number < this.#reachedAt.length) this.#reorderedByMillis.push(now - this.#reachedAt[number]!);
     while (this.#reachedAt.length <= number) this.#reachedAt.push(now);
   }
 
@@ -76,9 +76,9 @@ export class SteadyTraffic {
     return {
       sent,
       lost: sent - this.#distinct.size,
-      doubled: this.#count - this.#distinct.size,
-      overtaken: this.#overtakenByMillis.length,
-      overtakenByMillis: Math.ceil(Math.max(0, ...this.#overtakenByMillis)),
+      duplicated: this.#count - this.#distinct.size,
+      reordered: this.#reorderedByMillis.length,
+      reorderedByMillis: Math.ceil(Math.max(0, ...this.#reorderedByMillis)),
       longestGapMillis: Math.round(this.#longestGapMillis),
     };
   }

@@ -8,7 +8,7 @@ export const ID = "00112233445566778899aabbccddeeff";
 export const KEPT_MAX = 100_000;
 const NONE = Buffer.alloc(0);
 
-/** Everybody sends this again and again. Its length is longer than any chunk, so that a lost, doubled or
+/** Everybody sends this again and again. Its length is longer than any chunk, so that a lost, duplicated or
  *  moved byte shows. */
 const PERIOD = 70_001;
 const PATTERN = Buffer.alloc(2 * PERIOD);
@@ -193,7 +193,7 @@ function step(pair: Pair, random: Random): void {
   }
 }
 
-/** Writes, cuts and resumes in the order of this seed. Throws if anything is lost, doubled or out of
+/** Writes, cuts and resumes in the order of this seed. Throws if anything is lost, duplicated or out of
  *  order. */
 export function runSeed(seed: number): void {
   const random = new SeededRandom(seed);

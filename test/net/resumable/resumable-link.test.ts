@@ -5,7 +5,7 @@ import { acknowledgeFrame, Frame, OPEN_BYTES, openFrame } from "../../../src/net
 import { ResumableLink } from "../../../src/net/resumable/resumable-link.ts";
 import { ID, KEPT_MAX, Pair, runSeed } from "./pair.ts";
 
-test("nothing is lost or doubled when the connection is cut at any byte", () => {
+test("nothing is lost or duplicated when the connection is cut at any byte", () => {
   for (let cutAt = 0; cutAt < 120; cutAt++) {
     const pair = new Pair();
     pair.connect();
@@ -23,7 +23,7 @@ test("nothing is lost or doubled when the connection is cut at any byte", () => 
   }
 });
 
-test("nothing is lost or doubled by any order of writes, cuts and resumptions", () => {
+test("nothing is lost or duplicated by any order of writes, cuts and resumptions", () => {
   for (let seed = 1; seed <= 300; seed++) runSeed(seed);
 });
 

@@ -16,7 +16,9 @@ function main(seeds: number, first: number): number {
     }
   }
   const seconds = ((performance.now() - from) / 1_000).toFixed(1);
-  console.log(`nothing lost, doubled or reordered in ${seeds} runs from seed ${first} on, in ${seconds} s`);
+  console.log(
+    `nothing lost, duplicated or reordered in ${seeds} runs from seed ${first} on, in ${seconds} s`,
+  );
   return 0;
 }
 

@@ -196,7 +196,7 @@ for (const how of ["with TLS", "without TLS", "encoded"] as const) {
       }
     });
     // The second message waits in a lane when the third one is written.
-    const overtaken: Step[] = [
+    const reordered: Step[] = [
       { account: "ONE", subject: "alarms.fire", size: 0 },
       { take: 0 },
       { account: "SIX", subject: "logs.a", size: 4_043 },
@@ -204,7 +204,7 @@ for (const how of ["with TLS", "without TLS", "encoded"] as const) {
       { take: 28 },
       { account: "SIX", subject: "logs.a", size: 0 },
     ];
-    fc.assert(property, { numRuns: 300, examples: [[overtaken, false]] });
+    fc.assert(property, { numRuns: 300, examples: [[reordered, false]] });
   });
 }
 

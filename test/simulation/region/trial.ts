@@ -30,7 +30,7 @@ export interface TrialOutcome extends Disturbance {
   readonly hasHandedOver: boolean;
   readonly hasWestChanged: boolean;
   readonly conflictMillis: Millis | null;
-  /** Number of deliveries that were missing or doubled. */
+  /** Number of deliveries that were missing or duplicated. */
   readonly strayed: number;
   readonly violations: readonly string[];
   readonly trace: Trace;

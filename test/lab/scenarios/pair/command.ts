@@ -100,7 +100,7 @@ export async function pairCommand(args: string[]): Promise<boolean> {
   if (missing !== undefined) throw new Error(missing);
   console.log("A cluster of nats-servers, two Isthmus servers beside it, and another region.");
   console.log("A message every 5 ms in each direction, in up to two accounts:\n");
-  console.log("| | longest gap | sent | lost | doubled | overtaken | changes |");
+  console.log("| | longest gap | sent | lost | duplicated | reordered | changes |");
   console.log("| --- | ---: | ---: | ---: | ---: | ---: | ---: |");
   const broken: string[] = [];
   let machineMillis = 0;
@@ -159,7 +159,7 @@ function countOf(option: string, text: string): number {
 }
 
 function rowOf(name: string, outcome: Outcome): string {
-  const { longestGapMillis, sent, lost, doubled, overtaken, overtakenByMillis, changes } = outcome;
-  const late = overtaken === 0 ? 0 : `${overtaken}, by ${timeText(overtakenByMillis)}`;
-  return `| ${[name, timeText(longestGapMillis), sent, lost, doubled, late, changes].join(" | ")} |`;
+  const { longestGapMillis, sent, lost, duplicated, reordered, reorderedByMillis, changes } = outcome;
+  const late = reordered === 0 ? 0 : `${reordered}, by ${timeText(reorderedByMillis)}`;
+  return `| ${[name, timeText(longestGapMillis), sent, lost, duplicated, late, changes].join(" | ")} |`;
 }

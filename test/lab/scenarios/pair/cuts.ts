@@ -50,7 +50,7 @@ export const CLUSTER_RESET: Step = {
 
 export const BOTH_RESET: Step = {
   name: "these and the direct link are reset together",
-  mayDouble: true,
+  mayDuplicate: true,
   act: (pair) => reset([...toCluster(pair, pair.active), ...direct(pair)]),
 };
 
@@ -94,7 +94,7 @@ export const STANDBY_NO_NETWORK: Step = {
 export const SITES_APART: Step = {
   name: "two sites, each with a server and a part of the cluster, are cut apart for 5 s",
   cutsCluster: true,
-  mayDouble: true,
+  mayDuplicate: true,
   async act(pair) {
     const hub = await pair.hub();
     const across = [

@@ -2,8 +2,8 @@
 
 import type { Delivery } from "../../traffic/steady-traffic.ts";
 
-/** In a hand-over, messages overtake others by less than this time. After an outage they would by seconds. */
-export const OVERTAKEN_MILLIS_MAX = 100;
+/** In a hand-over, messages are reordered by less than this time. After an outage they would by seconds. */
+export const REORDERED_MILLIS_MAX = 100;
 /** After an outage, a busy machine excuses no more than this: it would hide such old messages. */
 const EXCUSED_MILLIS_MAX = 400;
 
@@ -20,8 +20,8 @@ export interface Outcome extends Delivery {
 export interface Promises {
   readonly isLossless?: boolean;
   /** Two servers may carry until they notice each other. */
-  readonly mayDouble?: boolean;
-  /** So many messages may be overtaken by any time. */
+  readonly mayDuplicate?: boolean;
+  /** So many messages may be reordered by any time. */
   readonly lateCountMax?: number;
   /** Absent if the number depends on chance. */
   readonly changes?: number;
@@ -33,22 +33,23 @@ export function totalOf(deliveries: readonly Delivery[]): Delivery {
   return {
     sent: sum("sent"),
     lost: sum("lost"),
-    doubled: sum("doubled"),
-    overtaken: sum("overtaken"),
-    overtakenByMillis: longest("overtakenByMillis"),
+    duplicated: sum("duplicated"),
+    reordered: sum("reordered"),
+    reorderedByMillis: longest("reorderedByMillis"),
     longestGapMillis: longest("longestGapMillis"),
   };
 }
 
 /** Returns a sentence for each. */
 export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
-  const { sent, lost, doubled, overtaken, overtakenByMillis, changes, loops, machineMillis } = outcome;
+  const { sent, lost, duplicated, reordered, reorderedByMillis, changes, loops, machineMillis } = outcome;
   const excusedMillis = promised.isLossless ? machineMillis : Math.min(machineMillis, EXCUSED_MILLIS_MAX);
   const broken = [...loops];
   if (promised.isLossless && lost > 0) broken.push(`${lost} of ${sent} messages were lost`);
-  if (!promised.mayDouble && doubled > 0) broken.push(`${doubled} of ${sent} messages arrived twice`);
-  if (overtaken > (promised.lateCountMax ?? 0) && overtakenByMillis >= OVERTAKEN_MILLIS_MAX + excusedMillis)
-    broken.push(`${overtaken} of ${sent} messages were overtaken, by up to ${overtakenByMillis} ms`);
+  if (!promised.mayDuplicate && duplicated > 0)
+    broken.push(`${duplicated} of ${sent} messages arrived twice`);
+  if (reordered > (promised.lateCountMax ?? 0) && reorderedByMillis >= REORDERED_MILLIS_MAX + excusedMillis)
+    broken.push(`${reordered} of ${sent} messages were reordered, by up to ${reorderedByMillis} ms`);
   if (changes !== (promised.changes ?? changes))
     broken.push(`a server became active ${changes} times, not ${promised.changes}`);
   return broken;

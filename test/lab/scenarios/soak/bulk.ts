@@ -11,8 +11,8 @@ export class BulkOutcome {
   constructor(
     readonly lost: number,
     readonly counted: number,
-    readonly doubled: number,
-    readonly overtaken: number,
+    readonly duplicated: number,
+    readonly reordered: number,
     /** When the link was mended. */
     readonly overAt: number,
   ) {}
@@ -53,12 +53,12 @@ export async function withBulk(
   await until("the link has caught up", sendLast, WITHIN_MILLIS);
   const { fates } = flow.take();
   const arrived = fates.filter(({ copies }) => copies > 0);
-  const doubled = arrived.filter(({ copies }) => copies > 1);
-  const overtaken = arrived.filter(
+  const duplicated = arrived.filter(({ copies }) => copies > 1);
+  const reordered = arrived.filter(
     ({ arrivedAt }, i) => arrivedAt > (arrived[i + 1]?.arrivedAt ?? arrivedAt),
   );
   const counted = (await dropped(servers)) - before;
-  return new BulkOutcome(fates.length - arrived.length, counted, doubled.length, overtaken.length, overAt);
+  return new BulkOutcome(fates.length - arrived.length, counted, duplicated.length, reordered.length, overAt);
 }
 
 /** A payload that compression does not make much shorter. */

@@ -3,7 +3,7 @@
 
 import { PATIENCE_MILLIS } from "../../../../src/failover/times.ts";
 import type { Delivery } from "../../traffic/steady-traffic.ts";
-import { OVERTAKEN_MILLIS_MAX } from "../pair/outcome.ts";
+import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
 import type { Fate, FlowKind } from "./flow.ts";
 import type { Part } from "./topology.ts";
 
@@ -81,9 +81,9 @@ export function judge(
   const total = {
     sent: fates.length,
     lost: 0,
-    doubled: 0,
-    overtaken: 0,
-    overtakenByMillis: 0,
+    duplicated: 0,
+    reordered: 0,
+    reorderedByMillis: 0,
     longestGapMillis: 0,
   };
   /** When the first of the later messages arrived. */
@@ -98,16 +98,16 @@ export function judge(
     if (copies === 0 && !mayBeLost)
       note(gaps.length > 0 ? "were lost after the promised time" : "were lost", fate);
     if (copies > 0 && !mayBeLost && arrivedAt > dueAt + LATE_MILLIS) note("arrived late", fate);
-    if (copies > 1) total.doubled += copies - 1;
+    if (copies > 1) total.duplicated += copies - 1;
     if (copies > 1) note("arrived twice", fate);
     if (copies > 0 && arrivedAt > laterAt && path.kind === "messages") {
-      total.overtaken++;
-      total.overtakenByMillis = Math.max(total.overtakenByMillis, Math.ceil(arrivedAt - laterAt));
+      total.reordered++;
+      total.reorderedByMillis = Math.max(total.reorderedByMillis, Math.ceil(arrivedAt - laterAt));
       // In a hand-over, the way through the old server may be the slower one. A server that fails may have
       // written the message already.
-      const isBrief = arrivedAt - laterAt < OVERTAKEN_MILLIS_MAX + machineMillis;
+      const isBrief = arrivedAt - laterAt < REORDERED_MILLIS_MAX + machineMillis;
       const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
-      if (!isHandedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were overtaken", fate);
+      if (!isHandedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
     }
     laterAt = Math.min(laterAt, arrivedAt);
     if (Number.isFinite(laterAt))

@@ -77,13 +77,13 @@ function faultsTable(rounds: readonly Round[]): string {
     some.filter(({ faults }) => faults.includes(name));
   const figures = (some: readonly Round[]): Cells => {
     if (some.length === 0) return Array(6).fill("–");
-    const { longestGapMillis, sent, lost, doubled, overtaken, overtakenByMillis } = totalOf(some);
-    const late = overtaken === 0 ? 0 : `${overtaken}, by ${timeText(overtakenByMillis)}`;
+    const { longestGapMillis, sent, lost, duplicated, reordered, reorderedByMillis } = totalOf(some);
+    const late = reordered === 0 ? 0 : `${reordered}, by ${timeText(reorderedByMillis)}`;
     return [
       timeText(longestGapMillis),
       sent,
       lost,
-      doubled,
+      duplicated,
       late,
       timeText(Math.max(...some.map(({ wholeMillis }) => wholeMillis))),
     ];
@@ -99,7 +99,17 @@ function faultsTable(rounds: readonly Round[]): string {
     ["two or three at once", together.length, "–", ...figures(together)],
   ];
   return markdown(
-    ["fault", "with others", "alone", "longest gap", "sent", "lost", "doubled", "overtaken", "whole after"],
+    [
+      "fault",
+      "with others",
+      "alone",
+      "longest gap",
+      "sent",
+      "lost",
+      "duplicated",
+      "reordered",
+      "whole after",
+    ],
     rows,
   );
 }

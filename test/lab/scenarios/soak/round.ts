@@ -65,11 +65,11 @@ export async function runRound(
     if (strays > 0) broken.push(`${path.name}: ${strays} of an earlier round arrived`);
     // A pause of this length is one more fault for an election, and a new subscription is no older.
     const isAffected = path.kind === "new subscriptions" || shaken.some((part) => path.parts.includes(part));
-    return { delivery, broken, isExplained: isBusy && isAffected && delivery.doubled === 0 };
+    return { delivery, broken, isExplained: isBusy && isAffected && delivery.duplicated === 0 };
   });
   const alone = events.filter((event) => event.effect === "nothing" || !isEntangled(event, events));
-  const { lost = 0, counted = 0, overtaken = 0 } = bulkOf(alone) ?? {};
-  const { doubled = 0 } = bulkOf(events) ?? {};
+  const { lost = 0, counted = 0, reordered = 0 } = bulkOf(alone) ?? {};
+  const { duplicated = 0 } = bulkOf(events) ?? {};
   const broken = [
     ...stuck,
     ...verdicts.flatMap(({ broken, isExplained }) => (isExplained ? [] : broken)),
@@ -88,7 +88,8 @@ export async function runRound(
   for (const region of changed.filter((part) => disturbing(part, events).length === 0))
     (isBusy ? explained : broken).push(`the active server of ${region} changed without a fault`);
   if (lost !== counted) broken.push(`${lost} bulk messages were lost, and the servers counted ${counted}`);
-  if (doubled + overtaken > 0) broken.push(`${doubled} bulk messages were doubled, ${overtaken} overtaken`);
+  if (duplicated + reordered > 0)
+    broken.push(`${duplicated} bulk messages were duplicated, ${reordered} reordered`);
   const round: Round = {
     ...totalOf(verdicts.map(({ delivery }) => delivery)),
     faults: planned.map(({ fault }) => fault.name),
