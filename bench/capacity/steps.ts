@@ -36,7 +36,7 @@ export type Costs = { [Name in Step]?: Cost };
 
 /** Without isolation, each leaf node would get the interest of all others. */
 const LEAFNODES = { compression: "off", isolate_leafnode_interest: true };
-/** nats-server has no /metrics. prometheus-nats-exporter makes them from these documents. */
+/** nats-server has no /metrics. prometheus-nats-exporter makes them from these endpoints. */
 const EXPORTED = ["varz", "connz", "subsz", "routez", "gatewayz?accs=1", "leafz", "accstatz", "healthz"];
 
 /** EAST and WEST are single servers of this kind. Adds to `costs` after each step. */

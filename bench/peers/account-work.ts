@@ -44,7 +44,7 @@ export const ACCOUNT_WORK: readonly PeerWork[] = [
   {
     name: "system account: requests for 20,000 subscriptions",
     amount: [5_000, "request"],
-    bound: "documents are written in slices; 16 requests wait",
+    bound: "responses are written in slices; 16 requests wait",
     async prepare(start, count) {
       const peers = await start(IN_SYSTEM_ACCOUNT);
       const reader = await peers.client(`${subscriptions(20_000)}SUB reply r\r\n`);

@@ -276,7 +276,7 @@ export const WORK: readonly PeerWork[] = [
   {
     name: "monitoring lists 50,000 subscriptions",
     amount: [4, "request"],
-    bound: "documents are written in slices",
+    bound: "responses are written in slices",
     async prepare(start, count) {
       const peers = await start();
       await peers.client(subscriptions(50_000));

@@ -23,7 +23,7 @@ const ACCOUNT_SUBJECTS = 10;
 const LIST_SUBJECTS = 100_000;
 /** The account of the first list; none of the system's own. */
 const LIST_ACCOUNT = 5_000;
-/** nats-server has no /metrics. Its exporter for Prometheus makes them from these documents. */
+/** nats-server has no /metrics. Its exporter for Prometheus makes them from these endpoints. */
 const EXPORTER_PATHS = ["/varz", "/connz", "/subsz", "/routez", "/gatewayz?accs=1", "/leafz", "/accstatz"];
 
 export interface Scene {

@@ -69,14 +69,14 @@ function textsOf(configuration: Configuration, ports: Ports, monitor: MonitorPor
   const texts = new Map<string, string>();
   if (pidFile !== null) texts.set(pidFile, `${process.pid}\n`);
   if (portsFileDir !== null) {
-    const document = JSON.stringify(portsDocument(configuration, ports, monitor));
+    const document = JSON.stringify(portsFields(configuration, ports, monitor));
     texts.set(join(portsFileDir, `isthmus_${process.pid}.ports`), document);
   }
   return texts;
 }
 
 /** nats-server's keys and two of our own. Source: nats-server 2.15, Ports in server.go. */
-function portsDocument(
+function portsFields(
   { client, cluster, gateway, leaf, webSocket, monitor: monitoring }: Configuration,
   ports: Ports,
   monitor: MonitorPorts,

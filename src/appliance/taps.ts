@@ -49,7 +49,7 @@ function tapStream(
       put({
         at: new Date(dateOf(core.world.clock, at)).toISOString(),
         link,
-        ...eventDocument(event, options.payload),
+        ...eventFields(event, options.payload),
       });
       return true;
     },
@@ -80,7 +80,7 @@ function tapStream(
   );
 }
 
-function eventDocument({ payload, ...event }: TapEvent, withPayload: boolean): object {
+function eventFields({ payload, ...event }: TapEvent, withPayload: boolean): object {
   if (payload === undefined || !withPayload) return event;
   const head = payload.subarray(0, PAYLOAD_BYTES_MAX);
   const isCut = head.length < payload.length;

@@ -4,7 +4,7 @@ import { causeOf } from "../lib/system-error.ts";
 import { isListening } from "../net/unix-socket.ts";
 import { CommandError } from "./command.ts";
 
-/** The admin socket in packaging/isthmus.service and in the documents. */
+/** The admin socket in packaging/isthmus.service and in the documentation. */
 export const DEFAULT_SOCKET = "/run/isthmus/admin.sock";
 
 /** The default address of monitoring. */
@@ -74,7 +74,7 @@ export class ServerClient {
     }
   }
 
-  /** Returns the document at a path. Throws an Error with the server's message if it rejects the request. */
+  /** Returns the response at a path. Throws an Error with the server's message if it rejects the request. */
   async get(path: string): Promise<unknown> {
     const { status, body } = await this.request(path);
     if (status === 200) return body;

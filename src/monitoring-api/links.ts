@@ -1,4 +1,4 @@
-// Combines the gateway and leaf node documents into one list of links. A gateway link consists of an outbound
+// Combines the gateway and leaf node responses into one list of links. A gateway link consists of an outbound
 // and inbound connections; a leaf node link is a single connection.
 
 import { regionOf } from "../lib/region-name.ts";

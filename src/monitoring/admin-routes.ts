@@ -1,4 +1,4 @@
-// Routes of the admin API and their handlers. Every answer but a tap is a JSON document.
+// Routes of the admin API and their handlers. Every answer but a tap is JSON.
 
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -55,7 +55,7 @@ export interface Failure {
 }
 
 export type AdminResponse =
-  | { readonly status: number; readonly document: object }
+  | { readonly status: number; readonly body: object }
   | { readonly sliced: Sliced<object> }
   | { readonly stream: ReadableStream<Uint8Array> };
 
@@ -67,8 +67,8 @@ type Route = (
 
 const LEVELS: readonly Level[] = ["error", "warn", "info", "debug", "trace"];
 
-const done = (document: object, status = 200): AdminResponse => ({ status, document });
-const refused = (status: number, error: string): AdminResponse => ({ status, document: { error } });
+const done = (body: object, status = 200): AdminResponse => ({ status, body });
+const refused = (status: number, error: string): AdminResponse => ({ status, body: { error } });
 
 /** By path, then by method. */
 export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> = {

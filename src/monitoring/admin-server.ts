@@ -70,7 +70,7 @@ export class AdminServer {
         const answer = this.#budget.run(() => shown(answered.sliced));
         return answer ?? json(503, { error: "too many requests" });
       }
-      return json(answered.status, answered.document);
+      return json(answered.status, answered.body);
     } catch (error) {
       if (error instanceof QueryError) return json(400, { error: error.message });
       throw error;
@@ -78,15 +78,15 @@ export class AdminServer {
   }
 }
 
-/** The document as JSON, made in slices. */
-function* shown(document: Sliced<object>): Sliced<Response> {
-  return response(200, yield* jsonInSlices(yield* document, 0), "application/json");
+/** The response as JSON, made in slices. */
+function* shown(body: Sliced<object>): Sliced<Response> {
+  return response(200, yield* jsonInSlices(yield* body, 0), "application/json");
 }
 
 function streamed(stream: ReadableStream<Uint8Array>): Response {
   return new Response(stream, { headers: { "Content-Type": "application/x-ndjson" } });
 }
 
-export function json(status: number, document: object, headers: Record<string, string> = {}): Response {
-  return Response.json(document, { status, headers });
+export function json(status: number, body: object, headers: Record<string, string> = {}): Response {
+  return Response.json(body, { status, headers });
 }

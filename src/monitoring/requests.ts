@@ -31,7 +31,7 @@ import { METRICS_OPTIONS, metrics } from "./metrics/metrics.ts";
 import { METRICS_TYPE } from "./metrics/text.ts";
 import { DASHBOARD_PATH } from "./ui.ts";
 
-/** The ways to ask for a document. */
+/** The ways to query an endpoint. */
 interface RequestNames {
   /** Over HTTP, without the base path. */
   readonly path?: string;
@@ -54,12 +54,12 @@ interface RequestContext {
 
 export interface MonitorRequest extends RequestNames {
   readonly body: BodyShape;
-  /** Returns a document, an HttpAnswer, or in the system account null for no answer. Throws QueryError or
+  /** Returns a response, an HttpAnswer, or in the system account null for no answer. Throws QueryError or
    *  RequestError. */
   answer(source: MonitorSource, given: GivenOptions, context: RequestContext): Sliced<object | null>;
 }
 
-/** An answer over HTTP that is not an indented document with status 200. */
+/** An answer over HTTP that is not an indented response with status 200. */
 export class HttpAnswer {
   constructor(
     readonly body: string | Uint8Array<ArrayBuffer>,
@@ -102,8 +102,8 @@ export const REQUESTS: readonly MonitorRequest[] = [
   probe({ path: "/livez", title: "Alive" }, NO_OPTIONS, livez),
   probe({ path: "/readyz", title: "Ready" }, READYZ_OPTIONS, readyz),
   row({ server: "HEALTHZ" }, HEALTHZ_OPTIONS, (source, options) => {
-    const { status, document } = healthz(source, options);
-    return { ...document, status_code: status };
+    const { status, body } = healthz(source, options);
+    return { ...body, status_code: status };
   }),
   row({ path: "/metrics", title: "Metrics" }, METRICS_OPTIONS, function* (source, options, { listener }) {
     return new HttpAnswer(yield* metrics(source, options, listener), METRICS_TYPE);
@@ -128,7 +128,7 @@ export function requestAt(path: string): MonitorRequest | undefined {
   return REQUESTS.find((request) => request.path === name);
 }
 
-/** A document with a long list is made in slices; the others are plain functions. */
+/** A response with a long list is made in slices; the others are plain functions. */
 type Show<T> = (
   source: MonitorSource,
   options: T,
@@ -152,8 +152,8 @@ function probe<T>(
   check: (source: MonitorSource, options: T) => Health,
 ): MonitorRequest {
   return row({ ...names, isProbe: true }, options, (source, read) => {
-    const { status, document } = check(source, read);
-    return new HttpAnswer(JSON.stringify(document), JSON_TYPE, status);
+    const { status, body } = check(source, read);
+    return new HttpAnswer(JSON.stringify(body), JSON_TYPE, status);
   });
 }
 

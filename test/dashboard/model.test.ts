@@ -1,4 +1,4 @@
-// The dashboard's processing of the monitoring documents, without a browser.
+// The dashboard's processing of the monitoring responses, without a browser.
 
 import { describe, expect, test } from "bun:test";
 import { type Card, cardsOf } from "../../src/dashboard/cards.ts";

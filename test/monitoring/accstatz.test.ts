@@ -13,8 +13,8 @@ interface Account {
 }
 
 function ask(instance: MonitoredInstance, query = ""): readonly Account[] {
-  const document = runAtOnce(accstatz(instance.source, ACCSTATZ_OPTIONS.read(inUrl(query))));
-  return (document as unknown as { account_statz: readonly Account[] }).account_statz;
+  const response = runAtOnce(accstatz(instance.source, ACCSTATZ_OPTIONS.read(inUrl(query))));
+  return (response as unknown as { account_statz: readonly Account[] }).account_statz;
 }
 
 const of = (instance: MonitoredInstance, name: string, query = "") =>
@@ -47,8 +47,8 @@ function peopled() {
 
 test("an account has every field that nats-server shows, with the same type", () => {
   const { instance } = peopled();
-  const document = runAtOnce(accstatz(instance.source, { unused: false }));
-  expectShape(document, ACCSTATZ);
+  const response = runAtOnce(accstatz(instance.source, { unused: false }));
+  expectShape(response, ACCSTATZ);
 });
 
 test("clients, leaf nodes and their subscriptions are counted for each account", () => {

@@ -26,8 +26,8 @@ interface Shows {
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
-  const document = runAtOnce(connz(instance.source, CONNZ_OPTIONS.read(inUrl(query))));
-  return JSON.parse(JSON.stringify(document)) as Shows;
+  const response = runAtOnce(connz(instance.source, CONNZ_OPTIONS.read(inUrl(query))));
+  return JSON.parse(JSON.stringify(response)) as Shows;
 }
 
 function names(instance: MonitoredInstance, query: string): (string | undefined)[] {

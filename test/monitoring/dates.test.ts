@@ -23,7 +23,7 @@ const ASKED = [
   "/metrics",
 ];
 
-/** The lines of all documents and metrics. */
+/** The lines of all responses and metrics. */
 function shown(instance: MonitoredInstance): string[] {
   return ASKED.flatMap((asked) => {
     const [path, query = ""] = asked.split("?");
@@ -71,8 +71,8 @@ test("dates follow changes of the wall clock, and durations do not", () => {
     else expect([line, AHEAD]).toEqual([line, expect.arrayContaining([numberOf(now) - numberOf(line)])]);
   }
   const names = moved.map(([line]) => /^\/\w+|^[a-z]+/.exec(line)![0]);
-  const documents = ASKED.filter((path) => !path.startsWith("/metrics")).map((path) => path.split("?")[0]!);
-  expect(new Set(names)).toEqual(new Set([...documents, "isthmus", "gnatsd"]));
+  const responses = ASKED.filter((path) => !path.startsWith("/metrics")).map((path) => path.split("?")[0]!);
+  expect(new Set(names)).toEqual(new Set([...responses, "isthmus", "gnatsd"]));
 });
 
 function numberOf(metric: string): number {

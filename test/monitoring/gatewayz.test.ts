@@ -32,8 +32,8 @@ interface Shows {
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
-  const document = runAtOnce(gatewayz(instance.source, GATEWAYZ_OPTIONS.read(inUrl(query))));
-  return JSON.parse(JSON.stringify(document)) as Shows;
+  const response = runAtOnce(gatewayz(instance.source, GATEWAYZ_OPTIONS.read(inUrl(query))));
+  return JSON.parse(JSON.stringify(response)) as Shows;
 }
 
 function outbound(instance: MonitoredInstance, name: string, query = ""): Shown {

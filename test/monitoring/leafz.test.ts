@@ -30,8 +30,8 @@ interface Shows {
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
-  const document = runAtOnce(leafz(instance.source, LEAFZ_OPTIONS.read(inUrl(query))));
-  return JSON.parse(JSON.stringify(document)) as Shows;
+  const response = runAtOnce(leafz(instance.source, LEAFZ_OPTIONS.read(inUrl(query))));
+  return JSON.parse(JSON.stringify(response)) as Shows;
 }
 
 const names = (instance: MonitoredInstance, query = ""): string[] =>

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { inUrl } from "../../src/monitoring/common/options.ts";
-import type { Document } from "../../src/monitoring/common/response.ts";
+import type { JsonObject } from "../../src/monitoring/common/response.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { MonitoredInstance } from "./support.ts";
@@ -19,18 +19,18 @@ interface Account {
 interface Side {
   readonly accounts?: readonly Account[];
   readonly accounts_total?: number;
-  readonly modes?: readonly Document[];
+  readonly modes?: readonly JsonObject[];
 }
 
 const LISTENER = { host: "127.0.0.1", port: 8_222, basePath: "", requests: new Map() };
 
-function ask(instance: MonitoredInstance, path: string): Document {
+function ask(instance: MonitoredInstance, path: string): JsonObject {
   const [view, query = ""] = path.split("?");
   const endpoint = requestAt(`/${view}`)!;
   const answer = runAtOnce(
     endpoint.answer(instance.source, inUrl(query), { listener: LISTENER, account: "" }),
   );
-  return JSON.parse(JSON.stringify(answer)) as Document;
+  return JSON.parse(JSON.stringify(answer)) as JsonObject;
 }
 
 const outbound = (instance: MonitoredInstance, query: string): Side =>
@@ -99,8 +99,8 @@ test("leaf nodes can be sorted and paged, and one can be selected with its subje
     for (let n = 0; n <= i; n++) instance.feed(link, `LS+ s.${i}.${n}\r\n`);
   });
   const leafs = (query: string): unknown[] => {
-    const document = ask(instance, `leafz?${query}`);
-    return [(document["leafs"] as { name: string }[]).map(({ name }) => name), document["total"]];
+    const response = ask(instance, `leafz?${query}`);
+    return [(response["leafs"] as { name: string }[]).map(({ name }) => name), response["total"]];
   };
   expect(leafs("limit=2&sort=subs")).toEqual([["edge-4", "edge-3"], 5]);
   expect(leafs("limit=2&offset=4&sort=name")).toEqual([["edge-4"], 5]);

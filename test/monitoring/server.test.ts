@@ -203,7 +203,7 @@ test("an exception in an endpoint returns 500 and does not affect other requests
 });
 
 describe("hostile requests", () => {
-  test("are answered with an error or a document, and never stop the listener", async () => {
+  test("are answered with an error or a response, and never stop the listener", async () => {
     const noise = encodeURIComponent("\u0000\n\r\u2028'\"<>\\%{}[]🦊");
     const names = [
       "subs",

@@ -1,4 +1,4 @@
-// Documents of nats-server 2.15.2, shortened to one entry per list, and their comparison with the
+// Responses of nats-server 2.15.2, shortened to one entry per list, and their comparison with the
 // appliance's.
 
 import { expect } from "bun:test";

@@ -94,7 +94,7 @@ const LEAF: NonNullable<CoreOptions["leaf"]> = {
   remotes: [],
 };
 
-/** A hub to dial; no document may show the user and password of its URL. */
+/** A hub to dial; no response may show the user and password of its URL. */
 const HUB: LeafRemoteOptions = {
   index: 0,
   urls: [{ scheme: "nats", host: "hub.example", port: 7422, path: "", user: "u", password: "secret" }],

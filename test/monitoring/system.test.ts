@@ -48,7 +48,7 @@ class Speaking {
     return running;
   }
 
-  /** The JSON documents of the responses. */
+  /** The JSON responses of the responses. */
   asks(subject: string, body: string | Uint8Array = ""): Record<string, unknown>[] {
     const payload = Buffer.from(body);
     this.client.send(`PUB ${subject} in.1 ${payload.length}\r\n${payload.toString("latin1")}`);

@@ -35,8 +35,8 @@ function linked(options = OPTIONS) {
 
 function shown(instance: MonitoredInstance, query: string): OutboundGateway {
   const options = GATEWAYZ_OPTIONS.read(inUrl(query));
-  const document = runAtOnce(gatewayz(instance.source, options));
-  return document.outbound_gateways!["EAST"]!;
+  const response = runAtOnce(gatewayz(instance.source, options));
+  return response.outbound_gateways!["EAST"]!;
 }
 
 /** What each account sent on a day, if it did. */

@@ -259,7 +259,7 @@ describe("/healthz", () => {
 
   test("is ok while listeners accept connections, whatever the state of remotes", () => {
     const instance = subscribed();
-    expect(ask(instance, "")).toEqual({ status: 200, document: { status: "ok" } });
+    expect(ask(instance, "")).toEqual({ status: 200, body: { status: "ok" } });
     const began = dateText(instance.now);
     instance.core.dialFailed(
       instance.dials.find(({ remote }) => remote === "WEST")!,
@@ -268,7 +268,7 @@ describe("/healthz", () => {
     );
     expect(ask(instance, "details=true")).toEqual({
       status: 200,
-      document: {
+      body: {
         status: "ok",
         problems: [
           {
@@ -285,14 +285,14 @@ describe("/healthz", () => {
     instance.now += 5_000;
     instance.core.tick(instance.now);
     instance.dialed("WEST");
-    expect(ask(instance, "details=true")).toEqual({ status: 200, document: { status: "ok" } });
+    expect(ask(instance, "details=true")).toEqual({ status: 200, body: { status: "ok" } });
   });
 
   test("is ok whatever the state of hubs, and lists those that are down, but not disabled ones", () => {
     const options = dialing({}, { account: "SHOP" }, { disabled: true });
     const instance = new MonitoredInstance({ ...options, gateway: null });
     instance.core.start(instance.now);
-    expect(ask(instance, "")).toEqual({ status: 200, document: { status: "ok" } });
+    expect(ask(instance, "")).toEqual({ status: 200, body: { status: "ok" } });
     const hub = instance.hub("east");
     instance.core.leafDialFailed(instance.leafDials.shift()!, "connection refused", instance.now);
     const name = { kind: "account down", about: "hub.example:7422" };
@@ -304,20 +304,20 @@ describe("/healthz", () => {
       code: "Dial Failed",
       since: dateText(instance.now),
     };
-    const document = { status: "ok", problems: [down] };
-    expect(ask(instance, "details=true")).toEqual({ status: 200, document });
+    const body = { status: "ok", problems: [down] };
+    expect(ask(instance, "details=true")).toEqual({ status: 200, body });
     hub.lost("Read Error", instance.now);
     const other = { ...name, account: "$G", code: "Read Error" };
-    expect(ask(instance, "details=true").document).toMatchObject({ status: "ok", problems: [other, down] });
+    expect(ask(instance, "details=true").body).toMatchObject({ status: "ok", problems: [other, down] });
     const lately = [{ kind: "leaf", reason: "Read Error", count: 1 }];
-    expect(ask(instance, "details=true").document).toMatchObject({ ended_lately: lately });
+    expect(ask(instance, "details=true").body).toMatchObject({ ended_lately: lately });
     instance.now += 10_000;
     instance.core.tick(instance.now);
     instance.hub("east");
     instance.hub("west");
-    expect(ask(instance, "details=true").document).not.toHaveProperty("problems");
+    expect(ask(instance, "details=true").body).not.toHaveProperty("problems");
     instance.now += 5 * 60_000;
-    expect(ask(instance, "details=true")).toEqual({ status: 200, document: { status: "ok" } });
+    expect(ask(instance, "details=true")).toEqual({ status: 200, body: { status: "ok" } });
   });
 
   test("is 500 with the reason while no listener accepts connections, as in nats-server", () => {
@@ -325,11 +325,11 @@ describe("/healthz", () => {
     instance.notReady = "not listening for clients";
     expect(ask(instance, "")).toEqual({
       status: 500,
-      document: { status: "error", error: "not listening for clients" },
+      body: { status: "error", error: "not listening for clients" },
     });
     expect(ask(instance, "details=1")).toEqual({
       status: 500,
-      document: { status: "error", errors: [{ type: "CONNECTION", error: "not listening for clients" }] },
+      body: { status: "error", errors: [{ type: "CONNECTION", error: "not listening for clients" }] },
     });
   });
 

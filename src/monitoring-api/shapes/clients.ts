@@ -1,8 +1,8 @@
-// The shapes of the documents about clients and their accounts: /connz, /subsz, /accountz and /accstatz.
+// The shapes of the responses about clients and their accounts: /connz, /subsz, /accountz and /accstatz.
 
-import type { ConnectionInfo, DocumentHead, SubjectFields, SubscriptionDetail } from "./parts.ts";
+import type { ConnectionInfo, ResponseHead, SubjectFields, SubscriptionDetail } from "./parts.ts";
 
-export interface Connz extends DocumentHead {
+export interface Connz extends ResponseHead {
   readonly num_connections: number;
   readonly total: number;
   readonly offset: number;
@@ -29,7 +29,7 @@ export interface IdentityFields {
   readonly tags?: readonly string[];
 }
 
-export interface Subsz extends DocumentHead, SublistStats {
+export interface Subsz extends ResponseHead, SublistStats {
   readonly total: number;
   readonly offset: number;
   readonly limit: number;
@@ -53,7 +53,7 @@ export interface SublistStats {
 }
 
 /** Has the names of all accounts, or with `acc` the details of one. */
-export interface Accountz extends DocumentHead {
+export interface Accountz extends ResponseHead {
   readonly system_account: string;
   readonly accounts?: readonly string[];
   readonly total?: number;
@@ -76,7 +76,7 @@ export interface AccountDetail extends IdentityFields {
   readonly sublist_stats: SublistStats;
 }
 
-export interface Accstatz extends DocumentHead {
+export interface Accstatz extends ResponseHead {
   readonly account_statz: readonly AccountStat[];
   readonly total?: number;
 }

@@ -1,9 +1,9 @@
 // The shape of /explainz. docs/operate/tools.md describes its fields.
 
-import type { DocumentHead } from "./parts.ts";
+import type { ResponseHead } from "./parts.ts";
 import type { Problem } from "./servers.ts";
 
-export interface Explainz extends DocumentHead, ExplainedSubject {
+export interface Explainz extends ResponseHead, ExplainedSubject {
   readonly account: string;
   readonly subject: string;
   readonly from: "client" | "leaf" | "gateway" | "route";

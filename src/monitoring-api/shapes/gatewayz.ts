@@ -2,14 +2,14 @@
 
 import type {
   ConnectionInfo,
-  DocumentHead,
   EndedLately,
   LaneFields,
   RemoteFields,
+  ResponseHead,
   SubjectFields,
 } from "./parts.ts";
 
-export interface Gatewayz extends DocumentHead {
+export interface Gatewayz extends ResponseHead {
   readonly name?: string;
   readonly host?: string;
   readonly port?: number;

@@ -2,16 +2,16 @@
 
 import type {
   ConnectionFields,
-  DocumentHead,
   EndedLately,
   LaneFields,
   PendingFields,
   RemoteFields,
+  ResponseHead,
   SubjectFields,
   WireFields,
 } from "./parts.ts";
 
-export interface Leafz extends DocumentHead {
+export interface Leafz extends ResponseHead {
   readonly leafnodes: number;
   readonly total?: number;
   readonly leafs: readonly Leaf[];

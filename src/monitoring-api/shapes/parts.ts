@@ -1,7 +1,7 @@
-// Parts that several monitoring documents share. In all documents, a time is RFC 3339 text in UTC, and a
+// Parts that several monitoring responses share. In all responses, a time is RFC 3339 text in UTC, and a
 // duration as text has Go's format, such as "1.5ms". Source of nats-server's fields: monitoring.md.
 
-export interface DocumentHead {
+export interface ResponseHead {
   readonly server_id: string;
   readonly now: string;
 }

@@ -1,8 +1,8 @@
 // The shape of /routez.
 
-import type { ConnectionFields, DocumentHead, SubjectFields, WireFields } from "./parts.ts";
+import type { ConnectionFields, ResponseHead, SubjectFields, WireFields } from "./parts.ts";
 
-export interface Routez extends DocumentHead {
+export interface Routez extends ResponseHead {
   readonly server_name: string;
   readonly num_routes: number;
   readonly routes: readonly RouteConnection[];

@@ -1,9 +1,9 @@
-// The shapes of the documents about servers as a whole: /varz, /serversz and the health probes.
+// The shapes of the responses about servers as a whole: /varz, /serversz and the health probes.
 
-import type { DocumentHead, TrafficFields } from "./parts.ts";
+import type { ResponseHead, TrafficFields } from "./parts.ts";
 
 /** Identity and figures. Its other fields repeat the configuration, and no part of Isthmus reads them. */
-export interface Varz extends DocumentHead, TrafficFields {
+export interface Varz extends ResponseHead, TrafficFields {
   readonly server_name: string;
   readonly start: string;
   readonly uptime: string;
@@ -36,7 +36,7 @@ export interface Varz extends DocumentHead, TrafficFields {
 
 export type CountsByKind = Readonly<Record<"clients" | "routes" | "gateways" | "leafs", number>>;
 
-export interface Serversz extends DocumentHead {
+export interface Serversz extends ResponseHead {
   readonly total: number;
   readonly servers: readonly ListedServer[];
 }

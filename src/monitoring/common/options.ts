@@ -1,4 +1,4 @@
-// Options of monitoring requests. A document declares each of its options once: its type, its name in a URL,
+// Options of monitoring requests. An endpoint declares each of its options once: its type, its name in a URL,
 // and its name in the JSON body of a request in the system account. Source: nats-server 2.15, monitor.go.
 
 import { Query, type Subs } from "./query.ts";

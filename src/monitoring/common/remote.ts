@@ -35,7 +35,7 @@ function downSince(clock: Clock, remote: GatewayRemote | LeafRemote): { down_sin
   return since === null || remoteState(remote) === "connected" ? {} : { down_since: timeText(clock, since) };
 }
 
-/** `urls` appear in the document unchanged, so they must have no credentials. */
+/** `urls` appear in the response unchanged, so they must have no credentials. */
 export function remoteFields(
   clock: Clock,
   remote: GatewayRemote | LeafRemote,

@@ -1,5 +1,5 @@
-// Parsers for JSON in the system account: request bodies with options of the document and a filter for
-// servers, and documents of other servers. Input is untrusted; errors have the texts of Go's JSON decoder,
+// Parsers for JSON in the system account: request bodies with options of the endpoint and a filter for
+// servers, and responses of other servers. Input is untrusted; errors have the texts of Go's JSON decoder,
 // because tools show them. Source: nats-server 2.15, events.go, monitor.go.
 
 import { IsthmusError } from "../../lib/errors.ts";
@@ -146,8 +146,8 @@ export function isSelected(values: BodyValues, self: ServerProperties): boolean 
 
 type Parsed = Readonly<Record<string, unknown>>;
 
-/** Maximum document size in bytes: enough for the STATSZ of a server with hundreds of gateways. */
-const DOCUMENT_BYTES_MAX = 1_048_576;
+/** Maximum response size in bytes: enough for the STATSZ of a server with hundreds of gateways. */
+const RESPONSE_BYTES_MAX = 1_048_576;
 
 /** The value as an object; an empty object for any other value. */
 export function fieldsOf(value: unknown): Parsed {
@@ -156,7 +156,7 @@ export function fieldsOf(value: unknown): Parsed {
 
 /** The object in the payload; an empty object if there is none. */
 export function parsedObject(payload: Uint8Array): Parsed {
-  if (payload.length === 0 || payload.length > DOCUMENT_BYTES_MAX) return {};
+  if (payload.length === 0 || payload.length > RESPONSE_BYTES_MAX) return {};
   try {
     return fieldsOf(JSON.parse(Buffer.from(payload).toString("utf8")));
   } catch {

@@ -1,12 +1,12 @@
-// Parts shared by all monitoring documents: the head, Go's `omitempty`, paging and limits.
+// Parts shared by all monitoring responses: the head, Go's `omitempty`, paging and limits.
 
 import { dateOf } from "../../lib/clock.ts";
-import type { DocumentHead } from "../../monitoring-api/shapes/parts.ts";
+import type { ResponseHead } from "../../monitoring-api/shapes/parts.ts";
 import { dateText } from "./format.ts";
 import type { MonitorSource } from "./source.ts";
 
 /** A JSON object that no part of Isthmus reads. The others have a type in src/monitoring-api/shapes. */
-export type Document = Record<string, unknown>;
+export type JsonObject = Record<string, unknown>;
 
 /** Maximum number of subscriptions or connections in one answer; clients fetch more with `offset`. */
 export const LIST_MAX = 100_000;
@@ -15,11 +15,11 @@ export const LIST_MAX = 100_000;
 const LIST_LENGTH = 1_024;
 
 /** The fields without those that Go's `omitempty` omits. `Shape` comes from the place of the call, so the
- *  compiler refuses a field that the surrounding document does not have. */
-export function omitEmpty<Shape = Document>(
+ *  compiler refuses a field that the surrounding object does not have. */
+export function omitEmpty<Shape = JsonObject>(
   fields: NoInfer<{ [Name in keyof Shape]?: Shape[Name] | null | undefined }>,
 ): Partial<Shape> {
-  const kept: Document = {};
+  const kept: JsonObject = {};
   for (const [name, value] of Object.entries(fields)) if (!isEmpty(value)) kept[name] = value;
   return kept as Partial<Shape>;
 }
@@ -29,7 +29,7 @@ function isEmpty(value: unknown): boolean {
   return Array.isArray(value) && value.length === 0;
 }
 
-export function head(source: MonitorSource): DocumentHead {
+export function head(source: MonitorSource): ResponseHead {
   const { core } = source;
   return { server_id: core.options.client.serverId, now: dateText(dateOf(core.world.clock)) };
 }

@@ -1,4 +1,4 @@
-// Work in slices, so that messages are forwarded in between. Fields and sums of documents are plain
+// Work in slices, so that messages are forwarded in between. Fields and sums of responses are plain
 // functions. Only work that takes long with many connections or subjects pauses: choosing the entries of a
 // list (pick.ts), making their rows, walking through subjects, and writing the text (answer-text.ts).
 

@@ -1,4 +1,4 @@
-// Input of the monitoring documents: the core, the configuration in use, and the state of the process.
+// Input of the monitoring responses: the core, the configuration in use, and the state of the process.
 
 import type { Running } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";

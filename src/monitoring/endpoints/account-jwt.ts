@@ -1,4 +1,4 @@
-// Fields of JWT accounts and users in the monitoring documents. Source: monitoring.md, nats-server 2.15.
+// Fields of JWT accounts and users in the monitoring responses. Source: monitoring.md, nats-server 2.15.
 
 import { dateOf } from "../../lib/clock.ts";
 import type { AccountDetail, IdentityFields } from "../../monitoring-api/shapes/clients.ts";

@@ -34,7 +34,7 @@ import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
 import { laneFields } from "./lanes.ts";
 import { listingOptions } from "./listing.ts";
 import { recentlyClosed } from "./recently-closed.ts";
-import { regionDocument } from "./region.ts";
+import { regionFields } from "./region.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
 
@@ -75,7 +75,7 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
     name: core.options.gateway.identity.gateway,
     host: gateway.listen.host,
     port: gateway.listen.port,
-    ...regionDocument(core),
+    ...regionFields(core),
     regions: view.regions(),
     outbound_gateways: yield* view.outbounds([...core.remotes.all.values()]),
     inbound_gateways: yield* view.inbounds(),
@@ -83,7 +83,7 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
   };
 }
 
-/** Builds the document of one request. */
+/** Builds the response of one request. */
 class GatewayView {
   readonly #core: Core;
   readonly #now: Millis;
@@ -121,10 +121,10 @@ class GatewayView {
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
       if (!ready || session.disconnectedAt !== NEVER || !this.#isAsked(gateway)) continue;
-      const document = this.#inbound(session, yield* this.#accountsOf(session));
+      const entry = this.#inbound(session, yield* this.#accountsOf(session));
       const list = byName.get(gateway);
-      if (list === undefined) byName.set(gateway, [document]);
-      else list.push(document);
+      if (list === undefined) byName.set(gateway, [entry]);
+      else list.push(entry);
     }
     return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
   }

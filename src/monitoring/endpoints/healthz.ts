@@ -3,7 +3,7 @@
 
 import type { Healthz } from "../../monitoring-api/shapes/servers.ts";
 import { declared, flag, text } from "../common/options.ts";
-import { type Document, omitEmpty } from "../common/response.ts";
+import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { problemsOf } from "../problems/problems.ts";
 import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";
@@ -11,7 +11,7 @@ import { whyInactive } from "./region.ts";
 
 export interface Health {
   readonly status: number;
-  readonly document: Healthz & Document;
+  readonly body: Healthz & JsonObject;
 }
 
 export const HEALTHZ_OPTIONS = declared(
@@ -33,14 +33,14 @@ export function healthz(source: MonitorSource, { details }: { readonly details: 
   const notReady = source.notReady();
   const error = notReady ?? source.core.sidecar.strangers.problem;
   const more = details && notReady === null ? detailsOf(source) : {};
-  if (error === null) return { status: 200, document: { status: "ok", ...more } };
+  if (error === null) return { status: 200, body: { status: "ok", ...more } };
   // As nats-server 2.15 answers in lame duck mode.
   const why = details ? { errors: [{ type: "CONNECTION", error }] } : { error };
-  return { status: 500, document: { status: "error", ...why, ...more } };
+  return { status: 500, body: { status: "error", ...why, ...more } };
 }
 
 /** The problems, recently closed connections except normal closes, and those that went on. */
-function detailsOf(source: MonitorSource): Document {
+function detailsOf(source: MonitorSource): JsonObject {
   return omitEmpty({
     ...roleFields(source),
     problems: problemsOf(source.core),
@@ -50,7 +50,7 @@ function detailsOf(source: MonitorSource): Document {
 }
 
 /** Empty if the gateway name has no slash. */
-function roleFields({ core: { region } }: MonitorSource): Document {
+function roleFields({ core: { region } }: MonitorSource): JsonObject {
   if (region === null) return {};
   const { name, role, active } = region.status;
   return { region: { name, role, active } };
@@ -58,7 +58,7 @@ function roleFields({ core: { region } }: MonitorSource): Document {
 
 /** /livez always succeeds: a process that hangs does not answer. */
 export function livez(): Health {
-  return { status: 200, document: { status: "ok" } };
+  return { status: 200, body: { status: "ok" } };
 }
 
 export const READYZ_OPTIONS = declared({
@@ -70,6 +70,6 @@ export const READYZ_OPTIONS = declared({
  *  is ready, because other regions must connect to it. */
 export function readyz(source: MonitorSource, { active } = { active: false }): Health {
   const error = source.notReady() ?? (active ? whyInactive(source.core) : null);
-  if (error === null) return { status: 200, document: { status: "ok", ...roleFields(source) } };
-  return { status: 503, document: { status: "unavailable", error, ...roleFields(source) } };
+  if (error === null) return { status: 200, body: { status: "ok", ...roleFields(source) } };
+  return { status: 503, body: { status: "unavailable", error, ...roleFields(source) } };
 }

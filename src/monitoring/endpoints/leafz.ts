@@ -97,7 +97,7 @@ export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Lea
     ...(paged ? { total: page.total, remotes_total: remotes.length } : {}),
     leafs,
     remotes: (paged ? worstFirst(remotes).slice(0, Math.max(listing.limit, REMOTES_SHOWN)) : remotes).map(
-      (remote) => leafRemoteDocument(core.world.clock, remote, indexes.get(remote)!, options.history),
+      (remote) => leafRemoteFields(core.world.clock, remote, indexes.get(remote)!, options.history),
     ),
     ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "leaf") }) : {}),
   };
@@ -191,12 +191,7 @@ function peerKey(account: number, remoteName: string): string {
   return `${account} ${remoteName}`;
 }
 
-function leafRemoteDocument(
-  clock: Clock,
-  remote: LeafRemote,
-  index: number,
-  history: boolean,
-): LeafRemoteInfo {
+function leafRemoteFields(clock: Clock, remote: LeafRemote, index: number, history: boolean): LeafRemoteInfo {
   const {
     options,
     urls: { current: url },

@@ -7,7 +7,7 @@ import type { LogFields } from "../../lib/log.ts";
 import type { EndedLately } from "../../monitoring-api/shapes/parts.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { timeText } from "../common/format.ts";
-import type { Document } from "../common/response.ts";
+import type { JsonObject } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
 /** How long a closed connection is listed: long enough to look into an alert. */
@@ -29,7 +29,7 @@ interface Group {
   readonly peer: string | undefined;
 }
 
-/** One document per kind of connection and close reason, most recent first. Without `only`: all kinds. */
+/** One entry per kind of connection and close reason, most recent first. Without `only`: all kinds. */
 export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]): EndedLately[] {
   const from = core.now() - LISTED_MILLIS;
   const groups = new Map<string, Group>();
@@ -47,11 +47,11 @@ export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]
   return [...groups.values()];
 }
 
-/** One document per remote whose connection broke and was continued by the next one. `reason`: why it broke
+/** One entry per remote whose connection broke and was continued by the next one. `reason`: why it broke
  *  last. */
-export function recentlyResumed({ core }: MonitorSource): Document[] {
+export function recentlyResumed({ core }: MonitorSource): JsonObject[] {
   const from = core.now() - LISTED_MILLIS;
-  const resumed: Document[] = [];
+  const resumed: JsonObject[] = [];
   for (const remote of [...(core.remotes?.all.values() ?? []), ...(core.leafs?.remotes.all ?? [])]) {
     const kind = "explicit" in remote ? "gateway" : "leaf";
     let [count, reason, last] = [0, "", ""];

@@ -6,7 +6,7 @@ import type { Core } from "../../server/core.ts";
 import { timeText } from "../common/format.ts";
 
 /** For /gatewayz. Empty if the gateway name has no slash. */
-export function regionDocument({ region, world }: Core): { region?: OwnRegion } {
+export function regionFields({ region, world }: Core): { region?: OwnRegion } {
   if (region === null) return {};
   const { name, active, since, reason, servers } = region.status;
   return { region: { name, active, since: timeText(world.clock, since), reason, servers } };

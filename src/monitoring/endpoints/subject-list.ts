@@ -1,4 +1,4 @@
-// Lists of subjects in the monitoring documents: subscriptions of clients, and the subjects that a peer
+// Lists of subjects in the monitoring responses: subscriptions of clients, and the subjects that a peer
 // wants, with paging and a filter. Source: monitoring.md.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";

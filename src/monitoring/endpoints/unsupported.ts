@@ -2,11 +2,11 @@
 // shape that a nats-server without these features returns, so that tools can parse them.
 
 import { declared, flag, int, text } from "../common/options.ts";
-import { type Document, head } from "../common/response.ts";
+import { head, type JsonObject } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
 /** The answer of a nats-server without JetStream. */
-export function jsz(source: MonitorSource): Document {
+export function jsz(source: MonitorSource): JsonObject {
   return {
     memory: 0,
     storage: 0,
@@ -60,7 +60,7 @@ export const PROFILEZ_OPTIONS = declared(
 );
 
 /** Profiles belong to the Go runtime. */
-export function profilez(name: string): Document {
+export function profilez(name: string): JsonObject {
   const error = name === "" ? "Profile name not specified" : `Profile ${JSON.stringify(name)} not found`;
   return { profile: null, error };
 }
@@ -69,7 +69,7 @@ export function profilez(name: string): Document {
 export const STACKS = "thread 1 [running]: answers this request\n";
 
 /** Go's expvar variables, as far as they exist here. Omits the arguments, since they may contain secrets. */
-export function debugVars(source: MonitorSource): Document {
+export function debugVars(source: MonitorSource): JsonObject {
   return {
     cmdline: [source.running().configuration.labels.metadata.product],
     memstats: { Sys: source.process().memBytes },

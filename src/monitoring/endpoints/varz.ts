@@ -10,7 +10,7 @@ import type { Core } from "../../server/core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import { dateText, nanosOf, timeText, uptimeText } from "../common/format.ts";
-import { type Document, omitEmpty } from "../common/response.ts";
+import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { countSubscriptions } from "./subsz.ts";
@@ -18,7 +18,7 @@ import { countSubscriptions } from "./subsz.ts";
 /** nats-server's value without TLS. */
 const TLS_MILLIS: Millis = 2_000;
 
-export function varz(source: MonitorSource, listener: MonitorListener): Varz & Document {
+export function varz(source: MonitorSource, listener: MonitorListener): Varz & JsonObject {
   const { core } = source;
   const totals = core.totals();
   const leafnodes = linkedLeafs(core).length;
@@ -57,7 +57,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & D
 function identity(
   core: Core,
   { configuration }: Running,
-): Pick<Varz, "server_id" | "server_name"> & Document {
+): Pick<Varz, "server_id" | "server_name"> & JsonObject {
   const { client, route } = core.options;
   const { listen, tls } = configuration.client;
   const urls = [advertiseText(configuration.client), ...(route?.identity.addresses.clients ?? [])];
@@ -79,12 +79,12 @@ function identity(
 }
 
 /** Rejected connections by listener, if there are any; nats-server has no such field. */
-function refused(source: MonitorSource): Document {
+function refused(source: MonitorSource): JsonObject {
   const counts = omitEmpty({ ...source.refusedConnections?.() });
   return Object.keys(counts).length === 0 ? {} : { refused_connections: counts };
 }
 
-function limits(core: Core): Document {
+function limits(core: Core): JsonObject {
   const { client } = core.options;
   return {
     max_connections: client.maxConnections,
@@ -99,7 +99,7 @@ function limits(core: Core): Document {
 }
 
 /** The fields about monitoring itself. */
-function listenerFields(listener: MonitorListener): Document {
+function listenerFields(listener: MonitorListener): JsonObject {
   return {
     http_host: listener.host,
     http_port: listener.port,
@@ -109,7 +109,7 @@ function listenerFields(listener: MonitorListener): Document {
   };
 }
 
-function clusterFields(core: Core, { configuration: { cluster } }: Running): Document {
+function clusterFields(core: Core, { configuration: { cluster } }: Running): JsonObject {
   const { client } = core.options;
   if (cluster === null) return { name: client.cluster };
   return omitEmpty({
@@ -125,12 +125,12 @@ function clusterFields(core: Core, { configuration: { cluster } }: Running): Doc
 }
 
 /** Only configured remotes, each with its configured and discovered URLs. Source: gateway.md §9.2. */
-function gatewayFields(core: Core, { configuration, notAfter }: Running): Document {
+function gatewayFields(core: Core, { configuration, notAfter }: Running): JsonObject {
   const { gateway } = configuration;
   if (gateway === null || core.remotes === null) return {};
   const { listen, tls } = gateway;
   const tls_timeout = (tls?.timeoutMillis ?? 0) / 1_000;
-  const gateways: Document[] = [];
+  const gateways: JsonObject[] = [];
   for (const remote of core.remotes.all.values()) {
     if (!remote.explicit) continue;
     const urls = remote.urls.all.map(urlKey);
@@ -154,7 +154,7 @@ function gatewayFields(core: Core, { configuration, notAfter }: Running): Docume
 }
 
 /** The listener and the configured remotes, including disabled ones. */
-function leafFields({ configuration: { leaf }, notAfter }: Running): Document {
+function leafFields({ configuration: { leaf }, notAfter }: Running): JsonObject {
   if (leaf === null || (leaf.listener === null && leaf.remotes.length === 0)) return {};
   const { listener } = leaf;
   const accepting = listener && {
@@ -177,7 +177,7 @@ function leafFields({ configuration: { leaf }, notAfter }: Running): Document {
   return { ...omitEmpty({ ...accepting, remotes }), write_deadline: nanosOf(leaf.writeDeadlineMillis) };
 }
 
-function webSocketFields({ configuration: { client, webSocket }, notAfter }: Running): Document {
+function webSocketFields({ configuration: { client, webSocket }, notAfter }: Running): JsonObject {
   if (webSocket === null) return {};
   return omitEmpty({
     host: webSocket.listen.host,

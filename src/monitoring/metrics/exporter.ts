@@ -83,7 +83,7 @@ export class ExporterScrape {
     this.to.add(name, labels, value);
   }
 
-  /** The numbers of a document; names of nested objects are joined, lists are skipped. */
+  /** The numbers of a response; names of nested objects are joined, lists are skipped. */
   #flatten(prefix: string, fields: object, path: readonly string[] = []): void {
     for (const [key, value] of Object.entries(fields)) {
       const name = joined([...path, key]);

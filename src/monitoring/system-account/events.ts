@@ -12,7 +12,7 @@ import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { nanosOf, timeText } from "../common/format.ts";
-import { type Document, omitEmpty } from "../common/response.ts";
+import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import { identityFields, nameTag } from "../endpoints/account-jwt.ts";
 import { accstatz } from "../endpoints/accstatz.ts";
@@ -182,7 +182,7 @@ export class ConnectionEvents {
     });
   }
 
-  #publish(subject: string, event: Document): void {
+  #publish(subject: string, event: JsonObject): void {
     this.#core.system.publish(subject, JSON.stringify(event));
   }
 
@@ -192,7 +192,7 @@ export class ConnectionEvents {
   }
 
   /** `end`: null while the connection is open. */
-  #client(session: ClientOrLeaf, end: Disconnect | null): Document {
+  #client(session: ClientOrLeaf, end: Disconnect | null): JsonObject {
     const core = this.#core;
     const account = this.#accountOf(session);
     return {
@@ -211,7 +211,7 @@ export class ConnectionEvents {
   }
 }
 
-function userFields(session: ClientOrLeaf): Document {
+function userFields(session: ClientOrLeaf): JsonObject {
   if (session instanceof ClientSession) {
     const { user, clientName: name, lang, version: ver, identity } = session;
     return { user, name, lang, ver, ...identityFields(identity) };
@@ -220,7 +220,7 @@ function userFields(session: ClientOrLeaf): Document {
   return { user: accepted?.user, name: session.remoteName, ...identityFields(accepted?.identity ?? null) };
 }
 
-function kindOf(session: ClientOrLeaf): Document {
+function kindOf(session: ClientOrLeaf): JsonObject {
   if (session instanceof LeafSession) return { kind: "Leafnode" };
   return { kind: "Client", client_type: session.webSocket ? "websocket" : "nats" };
 }

@@ -14,7 +14,7 @@ import { ClientSession } from "../../sessions/client/session.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import { nanosOf } from "../common/format.ts";
 import { parsedObject, RequestError } from "../common/request-body.ts";
-import { type Document, omitEmpty } from "../common/response.ts";
+import { type JsonObject, omitEmpty } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
 import { nameTag } from "../endpoints/account-jwt.ts";
 
@@ -25,7 +25,7 @@ export function requestedAccount(subject: string): string {
 
 /** Identity and permissions of the client that asks. Throws RequestError if the request does not identify
  *  it. */
-export function userInfo(core: Core, { headers }: InternalMessage): Document {
+export function userInfo(core: Core, { headers }: InternalMessage): JsonObject {
   const { id } = parsedObject(bytesOf(requestInfo(headers) ?? ""));
   const session = typeof id === "number" ? core.sessions.get(id) : undefined;
   if (!(session instanceof ClientSession) || session.account === 0) throw new RequestError(400, "");
@@ -43,7 +43,7 @@ export function userInfo(core: Core, { headers }: InternalMessage): Document {
   };
 }
 
-function permissionsOf(session: ClientSession): Document | null {
+function permissionsOf(session: ClientSession): JsonObject | null {
   if (session.in.isOpen && session.out.isOpen && session.answers === null) return null;
   const allowed = session.answers?.allowed;
   return {
@@ -55,7 +55,7 @@ function permissionsOf(session: ClientSession): Document | null {
   };
 }
 
-function listsOf(filter: { toPermission(): Permission }): Document {
+function listsOf(filter: { toPermission(): Permission }): JsonObject {
   const { allow, deny } = filter.toPermission();
   return omitEmpty({ allow, deny });
 }

@@ -1,9 +1,9 @@
-// The description of this server in its documents in the system account. Source: nats-server 2.15, events.go.
+// The description of this server in its responses in the system account. Source: nats-server 2.15, events.go.
 
 import { base62 } from "../../lib/random.ts";
 import { timeText } from "../common/format.ts";
 import type { ServerProperties } from "../common/request-body.ts";
-import { type Document, omitEmpty } from "../common/response.ts";
+import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
 const EVENT_ID_CHARACTERS = 22;
@@ -24,7 +24,7 @@ export class OwnServer {
 
   /** `ver` is the NATS version announced to peers: tools highlight a server whose version differs from the
    *  others. */
-  head(): Document {
+  head(): JsonObject {
     const { core } = this.source;
     const { serverName: name, host, cluster, version } = core.options.client;
     const { tags, metadata } = this.source.running().configuration.labels;
@@ -44,7 +44,7 @@ export class OwnServer {
   }
 
   /** The common fields of an event: type, such as `client_connect`, id, time and server. */
-  event(type: string, now = this.source.core.now()): Document {
+  event(type: string, now = this.source.core.now()): JsonObject {
     return {
       type: `io.nats.server.advisory.v1.${type}`,
       id: base62(this.source.core.random, EVENT_ID_CHARACTERS),

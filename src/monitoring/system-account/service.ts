@@ -11,7 +11,7 @@ import { timeText } from "../common/format.ts";
 import { inBody, NO_OPTIONS } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
 import { isSelected, RequestError, readValues } from "../common/request-body.ts";
-import type { Document } from "../common/response.ts";
+import type { JsonObject } from "../common/response.ts";
 import { inOneStep, type Sliced } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "../common/time-budget.ts";
@@ -50,7 +50,7 @@ export class SystemService {
     this.#statsz = statsz;
     this.#events = new ConnectionEvents(options, this.#server);
     this.#commands = new Commands(core);
-    for (const request of REQUESTS) this.#subscribeDocument(request);
+    for (const request of REQUESTS) this.#subscribeEndpoint(request);
     this.#subscribeServerRequests();
     this.#subscribeAccountRequests();
     this.#subscribeServerEvents();
@@ -91,7 +91,7 @@ export class SystemService {
     system.subscribe(`$SYS.REQ.SERVER.PING.${name}`, handler);
   }
 
-  #subscribeDocument(request: MonitorRequest): void {
+  #subscribeEndpoint(request: MonitorRequest): void {
     const { server, account } = request;
     if (server !== undefined)
       this.#subscribeServerRequest(server, (message) => this.#answer(message, request, ""));
@@ -154,10 +154,10 @@ export class SystemService {
 
   #answer(message: InternalMessage, request: MonitorRequest, account: string): void {
     if (message.reply.length === 0) return;
-    this.#defer(message, () => this.#documentAnswer(message, request, account));
+    this.#defer(message, () => this.#endpointResponse(message, request, account));
   }
 
-  *#documentAnswer(message: InternalMessage, request: MonitorRequest, account: string): Sliced<void> {
+  *#endpointResponse(message: InternalMessage, request: MonitorRequest, account: string): Sliced<void> {
     const values = readValues(message.payload, request.body);
     if (!isSelected(values, this.#server.self)) return;
     const context = { listener: this.options.listener(), account };
@@ -209,7 +209,7 @@ export class SystemService {
     this.#respond(message, { error: { code: 500, description: "internal error" } });
   }
 
-  #respond({ reply }: InternalMessage, answer: Document): void {
+  #respond({ reply }: InternalMessage, answer: JsonObject): void {
     const { system } = this.options.source.core;
     system.publish(reply, JSON.stringify({ server: this.#server.head(), ...answer }));
   }

@@ -6,7 +6,7 @@ import { Count } from "../../lib/counters.ts";
 import type { CountsByKind } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import { type Document, omitEmpty } from "../common/response.ts";
+import { type JsonObject, omitEmpty } from "../common/response.ts";
 import { inOneStep } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "../endpoints/connection.ts";
@@ -33,7 +33,7 @@ export class Statsz {
     this.#dueAt = wiring.source.core.now() + FIRST_INTERVAL_MILLIS;
   }
 
-  /** The current document. */
+  /** The current response. */
   text(): string {
     const { source } = this.wiring;
     const figures = statsz(source, this.wiring.listener(), source.servers.countAt(source.core.now()) + 1);
@@ -65,7 +65,7 @@ export class Statsz {
 }
 
 /** `activeServers`: number of known servers, including this one. */
-function statsz(source: MonitorSource, listener: MonitorListener, activeServers: number): Document {
+function statsz(source: MonitorSource, listener: MonitorListener, activeServers: number): JsonObject {
   const shown = varz(source, listener);
   const { start, mem, cores, cpu, connections, total_connections, subscriptions, gomaxprocs } = shown;
   return {
@@ -106,7 +106,7 @@ function activeAccounts(core: Core): number {
   return active.size;
 }
 
-function routeStats({ id, serverName, counters, egress }: RouteSession): Document {
+function routeStats({ id, serverName, counters, egress }: RouteSession): JsonObject {
   return {
     rid: id,
     name: serverName,
@@ -117,7 +117,7 @@ function routeStats({ id, serverName, counters, egress }: RouteSession): Documen
 }
 
 /** Messages sent to each remote cluster, and received from it on all its connections. */
-function gatewayStats(core: Core): Document[] {
+function gatewayStats(core: Core): JsonObject[] {
   return core.outbounds.map((outbound) => {
     const inbounds = [...core.inbounds].filter(({ ready, gateway }) => ready && gateway === outbound.gateway);
     const sum = (count: number): number =>

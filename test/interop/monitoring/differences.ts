@@ -1,4 +1,4 @@
-// Differences between the monitoring documents of Isthmus and of nats-server: missing fields, other
+// Differences between the monitoring responses of Isthmus and of nats-server: missing fields, other
 // types, and additional fields. Allowed differences are listed with their reasons.
 
 type Allowed = readonly [path: RegExp, reason: string];

@@ -35,7 +35,7 @@ export interface Gatewayz {
   readonly inbound_gateways?: Record<string, readonly GatewayRemote[]> | null;
 }
 
-/** One monitoring document of a server, such as `varz`. Throws unless the status is 200. */
+/** One monitoring response of a server, such as `varz`. Throws unless the status is 200. */
 export async function monitor<T>(member: Member, path: string): Promise<T> {
   const answer = await fetch(`${member.monitorUrl}/${path}`, { keepalive: false });
   if (!answer.ok) throw new Error(`${member.name} /${path}: ${answer.status} ${await answer.text()}`);

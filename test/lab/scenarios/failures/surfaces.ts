@@ -20,7 +20,7 @@ export interface Surface {
   seen(subject: Subject, from: number): Promise<readonly Seen[]>;
 }
 
-/** The fields of the documents that are used here. */
+/** The fields of the responses that are used here. */
 interface Told {
   readonly reason?: string;
   readonly [field: string]: unknown;
