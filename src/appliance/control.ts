@@ -3,7 +3,7 @@
 
 import { type AppliedPlan, type Change, handOverLine, planLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../config/schema/diagnostic.ts";
+import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { SecretWatch } from "./secret-watch.ts";
@@ -14,7 +14,7 @@ export type Load = (text?: string) => Loaded;
 
 /** The changes, the errors of the configuration, or why a valid one cannot be applied while the server
  *  runs. */
-type ReloadResult = AppliedPlan | { readonly findings: readonly Finding[] } | { readonly why: string };
+type ReloadResult = AppliedPlan | { readonly diagnostics: readonly Diagnostic[] } | { readonly why: string };
 
 /** What these operations need of the server. */
 interface Controlled {
@@ -126,7 +126,7 @@ async function attempt(act: () => AppliedPlan | Promise<AppliedPlan>): Promise<R
   } catch (error) {
     // Warnings are not the reason.
     if (error instanceof ConfigurationError)
-      return { findings: error.findings.filter(({ severity }) => severity === "error") };
+      return { diagnostics: error.diagnostics.filter(({ severity }) => severity === "error") };
     return { why: (error as Error).message };
   }
 }
@@ -134,5 +134,5 @@ async function attempt(act: () => AppliedPlan | Promise<AppliedPlan>): Promise<R
 /** Empty if the result is a list of changes. */
 function errorLines(result: ReloadResult): readonly string[] {
   if ("changes" in result) return [];
-  return "why" in result ? [result.why] : result.findings.map(formatFinding);
+  return "why" in result ? [result.why] : result.diagnostics.map(formatDiagnostic);
 }

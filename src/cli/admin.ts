@@ -10,13 +10,13 @@ import type { ServerClient } from "./server-client.ts";
 const RESPONSE_MILLIS = 60_000;
 
 interface Reloaded extends Partial<AppliedPlan> {
-  readonly findings?: readonly { file: string; line: number; path: string; message: string }[];
+  readonly diagnostics?: readonly { file: string; line: number; path: string; message: string }[];
 }
 
 export const reload = adminCommand<Reloaded>(
   () => ["POST", "/-/reload"],
-  ({ changes = [], findings, handed_over_to: active }) =>
-    findings?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
+  ({ changes = [], diagnostics, handed_over_to: active }) =>
+    diagnostics?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
       ...(changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
       ...(active === undefined ? [] : [handOverLine(active)]),
     ],

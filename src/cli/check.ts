@@ -1,4 +1,4 @@
-// `isthmus check` and `-t`: validate a configuration file and print its findings.
+// `isthmus check` and `-t`: validate a configuration file and print its diagnostics.
 
 import { aboutCertificate, certificateWarnings, dateProblem } from "../appliance/certificate-checks.ts";
 import { readCredentials } from "../appliance/credentials.ts";
@@ -7,7 +7,7 @@ import type { Configuration } from "../config/blocks/config.ts";
 import { loadConfiguration } from "../config/load.ts";
 import type { Overrides } from "../config/read/overrides.ts";
 import type { Loaded } from "../config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../config/schema/diagnostic.ts";
+import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import { credentialsProblems } from "../server/auth/credentials-problems.ts";
 import type { Invocation } from "./command.ts";
@@ -16,48 +16,48 @@ import type { Out } from "./output.ts";
 /** The configuration file of commands that name none. */
 export const DEFAULT_FILE = "appliance.yaml";
 
-type Checked = { readonly digest: string | null; readonly findings: readonly Finding[] };
+type Checked = { readonly digest: string | null; readonly diagnostics: readonly Diagnostic[] };
 
 /**
- * Prints all findings to standard error, and the digest of a valid file. With --json, prints an array of the
- * findings to standard output instead. Exits with 0 if the file is valid, else with 1.
+ * Prints all diagnostics to standard error, and the digest of a valid file. With --json, prints an array of
+ * the diagnostics to standard output instead. Exits with 0 if the file is valid, else with 1.
  */
 export function check({ flags, environment }: Invocation, out: Out, overrides: Overrides = {}): number {
   const file = flags["config"] ?? DEFAULT_FILE;
   const checked = checkFile(file, () => loadConfiguration(file, { environment, overrides }));
   if (flags["json"] !== "true") out.write("stderr", report(file, checked));
-  else out.write("stdout", `${JSON.stringify(checked.findings.map(plainFinding), null, 2)}\n`);
+  else out.write("stdout", `${JSON.stringify(checked.diagnostics.map(plainDiagnostic), null, 2)}\n`);
   return checked.digest === null ? 1 : 0;
 }
 
-/** Returns every finding on its own line, followed by the number of errors. */
+/** Returns every diagnostic on its own line, followed by the number of errors. */
 export function errorReport(error: ConfigurationError): string {
-  const count = error.findings.filter(isError).length;
-  return `${findingLines(error.findings)}isthmus: ${counted(count, "error")} in the configuration\n`;
+  const count = error.diagnostics.filter(isError).length;
+  return `${diagnosticLines(error.diagnostics)}isthmus: ${counted(count, "error")} in the configuration\n`;
 }
 
 /** Returns a null digest if the file is invalid, or the server could not start with its other files. */
 function checkFile(file: string, load: () => Loaded): Checked {
   try {
     const { digest, warnings, configuration } = load();
-    const findings = [...warnings, ...fileFindings(file, configuration)];
-    return { digest: findings.some(isError) ? null : digest, findings };
+    const diagnostics = [...warnings, ...fileDiagnostics(file, configuration)];
+    return { digest: diagnostics.some(isError) ? null : digest, diagnostics };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return { digest: null, findings: error.findings };
+    return { digest: null, diagnostics: error.diagnostics };
   }
 }
 
 /** What is wrong with the files of certificates and credentials. */
-function fileFindings(file: string, configuration: Configuration): Finding[] {
-  const finding = (severity: Finding["severity"], message: string): Finding => {
+function fileDiagnostics(file: string, configuration: Configuration): Diagnostic[] {
+  const diagnostic = (severity: Diagnostic["severity"], message: string): Diagnostic => {
     return { file, line: 0, column: 0, path: "", message, severity };
   };
   return [tlsWarnings, credentialsWarnings].flatMap((warningsOf) => {
     try {
-      return warningsOf(configuration).map((text) => finding("warning", text));
+      return warningsOf(configuration).map((text) => diagnostic("warning", text));
     } catch (error) {
-      return [finding("error", (error as Error).message)];
+      return [diagnostic("error", (error as Error).message)];
     }
   });
 }
@@ -74,27 +74,27 @@ function credentialsWarnings(configuration: Configuration): string[] {
   return [...credentialsProblems(statuses, Date.now())].map(({ reason }) => reason);
 }
 
-function report(file: string, { digest, findings }: Checked): string {
-  if (digest === null) return errorReport(new ConfigurationError(findings));
-  const warnings = findings.length === 0 ? "" : `, with ${counted(findings.length, "warning")}`;
+function report(file: string, { digest, diagnostics }: Checked): string {
+  if (digest === null) return errorReport(new ConfigurationError(diagnostics));
+  const warnings = diagnostics.length === 0 ? "" : `, with ${counted(diagnostics.length, "warning")}`;
   const valid = `isthmus: configuration file ${file} is valid (${digest})${warnings}\n`;
-  return findingLines(findings) + valid;
+  return diagnosticLines(diagnostics) + valid;
 }
 
-/** Renames the finding's `path` to `key`, the term used in the output. */
-function plainFinding({ path, message, severity, file, line, column, ...details }: Finding): object {
+/** Renames the diagnostic's `path` to `key`, the term used in the output. */
+function plainDiagnostic({ path, message, severity, file, line, column, ...details }: Diagnostic): object {
   return { file, line, column, key: path, severity, message, ...details };
 }
 
-/** Returns one line per finding, each with a newline. */
-function findingLines(findings: readonly Finding[]): string {
-  return findings.map((finding) => `${formatFinding(finding)}\n`).join("");
+/** Returns one line per diagnostic, each with a newline. */
+function diagnosticLines(diagnostics: readonly Diagnostic[]): string {
+  return diagnostics.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join("");
 }
 
 function counted(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? "" : "s"}`;
 }
 
-function isError({ severity }: Finding): boolean {
+function isError({ severity }: Diagnostic): boolean {
   return severity === "error";
 }

@@ -6,7 +6,7 @@ import { importConfiguration, loadClusterFile, writeNewFile } from "../config/lo
 import type { Imported } from "../config/nats-conf/import.ts";
 import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
-import { type Finding, formatFinding } from "../config/schema/diagnostic.ts";
+import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
@@ -32,7 +32,9 @@ export function importFile(invocation: Invocation, out: Out): number {
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
-  const lines = [...imported.notes, ...imported.findings].map((finding) => `${formatFinding(finding)}\n`);
+  const lines = [...imported.notes, ...imported.diagnostics].map(
+    (diagnostic) => `${formatDiagnostic(diagnostic)}\n`,
+  );
   out.write("stderr", `${lines.join("")}isthmus: ${summary(imported, file)}\n`);
   return imported.isUsable ? 0 : 1;
 }
@@ -49,7 +51,7 @@ function importSidecar(file: string, invocation: Invocation, out: Out): number {
   const [taken] = files.find(([path]) => existsSync(path)) ?? [];
   if (taken !== undefined) throw new Error(`${taken}: already exists`);
   for (const [path, text] of files) create(path, text);
-  out.write("stderr", plan.warnings.map((finding) => `${formatFinding(finding)}\n`).join(""));
+  out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
   out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/sidecar.md:\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
@@ -89,9 +91,9 @@ function create(path: string, text: string): void {
   if (problem !== null) throw new Error(`${path}: ${problem}`);
 }
 
-function summary({ notes, findings, isUsable }: Imported, file: string): string {
+function summary({ notes, diagnostics, isUsable }: Imported, file: string): string {
   if (!isUsable) {
-    const count = findings.filter(isError).length;
+    const count = diagnostics.filter(isError).length;
     const what = count === 0 ? "the problems above" : count === 1 ? "1 error" : `${count} errors`;
     return `the server cannot start with the result: fix ${what} first`;
   }
@@ -100,6 +102,6 @@ function summary({ notes, findings, isUsable }: Imported, file: string): string 
   return `${file} was converted except for ${count === 1 ? "1 line" : `${count} lines`}`;
 }
 
-function isError({ severity }: Finding): boolean {
+function isError({ severity }: Diagnostic): boolean {
   return severity === "error";
 }

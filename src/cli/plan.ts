@@ -3,13 +3,13 @@
 
 import { isNatsConf, loadConfiguration, readText } from "../config/load.ts";
 import { type Change, planLine, planOf } from "../config/plan.ts";
-import { ConfigurationError, type Finding } from "../config/schema/diagnostic.ts";
+import { ConfigurationError, type Diagnostic } from "../config/schema/diagnostic.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { ServerClient } from "./server-client.ts";
 
 /** The answer to `POST /-/plan`, see docs/operate/admin.md. */
-type PlanAnswer = { changes: Change[] } | { findings: Finding[] } | { error: string };
+type PlanAnswer = { changes: Change[] } | { diagnostics: Diagnostic[] } | { error: string };
 
 /** Exits with 0 if a reload can apply the changes, 1 if a file is invalid or a restart is needed. */
 export async function plan(invocation: Invocation, out: Out): Promise<number> {
@@ -37,7 +37,7 @@ async function askServer({ flags }: Invocation): Promise<Change[]> {
   const answer = (await server.request("/-/plan", { method: "POST", body })).body as PlanAnswer;
   if ("changes" in answer) return answer.changes;
   if ("error" in answer) throw new Error(answer.error);
-  throw new ConfigurationError(answer.findings.map((one) => ({ ...one, file: file ?? one.file })));
+  throw new ConfigurationError(answer.diagnostics.map((one) => ({ ...one, file: file ?? one.file })));
 }
 
 function compareFiles(from: string, { flags, environment }: Invocation): Change[] {

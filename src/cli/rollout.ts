@@ -2,7 +2,7 @@
 // first, so a bad configuration or version stops the rollout before it reaches the active server.
 
 import { type Change, planLine } from "../config/plan.ts";
-import { type Finding, formatFinding } from "../config/schema/diagnostic.ts";
+import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
@@ -160,7 +160,7 @@ class RolloutSteps {
 /** Sends an admin request, and returns the changes in its answer. Throws the reason of a refusal. */
 async function post(client: ServerClient, path: string): Promise<readonly Change[]> {
   const { status, body } = await client.request(path, { method: "POST", timeoutMillis: RESPONSE_MILLIS });
-  const answer = body as { changes?: Change[]; findings?: Finding[]; error?: string };
+  const answer = body as { changes?: Change[]; diagnostics?: Diagnostic[]; error?: string };
   if (status === 200) return answer.changes ?? [];
-  throw new Error(answer.error ?? answer.findings?.map(formatFinding).join("; ") ?? `status ${status}`);
+  throw new Error(answer.error ?? answer.diagnostics?.map(formatDiagnostic).join("; ") ?? `status ${status}`);
 }

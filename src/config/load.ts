@@ -15,7 +15,7 @@ import type { EnvironmentVariables, FileText } from "./schema/written.ts";
 export const FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * Name used in findings when no file is given; the server then runs with defaults and flags, like
+ * Name used in diagnostics when no file is given; the server then runs with defaults and flags, like
  * nats-server.
  */
 const NO_FILE = "defaults";
@@ -25,7 +25,7 @@ interface LoadOptions {
   readonly overrides?: Overrides;
 }
 
-/** Loads `file`, or the defaults if it is null. Throws only ConfigurationError, with all findings. */
+/** Loads `file`, or the defaults if it is null. Throws only ConfigurationError, with all diagnostics. */
 export function loadConfiguration(file: string | null, options: LoadOptions): Loaded {
   const text = file === null ? "" : readText(file);
   return withFiles((disk) => {
@@ -34,7 +34,7 @@ export function loadConfiguration(file: string | null, options: LoadOptions): Lo
   });
 }
 
-/** Loads a configuration from text; findings use `name` as the file name. Throws ConfigurationError. */
+/** Loads a configuration from text; diagnostics use `name` as the file name. Throws ConfigurationError. */
 export function loadText(text: string, name: string, options: LoadOptions): Loaded {
   return withFiles((disk) => readConfiguration(text, { file: name, ...disk, ...options }));
 }
@@ -104,7 +104,7 @@ export function readFile(file: string): FileText {
     return { text: readText(file) };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return { problem: error.findings[0]!.message };
+    return { problem: error.diagnostics[0]!.message };
   }
 }
 

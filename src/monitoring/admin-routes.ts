@@ -47,7 +47,7 @@ export interface TapRequest {
 /** The changes made or planned, the errors of a configuration, or why it cannot be applied. */
 export type Outcome =
   | { readonly changes: readonly { readonly effect: string }[] }
-  | { readonly findings: readonly object[] }
+  | { readonly diagnostics: readonly object[] }
   | Failure;
 
 export interface Failure {
@@ -102,7 +102,7 @@ export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route
 /** 422: the configuration is invalid. 409: it is valid, but cannot be applied while the server runs. */
 function outcome(of: Outcome): AdminResponse {
   if ("changes" in of) return done(of);
-  return "findings" in of ? done(of, 422) : done({ error: of.why }, 409);
+  return "diagnostics" in of ? done(of, 422) : done({ error: of.why }, 409);
 }
 
 function planned(of: Outcome): AdminResponse {

@@ -59,7 +59,7 @@ export const FAULTS = {
 
 export type FaultName = keyof typeof FAULTS;
 
-/** The place of an error in a peer's stream: the byte offset since it connected, and the bytes there. */
+/** The location of an error in a peer's stream: the byte offset since it connected, and the bytes there. */
 export interface Where {
   readonly peer: string;
   readonly offset: number;

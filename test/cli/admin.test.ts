@@ -124,14 +124,14 @@ describe("reload and plan", () => {
     expect((await admin.json("/-/config"))[1]).toMatchObject({ max_payload: 2048, ping_max: 2 });
   });
 
-  test("return all findings of an invalid file, and the reason why a valid one cannot be applied", async () => {
+  test("return all diagnostics of an invalid file, and the reason why a valid one cannot be applied", async () => {
     const admin = await start();
     const before = await Bun.file(admin.file).text();
     await Bun.write(admin.file, "max_payload: x\nprot: 1\n");
     const [status, found] = await admin.json("/-/reload", POST);
-    expect([status, (found as { findings: object[] }).findings.length]).toEqual([422, 2]);
+    expect([status, (found as { diagnostics: object[] }).diagnostics.length]).toEqual([422, 2]);
     expect(found).toMatchObject({
-      findings: [{ path: "max_payload", line: 1, severity: "error" }, { path: "prot" }],
+      diagnostics: [{ path: "max_payload", line: 1, severity: "error" }, { path: "prot" }],
     });
     expect((await admin.json("/-/plan", { method: "POST", body: "[" }))[0]).toBe(422);
     await Bun.write(admin.file, before.replace("{", '{"server_name":"other",'));

@@ -39,7 +39,7 @@ test("a file with warnings is valid, and the warnings are printed", async () => 
   );
 });
 
-test("an invalid file is reported with all findings and the number of errors", async () => {
+test("an invalid file is reported with all diagnostics and the number of errors", async () => {
   const { exitCode, lines } = await check("prot: 1\nport: 1\nmax_payload: 1XB\n");
   expect(exitCode).toBe(1);
   expect(lines).toEqual([
@@ -106,7 +106,7 @@ describe("isthmus check", () => {
     expect(value).not.toHaveProperty("nearest");
   });
 
-  test("--json reports a missing file like other findings", async () => {
+  test("--json reports a missing file like other diagnostics", async () => {
     const { exitCode, stdout } = await commandLine(["check", "-c", join(folder, "none.yaml"), "--json"]);
     expect(exitCode).toBe(1);
     expect(JSON.parse(stdout)).toMatchObject([

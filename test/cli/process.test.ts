@@ -60,7 +60,7 @@ describe("the process", () => {
   );
 
   test(
-    "exits with 1 and all findings if the configuration is invalid, and opens no port",
+    "exits with 1 and all diagnostics if the configuration is invalid, and opens no port",
     async () => {
       const yaml = "listen: 127.0.0.1:-1\nmax_payloda: 5\ngateway: { name: 7 }\n";
       const { code, err } = await withFile(yaml, (file) => run(["-c", file]));
@@ -148,7 +148,7 @@ describe("the process", () => {
   );
 
   test(
-    "prints the findings of a configuration as text or JSON, with the same exit code",
+    "prints the diagnostics of a configuration as text or JSON, with the same exit code",
     async () => {
       const wise = "listen: 127.0.0.1:4222\n";
       expect(await withFile(wise, (file) => run(["check", "-c", file]))).toMatchObject({ code: 0, out: "" });

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { linkOf } from "../../src/config/blocks/link.ts";
 import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import { configuration, findings } from "./support.ts";
+import { configuration, diagnostics } from "./support.ts";
 
 /** The other fields of a user with a name and without permissions. */
 const NAMED = { nkey: null, permissions: null };
@@ -88,12 +88,12 @@ describe("connections without credentials", () => {
   });
 
   test("use no_auth_user, which needs no password, by its name or its nkey", () => {
-    expect(findings("no_auth_user: a\nauthorization: { users: [{ user: a }] }")).toEqual([]);
-    expect(findings("no_auth_user: b\nauthorization: { users: [{ user: a }, { user: b }] }")).toEqual([
+    expect(diagnostics("no_auth_user: a\nauthorization: { users: [{ user: a }] }")).toEqual([]);
+    expect(diagnostics("no_auth_user: b\nauthorization: { users: [{ user: a }, { user: b }] }")).toEqual([
       expect.stringContaining("users[0].password: a user without a password"),
     ]);
     const nkey = "UBEKJNE75OW7NICZ6IHEBSLCX6IPLGCVWQGLOJX5IKWNN7QA2XXR6PRT";
-    expect(findings(`no_auth_user: ${nkey}\nauthorization: { users: [{ nkey: ${nkey} }] }`)).toEqual([]);
+    expect(diagnostics(`no_auth_user: ${nkey}\nauthorization: { users: [{ nkey: ${nkey} }] }`)).toEqual([]);
   });
 });
 
@@ -129,7 +129,7 @@ const NATS_SERVER_JSON = `{
 
 test("a nats-server configuration written as JSON works unchanged", () => {
   const { client, gateway, monitor, accounts, serverName, clusterName } = configuration(NATS_SERVER_JSON);
-  expect(findings(NATS_SERVER_JSON)).toEqual([]);
+  expect(diagnostics(NATS_SERVER_JSON)).toEqual([]);
   expect([serverName, clusterName]).toEqual(["n1", "A"]);
   expect(client).toMatchObject({
     listen: { host: "0.0.0.0", port: 4333 },
@@ -274,14 +274,14 @@ describe("flags override the file", () => {
   });
 
   test("a port from a flag causes no warning about the host", () => {
-    expect(findings("", { overrides: { port: 5222 } })).toEqual([]);
+    expect(diagnostics("", { overrides: { port: 5222 } })).toEqual([]);
   });
 
-  test("a finding caused by a flag names the command line", () => {
-    expect(findings(FILE, { overrides: { host: "0.0.0.0", port: 8333 } })).toEqual([
+  test("a diagnostic caused by a flag names the command line", () => {
+    expect(diagnostics(FILE, { overrides: { host: "0.0.0.0", port: 8333 } })).toEqual([
       "isthmus.yaml:2:7 http: monitoring cannot listen on 10.0.0.2:8333, where clients do",
     ]);
-    expect(findings("host: h", { overrides: { httpPort: 4222 } })).toEqual([
+    expect(diagnostics("host: h", { overrides: { httpPort: 4222 } })).toEqual([
       "command line http: monitoring cannot listen on h:4222, where clients do",
     ]);
   });

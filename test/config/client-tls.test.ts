@@ -1,7 +1,7 @@
 // TLS settings for clients and monitoring, and the common TLS options: parsing and errors.
 
 import { describe, expect, test } from "bun:test";
-import { configuration, findings } from "./support.ts";
+import { configuration, diagnostics } from "./support.ts";
 
 const FILES = "cert_file: c, key_file: k";
 
@@ -124,10 +124,10 @@ describe("TLS versions and cipher suites", () => {
     ],
   ];
 
-  /** The findings of a tls block at each position where one is allowed, without the position. */
+  /** The diagnostics of a tls block at each position where one is allowed, without the position. */
   function everywhere(tls: string): string[] {
     const all = BLOCKS.map(([path, text]) =>
-      findings(text(tls)).map((line) => line.replace(/^\S+ /, "").replace(`${path}.`, "")),
+      diagnostics(text(tls)).map((line) => line.replace(/^\S+ /, "").replace(`${path}.`, "")),
     );
     for (const each of all) expect(each).toEqual(all[0]!);
     return all[0]!;
@@ -179,9 +179,9 @@ describe("TLS versions and cipher suites", () => {
   });
 });
 
-describe("findings", () => {
+describe("diagnostics", () => {
   const told = (text: string): string[] =>
-    findings(`host: h\n${text}`).map((line) => line.replace(/^isthmus\.yaml:/, ""));
+    diagnostics(`host: h\n${text}`).map((line) => line.replace(/^isthmus\.yaml:/, ""));
   const PIN = "ab".repeat(32);
 
   test.each<[string, string[]]>([
@@ -239,7 +239,7 @@ describe("findings", () => {
 
   test("files that cannot be read are reported", () => {
     const unreadable = (file: string): string | null => (file === "k" ? "k: no such file" : null);
-    expect(findings(`host: h\ntls: {${FILES}}`, { unreadable })).toEqual([
+    expect(diagnostics(`host: h\ntls: {${FILES}}`, { unreadable })).toEqual([
       "isthmus.yaml:2:31 tls.key_file: k: no such file",
     ]);
   });

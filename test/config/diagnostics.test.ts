@@ -1,9 +1,9 @@
 // Each kind of invalid input is reported with its position, its key, the expected value and a correction.
 
 import { describe, expect, test } from "bun:test";
-import { findings } from "./support.ts";
+import { diagnostics } from "./support.ts";
 
-type Case = [text: string, findings: string[]];
+type Case = [text: string, diagnostics: string[]];
 
 describe("keys", () => {
   const CASES: Case[] = [
@@ -46,11 +46,11 @@ describe("keys", () => {
     ],
     ["constructor: {}", ["isthmus.yaml:1:1 constructor: unknown key"]],
   ];
-  test.each(CASES)("%p", (text, expected) => expect(findings(text)).toEqual(expected));
+  test.each(CASES)("%p", (text, expected) => expect(diagnostics(text)).toEqual(expected));
 
   test.each(["jetstream: false", "jetstream: disabled", "syslog: false", "no_system_account: false"])(
     "%p gives a warning, because it has no effect",
-    (text) => expect(findings(text)).toEqual([]),
+    (text) => expect(diagnostics(text)).toEqual([]),
   );
 });
 
@@ -144,14 +144,14 @@ describe("values", () => {
     ["hello", ['isthmus.yaml:1:1: expected a block of keys, got the text "hello"; write key: value']],
     ["- a", ["isthmus.yaml:1:1: expected a block of keys, got a list; write key: value"]],
   ];
-  test.each(CASES)("%p", (text, expected) => expect(findings(text)).toEqual(expected));
+  test.each(CASES)("%p", (text, expected) => expect(diagnostics(text)).toEqual(expected));
 
   test("a password or URL of a wrong type is not repeated in the message", () => {
     const text = [
       "accounts: {A: {users: [{user: u, password: 987654}]}}",
       "gateway: {name: a, host: h, gateways: [{name: b, url: hunter2}]}",
     ].join("\n");
-    const told = findings(text).join("\n");
+    const told = diagnostics(text).join("\n");
     expect(told).toContain(
       'accounts.A.users[0].password: expected a password in quotes, got a number; write "..."',
     );
@@ -249,7 +249,7 @@ describe("the file as a whole", () => {
       ],
     ],
   ];
-  test.each(CASES)("%p", (text, expected) => expect(findings(text)).toEqual(expected));
+  test.each(CASES)("%p", (text, expected) => expect(diagnostics(text)).toEqual(expected));
 });
 
 describe("the gateway", () => {
@@ -378,10 +378,10 @@ describe("the gateway", () => {
       ["isthmus.yaml:1:29 gateway.write_timeout: not supported yet: other behaviour on slow writes"],
     ],
   ];
-  test.each(CASES)("%p", (text, expected) => expect(findings(text)).toEqual(expected));
+  test.each(CASES)("%p", (text, expected) => expect(diagnostics(text)).toEqual(expected));
 });
 
-test("all findings are reported at once, in the order of the text", () => {
+test("all diagnostics are reported at once, in the order of the text", () => {
   const text = [
     "max_paylod: 1MB",
     "port: high",
@@ -393,7 +393,7 @@ test("all findings are reported at once, in the order of the text", () => {
     "    - url: x",
     "no_auth_user: nobody",
   ].join("\n");
-  expect(findings(text).map((line) => line.split(" ", 2).join(" "))).toEqual([
+  expect(diagnostics(text).map((line) => line.split(" ", 2).join(" "))).toEqual([
     "isthmus.yaml:1:1 max_paylod:",
     "isthmus.yaml:2:1 port:",
     "isthmus.yaml:2:7 port:",
@@ -408,7 +408,7 @@ test("all findings are reported at once, in the order of the text", () => {
 test("a file that cannot be read is reported at the key that names it", () => {
   const text = "gateway:\n  name: a\n  host: h\n  tls:\n    cert_file: c.pem\n    key_file: k.pem";
   const unreadable = (file: string): string | null => (file === "k.pem" ? "k.pem: no such file" : null);
-  expect(findings(text, { unreadable })).toEqual([
+  expect(diagnostics(text, { unreadable })).toEqual([
     "isthmus.yaml:6:15 gateway.tls.key_file: k.pem: no such file",
   ]);
 });
@@ -417,6 +417,6 @@ test.each([
   ["allow: orders>", "orders> is not a wildcard, because a wildcard is a token of its own; write orders.>"],
   ['deny: ["a.b*.c"]', "b* is not a wildcard, because a wildcard is a token of its own; write b.*"],
 ])("%s has a warning", (rule, message) => {
-  const found = findings(`gateway: {name: A, gateways: [{name: B, url: "nats://h", ${rule}}]}`);
+  const found = diagnostics(`gateway: {name: A, gateways: [{name: B, url: "nats://h", ${rule}}]}`);
   expect(found.some((each) => each.includes(`warning: ${message}`))).toBe(true);
 });

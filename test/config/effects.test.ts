@@ -1,4 +1,4 @@
-// Every configuration key has an effect, is refused, or gets a finding that it has none. Otherwise an
+// Every configuration key has an effect, is refused, or gets a diagnostic that it has none. Otherwise an
 // operator might rely on a protection that doesn't exist. A change of each key must change the options of
 // sessions, sockets or listeners; for the other keys this file names the test that shows the effect.
 
@@ -10,12 +10,12 @@ import { isDeepStrictEqual } from "node:util";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { TlsContexts } from "../../src/appliance/tls-contexts.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
-import { formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
 import { changes, type KeyChange, leafKeys, NAMED_FILES } from "./reload-changes.ts";
-import { allFindings, read } from "./support.ts";
+import { allDiagnostics, read } from "./support.ts";
 
 /** The tests that show the effect of other keys: a file, and the name of a test or a part of it. */
 const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: string])[] = [
@@ -65,7 +65,7 @@ describe.skipIf(why !== undefined)("a change of a key", () => {
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  test("changes the effective options, or gets a finding that it has no effect", async () => {
+  test("changes the effective options, or gets a diagnostic that it has no effect", async () => {
     const deaf: string[] = [];
     const known = new Map<string, Configuration>();
     const configurationOf = (text: JsonObject): Configuration => {
@@ -96,7 +96,7 @@ function isFelt(before: Configuration, after: Configuration): boolean {
 /** Whether `check` reports that the key has no effect. */
 function isTold({ key, after }: KeyChange): boolean {
   const name = key.split(".").at(-1)!;
-  const told = allFindings(JSON.stringify(after)).map(formatFinding);
+  const told = allDiagnostics(JSON.stringify(after)).map(formatDiagnostic);
   return told.some((line) => line.includes(`${name}: warning: without effect`));
 }
 

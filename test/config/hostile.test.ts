@@ -1,11 +1,11 @@
-// Any text is parsed in a short time, and the result is a configuration or findings, never another error.
+// Any text is parsed in a short time, and the result is a configuration or diagnostics, never another error.
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { stringify } from "yaml";
 import { SETTINGS } from "../../src/config/blocks/config.ts";
 import { ConfigurationError } from "../../src/config/schema/diagnostic.ts";
-import { allFindings, findings, read } from "./support.ts";
+import { allDiagnostics, diagnostics, read } from "./support.ts";
 
 /** True if the text was accepted or refused as expected; other exceptions are passed on. */
 function isJudged(text: string): boolean {
@@ -13,16 +13,19 @@ function isJudged(text: string): boolean {
     return read(text, { environment: { A: "1" } }).configuration !== null;
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return error.findings.some((finding) => finding.severity === "error") && error.findings.every(hasPlace);
+    return (
+      error.diagnostics.some((diagnostic) => diagnostic.severity === "error") &&
+      error.diagnostics.every(hasPlace)
+    );
   }
 }
 
-function hasPlace(finding: { line: number; column: number; message: string; path: string }): boolean {
+function hasPlace(diagnostic: { line: number; column: number; message: string; path: string }): boolean {
   return (
-    finding.line >= 0 &&
-    finding.column >= 0 &&
-    finding.message.length > 0 &&
-    !finding.message.includes("undefined")
+    diagnostic.line >= 0 &&
+    diagnostic.column >= 0 &&
+    diagnostic.message.length > 0 &&
+    !diagnostic.message.includes("undefined")
   );
 }
 
@@ -62,7 +65,7 @@ const { value: VALUE } = fc.letrec((tie) => ({
   ),
 }));
 
-describe("random input gives a configuration or findings", () => {
+describe("random input gives a configuration or diagnostics", () => {
   test("for any text", () => {
     fc.assert(fc.property(fc.string({ unit: "binary", maxLength: 200 }), isJudged), { numRuns: 500 });
   });
@@ -121,7 +124,7 @@ describe("random input gives a configuration or findings", () => {
   });
 });
 
-test("findings about listeners, remotes and users have a position and a key, and contain no secret", () => {
+test("diagnostics about listeners, remotes and users have a position and a key, and contain no secret", () => {
   const word = fc.constantFrom("h", "0.0.0.0", "::1", "localhost:1", "*", "a", "A", "hunter2");
   const url = fc.constantFrom(
     "nats://h",
@@ -161,12 +164,12 @@ test("findings about listeners, remotes and users have a position and a key, and
   let dangerous = 0;
   fc.assert(
     fc.property(isthmus, (value) => {
-      const told = allFindings(JSON.stringify(value));
+      const told = allDiagnostics(JSON.stringify(value));
       dangerous += told.filter(({ danger }) => danger !== undefined).length;
       const secrets = told.filter(
         ({ path, message }) => path.endsWith("password") && message.includes("hunter2"),
       );
-      return told.every((finding) => hasPlace(finding) && finding.line > 0) && secrets.length === 0;
+      return told.every((diagnostic) => hasPlace(diagnostic) && diagnostic.line > 0) && secrets.length === 0;
     }),
     { numRuns: 500 },
   );
@@ -178,7 +181,7 @@ describe("input that expands", () => {
     const levels = ["a0: &a0 {users: []}", "accounts:"];
     for (let account = 0; account < 20_000; account++) levels.push(`  A${account}: *a0`);
     // The anchor is in an unknown key, which is reported too.
-    const told = findings(levels.join("\n"));
+    const told = diagnostics(levels.join("\n"));
     expect(told[0]).toStartWith("isthmus.yaml:1:1 a0: unknown key");
     expect(told[1]).toContain("aliases add more than 10000 values to this file");
     expect(told).toHaveLength(2);
@@ -194,7 +197,7 @@ describe("input that expands", () => {
       );
     }
     levels.push("gateway: {name: a, host: h, gateways: *x9}");
-    const told = findings(levels.join("\n"));
+    const told = diagnostics(levels.join("\n"));
     expect(told).toHaveLength(20);
     expect(told.at(-1)).toContain("gateway.gateways[9]: expected a block of keys, got a list");
   });
@@ -202,12 +205,12 @@ describe("input that expands", () => {
   test.each(["gateway: &g {name: *g}", "gateway: {name: a, host: h, gateways: &l [*l]}"])(
     "an alias to its own parent is refused: %p",
     (text) => {
-      expect(findings(text).join("\n")).toMatch(/nested too deeply|expected/);
+      expect(diagnostics(text).join("\n")).toMatch(/nested too deeply|expected/);
     },
   );
 
   test("an alias without an anchor is reported", () => {
-    expect(findings("server_name: *x")).toEqual([
+    expect(diagnostics("server_name: *x")).toEqual([
       "isthmus.yaml:1:14 server_name: no anchor &x is defined before this alias",
     ]);
   });
@@ -228,15 +231,15 @@ describe("input that expands", () => {
     ["leaf node keys", "leafnodes: {remotes: [{proxy: {url: [[[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]]]}}]}"],
     ["known keys", "gateway: {gateways: [{tls: {pinned_certs: [[[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]]]}}]}"],
   ])("deep nesting of %s is refused", (_, text) => {
-    expect(findings(text).length).toBeGreaterThan(0);
-    expect(findings(text).length).toBeLessThan(20);
+    expect(diagnostics(text).length).toBeGreaterThan(0);
+    expect(diagnostics(text).length).toBeLessThan(20);
   });
 
-  test("a hundred thousand unknown keys give at most 200 findings and their number", () => {
+  test("a hundred thousand unknown keys give at most 200 diagnostics and their number", () => {
     const text = Array.from({ length: 100_000 }, (_, at) => `k${at}: 1`).join("\n");
-    const told = findings(text);
+    const told = diagnostics(text);
     expect(told).toHaveLength(201);
-    expect(told.at(-1)).toBe("isthmus.yaml: 99800 more findings are not shown");
+    expect(told.at(-1)).toBe("isthmus.yaml: 99800 more diagnostics are not shown");
   });
 
   test("ten thousand accounts with users are accepted", () => {
@@ -255,10 +258,10 @@ test("two thousand remotes with the same URL and different accounts are accepted
   const remotes = accounts.map((account) => `{url: nats://h, account: ${account}}`);
   const text = `accounts: [${accounts.join(", ")}]\nleafnodes: {remotes: [${remotes.join(", ")}]}`;
   expect(read(text).configuration.leaf?.remotes).toHaveLength(count);
-  expect(findings(text.replace("account: A1}", "account: A0}"))).toHaveLength(1);
+  expect(diagnostics(text.replace("account: A1}", "account: A0}"))).toHaveLength(1);
 });
 
-test("findings about a remote contain none of its secrets", () => {
+test("diagnostics about a remote contain none of its secrets", () => {
   const secret = fc.string({ minLength: 6, maxLength: 24 }).map((text) => `hunter2${text}`);
   fc.assert(
     fc.property(secret, fc.constantFrom("url", "urls", "nkey", "proxy"), (text, key) => {
@@ -269,7 +272,7 @@ test("findings about a remote contain none of its secrets", () => {
         proxy: { url: text, password: text },
       };
       const remote = { url: "nats://h", [key]: value[key as keyof typeof value] };
-      const told = findings(JSON.stringify({ leafnodes: { remotes: [remote] } })).join("\n");
+      const told = diagnostics(JSON.stringify({ leafnodes: { remotes: [remote] } })).join("\n");
       return !told.includes("hunter2");
     }),
     { numRuns: 200 },
@@ -287,6 +290,6 @@ describe("text that is not a single YAML document", () => {
     ["port: 1\n---\nport: 2", "isthmus.yaml:2:1: a configuration must be a single YAML document"],
     ["port: !x 1", "isthmus.yaml:1:7: not YAML: Unresolved tag: !x"],
   ])("%p", (text, told) => {
-    expect(findings(text)[0]).toBe(told);
+    expect(diagnostics(text)[0]).toBe(told);
   });
 });

@@ -3,7 +3,7 @@
 import { importNatsConf } from "../../src/config/nats-conf/import.ts";
 import { readNatsConf } from "../../src/config/nats-conf/written.ts";
 import type { Loaded } from "../../src/config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { isNoDanger, read } from "./support.ts";
 
 export interface World {
@@ -18,31 +18,31 @@ function originOf({ files = {}, environment = {} }: World) {
   return { file: "nats.conf", environment, readFile };
 }
 
-function lines(findings: readonly Finding[]): string[] {
-  return findings.filter(isNoDanger).map(formatFinding);
+function lines(diagnostics: readonly Diagnostic[]): string[] {
+  return diagnostics.filter(isNoDanger).map(formatDiagnostic);
 }
 
-/** The YAML, notes and findings as a person sees them, and the configuration that Isthmus reads from
+/** The YAML, notes and diagnostics as a person sees them, and the configuration that Isthmus reads from
  *  the YAML. */
 export function imported(text: string, world: World = {}) {
-  const { yaml, notes, findings, isUsable } = importNatsConf(text, originOf(world));
+  const { yaml, notes, diagnostics, isUsable } = importNatsConf(text, originOf(world));
   return {
     yaml,
     notes: lines(notes),
-    findings: lines(findings),
+    diagnostics: lines(diagnostics),
     isUsable,
     /** Parsed by the YAML parser, as Isthmus does. */
     configuration: () => read(yaml, { environment: world.environment ?? {} }).configuration,
   };
 }
 
-/** The original parsed directly by Isthmus; findings if it is refused. */
+/** The original parsed directly by Isthmus; diagnostics if it is refused. */
 export function direct(text: string, world: World = {}): Loaded | string[] {
   try {
     return readNatsConf(text, originOf(world));
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return lines(error.findings);
+    return lines(error.diagnostics);
   }
 }
 

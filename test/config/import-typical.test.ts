@@ -99,7 +99,7 @@ describe("a region of a super-cluster", () => {
 
   test("keeps its remotes, certificates, accounts and limits", () => {
     expect(result.isUsable).toBe(true);
-    expect(result.findings).toEqual([]);
+    expect(result.diagnostics).toEqual([]);
     const { client, cluster, gateway, accounts, monitor, log, ...rest } = result.configuration();
     expect(rest).toMatchObject({
       serverName: "gw-eu-1",
@@ -189,8 +189,8 @@ const HUB = `{
 `;
 
 test("a hub of leaf nodes, written as JSON, keeps its users, certificates and WebSocket listener", () => {
-  const { notes, findings, configuration } = imported(HUB);
-  expect([notes, findings]).toEqual([[], []]);
+  const { notes, diagnostics, configuration } = imported(HUB);
+  expect([notes, diagnostics]).toEqual([[], []]);
   const { leaf, webSocket, accounts } = configuration();
   expect(leaf).toMatchObject({
     listener: {
@@ -224,8 +224,8 @@ http_port: 8222
 
 test("an edge server keeps its hubs, credentials and denied subjects", () => {
   const environment = { LEAF_SEED: new TextDecoder().decode(createUser().getSeed()) };
-  const { notes, findings, yaml } = imported(EDGE, { environment });
-  expect([notes, findings]).toEqual([[], []]);
+  const { notes, diagnostics, yaml } = imported(EDGE, { environment });
+  expect([notes, diagnostics]).toEqual([[], []]);
   const plain = parseDocument(yaml).toJS() as Record<string, unknown>;
   expect(plain).toEqual({
     ...{ host: "0.0.0.0", port: -1, http_port: 8222 },

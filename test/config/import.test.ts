@@ -257,13 +257,13 @@ describe("settings that cannot be imported", () => {
   test("are kept, so that the server does not start, if they may restrict access", () => {
     const text =
       "host: h\nleafnodes { host: h, port: 7422\n tls { cert_file: c, key_file: k, ocsp_peer: true } }";
-    const { yaml, notes, findings, isUsable } = imported(text);
+    const { yaml, notes, diagnostics, isUsable } = imported(text);
     expect(bareYaml(yaml)).toContain("    ocsp_peer: true");
     expect(notes).toEqual([
       "nats.conf:3:35 leafnodes.tls.ocsp_peer: not supported yet: OCSP",
       "nats.conf:3:35 leafnodes.tls.ocsp_peer: warning: it may restrict access, so the line is kept and the server does not start with it; remove it if nothing needs it",
     ]);
-    expect(findings).toEqual([]);
+    expect(diagnostics).toEqual([]);
     expect(isUsable).toBe(false);
   });
 
@@ -298,17 +298,17 @@ describe("settings that cannot be imported", () => {
   test("are reported at most 200 times", () => {
     const { notes } = imported(Array.from({ length: 300 }, (_, at) => `key${at}: 1`).join("\n"));
     expect(notes).toHaveLength(201);
-    expect(notes).toContain("nats.conf: 100 more findings are not shown");
+    expect(notes).toContain("nats.conf: 100 more diagnostics are not shown");
   });
 });
 
-describe("findings about the resulting YAML", () => {
+describe("diagnostics about the resulting YAML", () => {
   test.each(["deny_exports", "deny_imports"])(
     "refuse a function in %s, where it would deny nothing",
     (key) => {
       const remote = `{url: "nats://h:7422", ${key}: ["a.{{account-hash()}}.>"]}`;
-      const { findings, isUsable } = imported(`host: h\nleafnodes { remotes [ ${remote} ] }`);
-      expect(findings.join()).toContain("not supported yet: the functions account-hash");
+      const { diagnostics, isUsable } = imported(`host: h\nleafnodes { remotes [ ${remote} ] }`);
+      expect(diagnostics.join()).toContain("not supported yet: the functions account-hash");
       expect(isUsable).toBe(false);
     },
   );
@@ -318,10 +318,13 @@ describe("findings about the resulting YAML", () => {
       "users.conf":
         'authorization {\n users: [\n  {user: a}\n {user: b, password: p, permissions: {publish: "a b c"}} ]}',
     };
-    const { findings, isUsable } = imported("host: h\nport: 70000\ninclude users.conf\ngateway { host: h }", {
-      files,
-    });
-    expect(findings).toEqual([
+    const { diagnostics, isUsable } = imported(
+      "host: h\nport: 70000\ninclude users.conf\ngateway { host: h }",
+      {
+        files,
+      },
+    );
+    expect(diagnostics).toEqual([
       "nats.conf:2:7 port: a port must be between 1 and 65535, or -1 for a free port, not 70000",
       "nats.conf:4:1 gateway.name: the gateway has no name; write name: region-a",
       'users.conf:3:3 authorization.users[0].password: a user without a password; write password: "..."',
@@ -333,8 +336,8 @@ describe("findings about the resulting YAML", () => {
   });
 
   test("may be warnings", () => {
-    const { findings, isUsable } = imported("host: h\nwebsocket { compression: true }");
-    expect(findings).toEqual([
+    const { diagnostics, isUsable } = imported("host: h\nwebsocket { compression: true }");
+    expect(diagnostics).toEqual([
       "nats.conf:2:1 websocket: warning: without effect: it has no port; write port: 8443",
     ]);
     expect(isUsable).toBe(true);
@@ -349,7 +352,7 @@ describe("a nats-server configuration used directly", () => {
     expect(loaded).toMatchObject({ configuration: imported(text).configuration(), warnings: [] });
   });
 
-  test("is refused if it has settings that cannot be imported; all findings are reported", () => {
+  test("is refused if it has settings that cannot be imported; all diagnostics are reported", () => {
     expect(direct("port: 70000\njetstream {}\nmax_payload: 1\nmax_payload: 2")).toEqual([
       expect.stringContaining("nats.conf:1:7 port: a port must be between 1"),
       expect.stringContaining("nats.conf:2:1 jetstream: not supported yet: JetStream"),

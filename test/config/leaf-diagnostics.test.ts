@@ -3,21 +3,21 @@
 
 import { describe, expect, test } from "bun:test";
 import { createAccount, createUser } from "@nats-io/nkeys";
-import { findings } from "./support.ts";
+import { diagnostics } from "./support.ts";
 
-type Case = [text: string, findings: string[]];
+type Case = [text: string, diagnostics: string[]];
 
-/** Findings about the text after `before`, with columns counted from there; 0 is a position before it. */
+/** Diagnostics about the text after `before`, with columns counted from there; 0 is a position before it. */
 function told(before: string, keys: string, after: string): string[] {
   const prefix = "isthmus.yaml:2:";
-  return findings(`accounts: [A]\n${before}${keys}${after}`).map((line) => {
+  return diagnostics(`accounts: [A]\n${before}${keys}${after}`).map((line) => {
     expect(line).toStartWith(prefix);
     const [column, ...rest] = line.slice(prefix.length).split(" ");
     return [Math.max(0, Number(column) - before.length), ...rest].join(" ");
   });
 }
 
-/** Findings for keys beside a listener that has none itself. */
+/** Diagnostics for keys beside a listener that has none itself. */
 function toldOfLeafs(keys: string): string[] {
   return told("leafnodes: {listen: '127.0.0.1:7422', ", keys, "}");
 }
@@ -76,7 +76,7 @@ describe("leaf nodes together with other blocks", () => {
       "leafnodes: {listen: 'h:1', max_pending: 64KB}",
       ["isthmus.yaml:1:41 leafnodes.max_pending: cannot be smaller than max_payload (1048576)"],
     ],
-  ])("%p", (text, expected) => expect(findings(text)).toEqual(expected));
+  ])("%p", (text, expected) => expect(diagnostics(text)).toEqual(expected));
 });
 
 describe("keys of leaf nodes", () => {
@@ -452,11 +452,11 @@ describe("WebSocket", () => {
       "listen: 'h:1', no_tls: true, handshake_timeout: 1h",
       ['isthmus.yaml:2:61 websocket.handshake_timeout: too large: the maximum is 600s, got "1h"'],
     ],
-  ])("%p", (keys, expected) => expect(findings(`${LEAFS}websocket: {${keys}}`)).toEqual(expected));
+  ])("%p", (keys, expected) => expect(diagnostics(`${LEAFS}websocket: {${keys}}`)).toEqual(expected));
 
   test("needs no leaf node listener, and then serves clients", () => {
     for (const before of ["", "leafnodes: {remotes: [{url: nats://h}]}"]) {
-      expect(findings(`${before}\nwebsocket: {listen: 'h:1', no_tls: true}`)).toEqual([]);
+      expect(diagnostics(`${before}\nwebsocket: {listen: 'h:1', no_tls: true}`)).toEqual([]);
     }
   });
 });
@@ -471,7 +471,7 @@ leafnodes:
     - {url: nats://h, account: '$SYS', proxy: {url: 'https://p', tls: {ca_file: bad5}}}
 websocket: {listen: 'h:1', tls: {cert_file: bad4, key_file: good}}`;
   const unreadable = (file: string): string | null => (file === "good" ? null : `${file}: no such file`);
-  expect(findings(text, { unreadable })).toEqual([
+  expect(diagnostics(text, { unreadable })).toEqual([
     "isthmus.yaml:4:36 leafnodes.tls.key_file: bad1: no such file",
     "isthmus.yaml:6:30 leafnodes.remotes[0].credentials: bad2: no such file",
     "isthmus.yaml:6:51 leafnodes.remotes[0].tls.ca_file: bad3: no such file",
@@ -482,7 +482,7 @@ websocket: {listen: 'h:1', tls: {cert_file: bad4, key_file: good}}`;
 
 test("a second remote with the same credentials to one cluster gives a warning", () => {
   const remotes = (second: string) => `leafnodes: {remotes: [{urls: [nats://h, nats://g]}, ${second}]}`;
-  expect(findings(remotes("{url: nats://g}"))).toEqual([
+  expect(diagnostics(remotes("{url: nats://g}"))).toEqual([
     expect.stringContaining("remotes[1]: warning: connects account $G to the cluster of remotes[0] again"),
   ]);
   for (const other of [
@@ -490,7 +490,7 @@ test("a second remote with the same credentials to one cluster gives a warning",
     "{url: nats://g, account: $SYS}",
     "{url: nats://g, disabled: true}",
   ]) {
-    expect(findings(remotes(other).replace("$SYS", '"$SYS"'))).toEqual([]);
+    expect(diagnostics(remotes(other).replace("$SYS", '"$SYS"'))).toEqual([]);
   }
 });
 
@@ -500,19 +500,19 @@ accounts:
   A: {exports: [{${kind}: news.>}]}
   B: {imports: [{${kind}: {account: A, subject: news.>}}]}
 leafnodes: {remotes: [{urls: [nats://h, nats://g], account: A}, ${remote}]}`;
-  expect(findings(text("{url: nats://u:p@g, account: B}", "stream"))).toEqual([
+  expect(diagnostics(text("{url: nats://u:p@g, account: B}", "stream"))).toEqual([
     expect.stringContaining(
       "remotes[1]: warning: account B imports from account A, which remotes[0] connects to the same cluster",
     ),
   ]);
-  expect(findings(text("{url: nats://other, account: B}", "stream"))).toEqual([]);
-  expect(findings(text("{url: nats://g, account: B, disabled: true}", "stream"))).toEqual([]);
-  expect(findings(text("{url: nats://g, account: B}", "service"))).toEqual([]);
+  expect(diagnostics(text("{url: nats://other, account: B}", "stream"))).toEqual([]);
+  expect(diagnostics(text("{url: nats://g, account: B, disabled: true}", "stream"))).toEqual([]);
+  expect(diagnostics(text("{url: nats://g, account: B}", "service"))).toEqual([]);
 });
 
 test("request_isolation gives a warning to any server with gateways", () => {
   const isolationOf = (gateway: string, remote: string): string[] =>
-    findings(`${gateway}leafnodes: {remotes: [{url: nats://h, ${remote}}]}`).filter((line) =>
+    diagnostics(`${gateway}leafnodes: {remotes: [{url: nats://h, ${remote}}]}`).filter((line) =>
       line.includes("request_isolation"),
     );
   const [single] = isolationOf("gateway: {name: a}\n", "request_isolation: true");
@@ -524,7 +524,7 @@ test("request_isolation gives a warning to any server with gateways", () => {
 });
 
 test("gateway.pair is refused with what to do instead", () => {
-  expect(findings("gateway: {name: a, host: localhost, pair: east}")).toEqual([
+  expect(diagnostics("gateway: {name: a, host: localhost, pair: east}")).toEqual([
     "isthmus.yaml:1:37 gateway.pair: no longer supported: accounts spread over a pair; remove this key, " +
       "and rename the servers as in docs/guide/high-availability.md#from-03",
   ]);

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
 import { linkOf } from "../../src/config/blocks/link.ts";
 import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
-import { configuration, findings } from "./support.ts";
+import { configuration, diagnostics } from "./support.ts";
 
 const AUTO = { mode: "s2_auto", rttThresholdsMillis: [10, 50, 100] } as const;
 /** The default TLS settings. */
@@ -123,7 +123,7 @@ const NATS_SERVER_JSON = `{
 
 test("a nats-server configuration with leaf nodes, written as JSON, works unchanged", () => {
   const { leaf, webSocket } = configuration(NATS_SERVER_JSON);
-  expect(findings(NATS_SERVER_JSON)).toEqual([
+  expect(diagnostics(NATS_SERVER_JSON)).toEqual([
     expect.stringContaining(
       "ws_no_masking: warning: without effect: what is sent over WebSocket is always masked",
     ),

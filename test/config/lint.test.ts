@@ -3,9 +3,9 @@
 
 import { expect, test } from "bun:test";
 import { isLoopback } from "../../src/config/blocks/listeners.ts";
-import { formatFinding, Places } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic, Locations } from "../../src/config/schema/diagnostic.ts";
 import { of, table } from "./lint-table.ts";
-import { allFindings, dangers } from "./support.ts";
+import { allDiagnostics, dangers } from "./support.ts";
 
 const USERS = "accounts: {A: {users: [{user: u, password: $2a$11$x}]}}";
 const TLS = "tls: {cert_file: c, key_file: k}";
@@ -233,7 +233,7 @@ test("an invalid value gives an error and no warning about the same setting", ()
 });
 
 test("warnings are reported together with errors", () => {
-  expect(allFindings("host: h\nprot: 1").map(({ path, severity }) => `${path} ${severity}`)).toEqual([
+  expect(allDiagnostics("host: h\nprot: 1").map(({ path, severity }) => `${path} ${severity}`)).toEqual([
     "host warning",
     "host warning",
     "prot error",
@@ -247,34 +247,34 @@ test("a timeout of 0 is an error", () => {
     ...["leafnodes: {port: 7422, authorization: {timeout: 0}}", "websocket: {handshake_timeout: 0}"],
   ]) {
     expect(
-      allFindings(text)
+      allDiagnostics(text)
         .filter(({ severity }) => severity === "error")
-        .map(formatFinding),
+        .map(formatDiagnostic),
     ).toEqual(expect.arrayContaining([expect.stringMatching(/: too small: the minimum is /)]));
   }
 });
 
-test("the same warning in a thousand places is reported once with their number", () => {
+test("the same warning in a thousand locations is reported once with their number", () => {
   const users = Array.from({ length: 1_000 }, (_, at) => `{user: u${at}, password: p}`);
   const told = of("plain-password", `host: h\naccounts: {A: {users: [${users.join(", ")}]}}`);
-  expect(told).toEqual([expect.stringContaining("(and in 999 more places)")]);
+  expect(told).toEqual([expect.stringContaining("(and in 999 more locations)")]);
   const remotes = Array.from({ length: 1_000 }, (_, at) => `{url: nats://h${at}}`);
   expect(of("single-url", `leafnodes: {remotes: [${remotes.join(", ")}]}`)).toEqual([
-    expect.stringContaining("(and in 999 more places)"),
+    expect.stringContaining("(and in 999 more locations)"),
   ]);
 });
 
 test("omitted warnings do not make a configuration invalid", () => {
-  const places = new Places("isthmus.yaml");
-  for (let at = 0; at < 300; at++) places.onKey(["port"], "unwise", "warning");
-  expect(places.hasErrors).toBe(false);
-  expect(places.findings().at(-1)).toMatchObject({
-    message: "100 more findings are not shown",
+  const locations = new Locations("isthmus.yaml");
+  for (let at = 0; at < 300; at++) locations.onKey(["port"], "unwise", "warning");
+  expect(locations.hasErrors).toBe(false);
+  expect(locations.diagnostics().at(-1)).toMatchObject({
+    message: "100 more diagnostics are not shown",
     severity: "warning",
   });
-  places.onKey(["port"], "wrong");
-  expect(places.hasErrors).toBe(true);
-  expect(places.findings().at(-1)?.severity).toBe("error");
+  locations.onKey(["port"], "wrong");
+  expect(locations.hasErrors).toBe(true);
+  expect(locations.diagnostics().at(-1)?.severity).toBe("error");
 });
 
 test("listeners opened by flags give the same warnings", () => {

@@ -1,4 +1,4 @@
-// A configuration file is read once and with a size limit, and every failure becomes a finding.
+// A configuration file is read once and with a size limit, and every failure becomes a diagnostic.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FILE_BYTES_MAX, loadConfiguration } from "../../src/config/load.ts";
 import { planOf } from "../../src/config/plan.ts";
-import { ConfigurationError, formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { ConfigurationError, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { Operator } from "../lab/operator.ts";
 
 let folder = "";
@@ -25,7 +25,7 @@ function problems(path: string): string[] {
   try {
     loadConfiguration(path, { environment: {} });
   } catch (error) {
-    if (error instanceof ConfigurationError) return error.findings.map(formatFinding);
+    if (error instanceof ConfigurationError) return error.diagnostics.map(formatDiagnostic);
     throw error;
   }
   return [];
@@ -105,7 +105,7 @@ test("missing files of a tls block are reported", () => {
   expect(told[0]).toEndWith(` gateway.tls.key_file: ${key}: no such file`);
 });
 
-test("the error message contains one finding per line", () => {
+test("the error message contains one diagnostic per line", () => {
   const path = file("bad.yaml", "prot: 1\ndebug: 5\n");
   try {
     loadConfiguration(path, { environment: {} });
@@ -113,6 +113,6 @@ test("the error message contains one finding per line", () => {
   } catch (error) {
     expect((error as ConfigurationError).code).toBe("configuration");
     expect((error as ConfigurationError).message).toBe(problems(path).join("\n"));
-    expect((error as ConfigurationError).findings).toHaveLength(2);
+    expect((error as ConfigurationError).diagnostics).toHaveLength(2);
   }
 });

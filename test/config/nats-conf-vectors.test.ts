@@ -49,7 +49,7 @@ function read({ text, files = {}, env = {} }: Vector): { value: unknown } | { re
     return { value: typed(root) };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return { refused: error.findings[0]!.message };
+    return { refused: error.diagnostics[0]!.message };
   }
 }
 

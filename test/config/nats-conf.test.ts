@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "../../src/config/nats-conf/tree.ts";
-import { ConfigurationError, formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { ConfigurationError, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { processorMillis } from "../support/processor-time.ts";
 
 interface World {
@@ -27,7 +27,7 @@ function problems(text: string, world: World = {}): string[] {
     return [];
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return error.findings.map(formatFinding);
+    return error.diagnostics.map(formatDiagnostic);
   }
 }
 
@@ -37,8 +37,8 @@ function entryAt(map: ConfMap, ...keys: string[]): ConfEntry {
   return rest.length === 0 ? entry : entryAt(entry.value as ConfMap, ...rest);
 }
 
-function placeOf({ place }: ConfEntry | ConfValue): string {
-  return `${place.file}:${place.line}:${place.column}`;
+function placeOf({ location }: ConfEntry | ConfValue): string {
+  return `${location.file}:${location.line}:${location.column}`;
 }
 
 describe("positions", () => {
@@ -195,7 +195,7 @@ describe("recursive and expanding input is refused", () => {
     expect(processorMillis() - start).toBeLessThan(5_000);
   });
 
-  test("any text gives a value or a finding", () => {
+  test("any text gives a value or a diagnostic", () => {
     const chunks = [
       "a",
       ":",

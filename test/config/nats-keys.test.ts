@@ -2,9 +2,9 @@
 // does not keep the server from starting.
 
 import { expect, test } from "bun:test";
-import { formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { imported } from "./import-support.ts";
-import { configuration, findings, isNoDanger, read } from "./support.ts";
+import { configuration, diagnostics, isNoDanger, read } from "./support.ts";
 
 /** Blocks and their keys; 0 is an entry of a list. Source: nats-server 2.15.4, server/opts.go. */
 const KEYS: readonly (readonly [blocks: readonly string[], keys: string])[] = [
@@ -119,7 +119,7 @@ test.each(KEYS.flatMap(([blocks, keys]) => blocks.map((block) => [block, keys]))
       (inner, step) => (step === "0" ? [inner] : { [step]: inner }),
       all,
     );
-    expect(findings(JSON.stringify(file)).filter((line) => line.includes("unknown key"))).toEqual([]);
+    expect(diagnostics(JSON.stringify(file)).filter((line) => line.includes("unknown key"))).toEqual([]);
   },
 );
 
@@ -149,12 +149,12 @@ test.each([
   "gateway: {name: a, host: h, tls: {cert_file: c, key_file: k, connection_rate_limit: 5}}",
 ])("%p is a warning", (text) => {
   const warning = [expect.stringContaining("warning: without effect: ")];
-  expect(read(text).warnings.filter(isNoDanger).map(formatFinding)).toEqual(warning);
+  expect(read(text).warnings.filter(isNoDanger).map(formatDiagnostic)).toEqual(warning);
   expect(imported(text)).toMatchObject({ notes: warning, isUsable: true });
 });
 
 test.each(["logtime_utc: true", "no_fast_producer_stall: true"])("%p is what Isthmus does anyway", (text) => {
-  expect(findings(text)).toEqual([]);
+  expect(diagnostics(text)).toEqual([]);
 });
 
 test.each(["jetstream: {enabled: true}", "jetstream: {store_dir: data}"])("%p is an error", (text) => {
@@ -173,7 +173,7 @@ const twice = (first: string): string =>
 
 test("of a region that is listed twice the last entry counts, as in nats-server", () => {
   expect(configuration(twice("")).gateway?.remotes).toMatchObject([{ name: "b", urls: [{ host: "two" }] }]);
-  expect(findings(twice(""))).toEqual([
+  expect(diagnostics(twice(""))).toEqual([
     "isthmus.yaml:6:11 gateway.gateways[1].name: warning: the gateway b is already listed as gateways[0]; only the last entry counts",
   ]);
 });
@@ -185,7 +185,7 @@ test("a second entry for a region cannot remove its rules", () => {
 test("verify: optional admits clients without a certificate, and warns that it asks for none", () => {
   const text = "tls: {cert_file: c, key_file: k, verify: optional}";
   expect(configuration(text).client.tls?.verify).toBe(false);
-  expect(findings(text)).toEqual([expect.stringContaining("warning: without effect: optional")]);
+  expect(diagnostics(text)).toEqual([expect.stringContaining("warning: without effect: optional")]);
   expect(imported(text).isUsable).toBe(true);
 });
 

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
 import { type Loaded, readConfiguration } from "../../src/config/read/read.ts";
-import { ConfigurationError, formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { ConfigurationError, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 
 const keys = createOperator();
 const [system, red, other] = [createAccount(), createAccount(), createAccount()];
@@ -21,7 +21,7 @@ const FILES: Record<string, string> = {
   "red.jwt": redJwt,
 };
 
-/** The configuration without its constant fields, or its findings. */
+/** The configuration without its constant fields, or its diagnostics. */
 function read(settings: object): Loaded | string[] {
   const text = JSON.stringify({ host: "127.0.0.1", ...settings });
   const readFile = (file: string) =>
@@ -30,8 +30,8 @@ function read(settings: object): Loaded | string[] {
     return readConfiguration(text, { file: "f", environment: {}, readFile });
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    const errors = error.findings.filter(({ severity }) => severity === "error");
-    return errors.map((finding) => formatFinding(finding).replace(/^f:\d+:\d+ /, ""));
+    const errors = error.diagnostics.filter(({ severity }) => severity === "error");
+    return errors.map((diagnostic) => formatDiagnostic(diagnostic).replace(/^f:\d+:\d+ /, ""));
   }
 }
 
@@ -203,9 +203,9 @@ const WRONG: [string, object, string[]][] = [
   ],
 ];
 
-test.each(WRONG)("%s is reported", (_what, settings, findings) => {
+test.each(WRONG)("%s is reported", (_what, settings, diagnostics) => {
   const told = read(settings);
-  expect(Array.isArray(told) ? told : []).toEqual(findings);
+  expect(Array.isArray(told) ? told : []).toEqual(diagnostics);
 });
 
 test("the directory resolver has nats-server's defaults", () => {
@@ -286,7 +286,7 @@ test("a URL resolver may have its own client certificate and certificate authori
 
 test("resolver keys without an operator give a warning", () => {
   const loaded = read({ resolver: "MEMORY", resolver_preload: preload });
-  const told = Array.isArray(loaded) ? loaded : loaded.warnings.map(formatFinding);
+  const told = Array.isArray(loaded) ? loaded : loaded.warnings.map(formatDiagnostic);
   expect(told).toHaveLength(2);
   expect(told.join("\n")).toContain("without effect: there is no operator");
 });

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { createAccount, createUser } from "@nats-io/nkeys";
 import type { UserOptions } from "../../src/server/auth/configured-users.ts";
-import { configuration, findings } from "./support.ts";
+import { configuration, diagnostics } from "./support.ts";
 
 const ALL = { allow: null, deny: [] };
 
@@ -77,7 +77,7 @@ describe("permissions", () => {
   test("by default do not apply to a single user, as in nats-server, which gives a warning", () => {
     const text = "authorization: {user: u, password: p, default_permissions: {publish: x}}";
     expect(usersOf(text)[0]?.permissions).toBeNull();
-    expect(findings(text)).toEqual([
+    expect(diagnostics(text)).toEqual([
       "isthmus.yaml:1:39 authorization.default_permissions: warning: without effect on the only user, as in " +
         "nats-server; move the user to a list of users",
     ]);
@@ -135,7 +135,9 @@ describe("invalid permissions", () => {
       ],
     ],
   ])("%s", (text, told) => {
-    const lines = findings(`accounts: {A: {users: [{user: u, password: p123456789, permissions: ${text}}]}}`);
+    const lines = diagnostics(
+      `accounts: {A: {users: [{user: u, password: p123456789, permissions: ${text}}]}}`,
+    );
     expect(lines).toEqual(told.map((line) => `isthmus.yaml:1:${line}`));
   });
 });
@@ -165,7 +167,7 @@ describe("nkeys", () => {
     ["a short text", "UABC", NOT_A_KEY],
     ["a seed", seed, "a seed is secret; write the public key, which begins with U"],
   ])("%s is refused", (_, text, problem) => {
-    const told = findings(`authorization: {users: [{nkey: ${text}}]}`);
+    const told = diagnostics(`authorization: {users: [{nkey: ${text}}]}`);
     const got = problem === NOT_A_KEY ? `, got "${text}"` : "";
     expect(told).toEqual([`isthmus.yaml:1:32 authorization.users[0].nkey: ${problem}${got}`]);
     expect(told.join()).not.toContain(seed);
@@ -177,7 +179,7 @@ accounts:
   A: {users: [{nkey: ${nkey}, user: u}]}
   B: {users: [{nkey: ${nkey}, password: p}, {}]}`;
     const column = `  A: {users: [{nkey: ${nkey}, `.length + 1;
-    expect(findings(text)).toEqual([
+    expect(diagnostics(text)).toEqual([
       `isthmus.yaml:3:${column} accounts.A.users[0].user: cannot be combined with nkey`,
       `isthmus.yaml:4:22 accounts.B.users[0].nkey: the nkey ${nkey} already exists in account A`,
       `isthmus.yaml:4:${column} accounts.B.users[0].password: cannot be combined with nkey`,

@@ -7,7 +7,7 @@ import { isScalar, parse, parseDocument, visit } from "yaml";
 import { SETTINGS } from "../../src/config/blocks/config.ts";
 import { toJsonSchema } from "../../src/config/json-schema.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
-import { formatFinding, type Path, Places } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic, Locations, type Path } from "../../src/config/schema/diagnostic.ts";
 import { SettingsReader } from "../../src/config/schema/reader.ts";
 import { alternative, type Key, type ValueKind } from "../../src/config/schema/schema.ts";
 import { writtenYaml } from "../../src/config/schema/yaml.ts";
@@ -20,13 +20,13 @@ const ALL_ON = TEXT.replaceAll(/^( *)#(?=[^ \n])/gm, "$1");
 
 const PROSE = TEXT.replaceAll(/^ *# ?/gm, "").replaceAll(/\s+/g, " ");
 
-interface PlacedKey {
+interface LocatedKey {
   readonly path: string;
   readonly key: Key;
 }
 
 /** Every key of the schema; entries of lists and tables are written as *. */
-function keysOf(kind: ValueKind, path: readonly string[] = []): PlacedKey[] {
+function keysOf(kind: ValueKind, path: readonly string[] = []): LocatedKey[] {
   const inner = alternative(kind, "map");
   if (inner.is === "table" || inner.is === "list") return keysOf(inner.entry, [...path, "*"]);
   if (inner.is !== "block") return [];
@@ -54,7 +54,7 @@ const ENVIRONMENT = { ALICE_PASSWORD: "a", ADMIN_PASSWORD: "b", LEAF_SEED };
 const values = valuesOf(parse(ALL_ON));
 const KEYS = keysOf(SETTINGS);
 
-test("the shipped file has no findings and opens its three listeners on loopback", () => {
+test("the shipped file has no diagnostics and opens its three listeners on loopback", () => {
   const { configuration, warnings } = loadConfiguration(FILE, { environment: {} });
   expect(warnings).toEqual([]);
   expect(configuration.client.listen).toEqual({ host: "127.0.0.1", port: 4222 });
@@ -65,11 +65,11 @@ test("the shipped file has no findings and opens its three listeners on loopback
   expect(configuration.monitor?.listen).toEqual({ host: "127.0.0.1", port: 8222 });
 });
 
-test("the file with every key on has no findings", () => {
-  const places = new Places("appliance.yaml");
-  const reader = new SettingsReader(places, ENVIRONMENT, () => ({ problem: "no such file" }));
-  reader.read(SETTINGS, writtenYaml(ALL_ON, places, ENVIRONMENT)!);
-  expect(places.findings().map(formatFinding)).toEqual([]);
+test("the file with every key on has no diagnostics", () => {
+  const locations = new Locations("appliance.yaml");
+  const reader = new SettingsReader(locations, ENVIRONMENT, () => ({ problem: "no such file" }));
+  reader.read(SETTINGS, writtenYaml(ALL_ON, locations, ENVIRONMENT)!);
+  expect(locations.diagnostics().map(formatDiagnostic)).toEqual([]);
 });
 
 test("the schema has the keys that this test compares", () => {
@@ -139,8 +139,8 @@ test("paths have the usual notation", () => {
     [["accounts", "a.b", "users"], 'accounts["a.b"].users'],
   ];
   for (const [path, text] of PATHS) {
-    const here = new Places("f");
+    const here = new Locations("f");
     here.onKey(path, "x");
-    expect(here.findings()[0]?.path).toBe(text);
+    expect(here.diagnostics()[0]?.path).toBe(text);
   }
 });

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { optionsOf } from "../../src/sessions/gateway/options.ts";
-import { findings } from "./support.ts";
+import { diagnostics } from "./support.ts";
 
 const BESIDE = "\nleafnodes: {remotes: [{url: nats://127.0.0.1}]}";
 const read = (text: string) => readConfiguration(text, { file: "f", environment: {} }).configuration;
@@ -24,7 +24,7 @@ test.each([
     "gateway.gateways[1].name: the entry b already includes b/1",
   ],
 ])("%j is an error", (text, message) => {
-  expect(findings(text)).toContainEqual(expect.stringContaining(message));
+  expect(diagnostics(text)).toContainEqual(expect.stringContaining(message));
 });
 
 test("server_name follows a name with a slash, unless it is set", () => {

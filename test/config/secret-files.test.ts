@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { currentOf } from "../../src/accounts/passwords.ts";
 import { passwordMatches } from "../../src/appliance/password.ts";
-import { configuration, findings, read } from "./support.ts";
+import { configuration, diagnostics, read } from "./support.ts";
 
 const FILES: Record<string, string> = {
   "/run/password": "sesame\n",
@@ -38,17 +38,17 @@ test.each([
   ["password: a, password_file: /run/password", "duplicate key: line 1 already has it as password"],
   ['password: "a\\nb"', "cannot contain line ends"],
 ])("%s: %s", (written, message) => {
-  const found = findings(`authorization: {user: u, ${written}}`, source);
+  const found = diagnostics(`authorization: {user: u, ${written}}`, source);
   expect(found).toHaveLength(1);
   expect(found[0]).toContain(`authorization.password: ${message}`);
 });
 
 test("a name that begins with other_ is no second secret", () => {
-  expect(findings("accounts: {other_team: {}}")).toEqual([]);
+  expect(diagnostics("accounts: {other_team: {}}")).toEqual([]);
 });
 
 test("a second password alone has no effect, and is an error", () => {
-  expect(findings("gateway: {name: A, authorization: {user: u, other_password: a}}")).toContain(
+  expect(diagnostics("gateway: {name: A, authorization: {user: u, other_password: a}}")).toContain(
     "isthmus.yaml:1:45 gateway.authorization.other_password: other_password needs password beside it",
   );
 });

@@ -5,7 +5,7 @@ import { expect, test } from "bun:test";
 import { parse } from "yaml";
 import { ClusterFile } from "../../src/config/nats-conf/cluster-file.ts";
 import { planSidecar } from "../../src/config/nats-conf/sidecar.ts";
-import { formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 
 const REGIONS = new Map(
   ["east", "west"].map((name) => [name, [1, 2].map((at) => ({ host: `gw-${at}.${name}`, port: null }))]),
@@ -21,7 +21,7 @@ function plan(text: string, { included = "", servers = ["n1"], environment = {} 
   const planned = planSidecar(cluster, { region: "east", regions: REGIONS, servers, makePassword });
   const written = planned.files.get("appliance.yaml")!;
   const yaml = parse(written);
-  const warnings = planned.warnings.map(formatFinding).join("\n");
+  const warnings = planned.warnings.map(formatDiagnostic).join("\n");
   const conf = planned.changed.get("nats.conf") ?? "";
   return { ...planned, written, yaml, remotes: yaml.leafnodes.remotes, conf, warnings };
 }

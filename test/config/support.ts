@@ -1,8 +1,8 @@
-// Parses a configuration from a string in tests, and formats its findings as a person sees them.
+// Parses a configuration from a string in tests, and formats its diagnostics as a person sees them.
 
 import type { Configuration } from "../../src/config/blocks/config.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "../../src/config/read/read.ts";
-import { ConfigurationError, type Finding, formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 
 export function read(text: string, source: Partial<ConfigurationSource> = {}): Loaded {
   return readConfiguration(text, { file: "isthmus.yaml", environment: {}, ...source });
@@ -12,26 +12,29 @@ export function configuration(text: string, source: Partial<ConfigurationSource>
   return read(text, source).configuration;
 }
 
-/** All findings as lines, including those of a valid configuration, but without warnings about dangers. */
-export function findings(text: string, source: Partial<ConfigurationSource> = {}): string[] {
-  return allFindings(text, source).filter(isNoDanger).map(formatFinding);
+/** All diagnostics as lines, including those of a valid configuration, but without warnings about dangers. */
+export function diagnostics(text: string, source: Partial<ConfigurationSource> = {}): string[] {
+  return allDiagnostics(text, source).filter(isNoDanger).map(formatDiagnostic);
 }
 
 /** All warnings about dangerous settings, as lines that begin with the name of the danger. */
 export function dangers(text: string, source: Partial<ConfigurationSource> = {}): string[] {
-  const told = allFindings(text, source).filter((finding) => !isNoDanger(finding));
-  return told.map((finding) => `${finding.danger} ${formatFinding(finding)}`);
+  const told = allDiagnostics(text, source).filter((diagnostic) => !isNoDanger(diagnostic));
+  return told.map((diagnostic) => `${diagnostic.danger} ${formatDiagnostic(diagnostic)}`);
 }
 
-export function isNoDanger({ danger }: Finding): boolean {
+export function isNoDanger({ danger }: Diagnostic): boolean {
   return danger === undefined;
 }
 
-export function allFindings(text: string, source: Partial<ConfigurationSource> = {}): readonly Finding[] {
+export function allDiagnostics(
+  text: string,
+  source: Partial<ConfigurationSource> = {},
+): readonly Diagnostic[] {
   try {
     return read(text, source).warnings;
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return error.findings;
+    return error.diagnostics;
   }
 }

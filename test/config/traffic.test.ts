@@ -1,7 +1,7 @@
 // Exports, imports and mappings: the resulting options, and the errors that nats-server reports too.
 
 import { describe, expect, test } from "bun:test";
-import { configuration, findings } from "./support.ts";
+import { configuration, diagnostics } from "./support.ts";
 
 const traffic = (text: string) => configuration(text).traffic;
 
@@ -10,8 +10,8 @@ const account = (name: string, ...keys: string[]): string =>
 
 const accounts = (...blocks: string[]): string => `accounts:\n${blocks.join("")}`;
 
-/** Findings without the position. */
-const said = (text: string): string[] => findings(text).map((each) => each.replace(/^\S+ /, ""));
+/** Diagnostics without the position. */
+const said = (text: string): string[] => diagnostics(text).map((each) => each.replace(/^\S+ /, ""));
 
 const A = account(
   "A",

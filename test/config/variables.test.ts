@@ -1,7 +1,7 @@
 // A bare $NAME is the value of an environment variable; other texts that begin with $ are not.
 
 import { describe, expect, test } from "bun:test";
-import { configuration, findings, read } from "./support.ts";
+import { configuration, diagnostics, read } from "./support.ts";
 
 const ENVIRONMENT = {
   PORT: "5222",
@@ -51,26 +51,26 @@ test("a variable within a URL may have any characters", () => {
   expect(gateway?.remotes[0]?.urls).toMatchObject([{ host: "west", user: "gate", password: "a@b:c/d %" }]);
 });
 
-describe("findings", () => {
+describe("diagnostics", () => {
   test("an unset variable within a URL", () => {
-    expect(findings(`gateway: {name: A, gateways: [{name: B, url: "nats://g:\${NO}@h"}]}`)).toContain(
+    expect(diagnostics(`gateway: {name: A, gateways: [{name: B, url: "nats://g:\${NO}@h"}]}`)).toContain(
       "isthmus.yaml:1:46 gateway.gateways[0].url: environment variable NO is not set",
     );
   });
 
-  test("an unset variable is reported once, without findings about a missing value", () => {
-    expect(findings("gateway:\n  host: h\n  name: $NAME", source)).toEqual([
+  test("an unset variable is reported once, without diagnostics about a missing value", () => {
+    expect(diagnostics("gateway:\n  host: h\n  name: $NAME", source)).toEqual([
       "isthmus.yaml:3:9 gateway.name: environment variable NAME is not set; write a text that begins " +
         'with $ in quotes: "$NAME"',
     ]);
   });
 
   test("names of object properties are not variables", () => {
-    expect(findings("server_name: $constructor")).toHaveLength(1);
+    expect(diagnostics("server_name: $constructor")).toHaveLength(1);
   });
 
-  test("a finding about a variable's value names the variable and does not show the value", () => {
-    expect(findings("max_payload: $BAD\nport: $BAD\nhost: h", source)).toEqual([
+  test("a diagnostic about a variable's value names the variable and does not show the value", () => {
+    expect(diagnostics("max_payload: $BAD\nport: $BAD\nhost: h", source)).toEqual([
       "isthmus.yaml:1:14 max_payload: expected a size in bytes such as 64KB or 1MB, got a text " +
         "(from $BAD); write 1MB",
       "isthmus.yaml:2:7 port: expected a port, got a text (from $BAD); write 4222",
@@ -78,7 +78,7 @@ describe("findings", () => {
   });
 
   test("an empty variable is not accepted as a password", () => {
-    expect(findings("authorization: {user: u, password: $EMPTY}", source)).toEqual([
+    expect(diagnostics("authorization: {user: u, password: $EMPTY}", source)).toEqual([
       "isthmus.yaml:1:36 authorization.password: cannot be empty (from $EMPTY)",
     ]);
   });

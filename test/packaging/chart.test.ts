@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { parse, parseAllDocuments } from "yaml";
 import { readConfiguration } from "../../src/config/read/read.ts";
-import { formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { ROOT } from "../architecture/sources.ts";
@@ -130,7 +130,7 @@ describe.skipIf(helm === undefined)("the chart", () => {
     ]);
     for (const [file, configuration] of configurations) {
       const { warnings } = readConfiguration(configuration, { file, environment: {} });
-      expect(warnings.map(formatFinding)).toEqual([]);
+      expect(warnings.map(formatDiagnostic)).toEqual([]);
       const files = [...configuration.matchAll(/ (\/run\/\S+)/g)].map(([, path]) => path!);
       expect(files.length).toBeGreaterThan(5);
       for (const path of files)
@@ -212,7 +212,7 @@ describe.skipIf(helm === undefined)("the chart", () => {
       for (const [file, configuration] of configurations) {
         const readFile = () => ({ text: "secret" });
         const { warnings } = readConfiguration(configuration, { file, environment: {}, readFile });
-        expect(warnings.map(formatFinding)).toEqual([]);
+        expect(warnings.map(formatDiagnostic)).toEqual([]);
       }
     }
   });

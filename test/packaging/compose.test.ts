@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { parseDocument } from "yaml";
 import { loadConfiguration } from "../../src/config/load.ts";
-import { formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
@@ -100,7 +100,7 @@ test.skipIf(why !== undefined)("messages cross between the regions of compose", 
       if (name === "east-1") gateway = server;
       if (isNats) continue;
       const { warnings } = loadConfiguration(join(deployment.dir, `${name}.yaml`), { environment: env });
-      expect(warnings.map(formatFinding)).toEqual([]);
+      expect(warnings.map(formatDiagnostic)).toEqual([]);
     }
     const [east, west] = [await client("east-nats-1"), await client("west-nats-2")];
     await reaches(east, west, 30_000);

@@ -8,7 +8,7 @@ import { dirname, join, relative } from "node:path";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { usage } from "../../src/cli/usage.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
-import { formatFinding } from "../../src/config/schema/diagnostic.ts";
+import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import * as limits from "../../src/lib/limits.ts";
 import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
@@ -36,7 +36,7 @@ test("every configuration on a page is valid and has no warnings", () => {
   for (const { page, marks, text } of whole) {
     const { warnings } = readConfiguration(text, { file: page, environment: SECRETS });
     const unexpected = warnings.filter(({ danger }) => !marks.includes(`warns=${danger}`));
-    expect(unexpected.map(formatFinding)).toEqual([]);
+    expect(unexpected.map(formatDiagnostic)).toEqual([]);
   }
 });
 

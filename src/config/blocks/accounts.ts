@@ -4,7 +4,7 @@ import type { AccountBounds } from "../../accounts/login.ts";
 import { withOther } from "../../accounts/passwords.ts";
 import type { AccountsOptions, UserOptions } from "../../server/auth/configured-users.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, name, PROXY_REQUIRED, secret, size, text } from "../schema/kinds.ts";
 import {
   block,
@@ -169,40 +169,40 @@ export const AUTHORIZATION = block(
   UNSUPPORTED_AUTHORIZATION,
 );
 
-export function checkAccounts(settings: Settings, places: Places): void {
-  if (isOperated(places)) return;
+export function checkAccounts(settings: Settings, locations: Locations): void {
+  if (isOperated(locations)) return;
   const users = writtenUsers(settings);
-  checkNames(settings, places);
-  checkComplete(users, settings, places);
-  checkUnique(users, places);
-  checkSingleLoginMethod(settings, places);
-  checkNoAuthUser(settings.no_auth_user, ["no_auth_user"], users, places);
+  checkNames(settings, locations);
+  checkComplete(users, settings, locations);
+  checkUnique(users, locations);
+  checkSingleLoginMethod(settings, locations);
+  checkNoAuthUser(settings.no_auth_user, ["no_auth_user"], users, locations);
 }
 
-function checkNames(settings: Settings, places: Places): void {
+function checkNames(settings: Settings, locations: Locations): void {
   const names = writtenAccounts(settings);
   const isList = Array.isArray(settings.accounts);
   const seen = new Set<string>();
   for (const [at, name] of names.entries()) {
     const path: Path = ["accounts", isList ? at : name];
     if (name === GLOBAL_ACCOUNT) {
-      places.onKey(path, `${GLOBAL_ACCOUNT} is reserved; write its users in authorization.users`);
-    } else if (seen.has(name)) places.onKey(path, `the account ${name} is listed twice`);
+      locations.onKey(path, `${GLOBAL_ACCOUNT} is reserved; write its users in authorization.users`);
+    } else if (seen.has(name)) locations.onKey(path, `the account ${name} is listed twice`);
     seen.add(name);
   }
   const system = settings.system_account;
   if (system === SYSTEM_ACCOUNT || declaredAccounts(settings).includes(system)) return;
-  places.onValue(["system_account"], `there is no account ${system}; write it in accounts`);
+  locations.onValue(["system_account"], `there is no account ${system}; write it in accounts`);
 }
 
 /** nats-server has three ways to define who may connect, and accepts only one of them at a time. */
-function checkSingleLoginMethod(settings: Settings, places: Places): void {
+function checkSingleLoginMethod(settings: Settings, locations: Locations): void {
   const { authorization } = settings;
   if (authorization === undefined) return;
   const { user, password, users } = authorization;
   const hasUser = user !== undefined || (password !== undefined && users === undefined);
   if (!hasUser && password !== undefined) {
-    places.onKey(
+    locations.onKey(
       ["authorization", "password"],
       "without effect: it applies only to a single user, not to users",
       "warning",
@@ -211,26 +211,26 @@ function checkSingleLoginMethod(settings: Settings, places: Places): void {
   const hasToken = authorization.token !== undefined;
   const inAccounts = writtenUsers(settings).some((user) => user.path[0] === "accounts");
   if (hasUser && hasToken)
-    places.onKey(["authorization", "token"], "cannot be combined with user and password");
+    locations.onKey(["authorization", "token"], "cannot be combined with user and password");
   const single = hasUser ? "user and password" : hasToken ? "a token" : null;
   if (single === null) return;
   if (authorization.users !== undefined)
-    places.onKey(["authorization", "users"], `cannot be combined with ${single}`);
+    locations.onKey(["authorization", "users"], `cannot be combined with ${single}`);
   if (inAccounts) {
     const message = `cannot be combined with users in accounts; move it to a list of users`;
-    places.onKey(["authorization", hasUser ? "user" : "token"], message);
+    locations.onKey(["authorization", hasUser ? "user" : "token"], message);
   }
 }
 
-/** Records a finding if `account` is given but does not exist. `accounts` null: not checked here. */
+/** Records a diagnostic if `account` is given but does not exist. `accounts` null: not checked here. */
 export function checkAccount(
   account: string | undefined,
   path: Path,
   accounts: ReadonlySet<string> | null,
-  places: Places,
+  locations: Locations,
 ): void {
   if (account === undefined || accounts === null || accounts.has(account)) return;
-  places.onValue(path, `there is no account ${account}; write it in accounts`);
+  locations.onValue(path, `there is no account ${account}; write it in accounts`);
 }
 
 /** `operator` is null if the file has the accounts and users. */

@@ -1,6 +1,6 @@
 // The listener for clients, and the limits of client connections.
 
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
 import { CHECKS_AGAIN, key } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -76,29 +76,29 @@ export const CLIENTS = {
   ),
 };
 
-export function checkClients(settings: Settings, places: Places): void {
+export function checkClients(settings: Settings, locations: Locations): void {
   const { listen } = settings;
-  checkBesideListen(settings, [], places);
+  checkBesideListen(settings, [], locations);
   const port = listen === undefined ? "port" : "listen";
-  const isWritten = (places.get([port])?.key.line ?? 0) > 0;
-  if (!isWritten || places.isGiven(["host"]) || writtenHost(settings) !== null) return;
+  const isWritten = (locations.get([port])?.key.line ?? 0) > 0;
+  if (!isWritten || locations.isGiven(["host"]) || writtenHost(settings) !== null) return;
   const message = `without a host clients are accepted on ${LOOPBACK} only; write host: 0.0.0.0 for all`;
-  places.onKey([port], message, "warning");
+  locations.onKey([port], message, "warning");
 }
 
 const TLS: Path = ["tls"];
 
-export function checkClientTls(settings: Settings, places: Places): void {
+export function checkClientTls(settings: Settings, locations: Locations): void {
   const { tls, allow_non_tls } = settings;
-  if (tls !== undefined) checkListenerTls(tls, TLS, places);
-  if (allow_non_tls && places.isMissing(TLS)) {
-    places.onKey(["allow_non_tls"], "without effect: tls is not configured", "warning");
+  if (tls !== undefined) checkListenerTls(tls, TLS, locations);
+  if (allow_non_tls && locations.isMissing(TLS)) {
+    locations.onKey(["allow_non_tls"], "without effect: tls is not configured", "warning");
   }
   if (allow_non_tls && tls?.handshake_first === true) {
     const message = "without effect: tls.handshake_first requires TLS from all clients";
-    places.onKey(["allow_non_tls"], message, "warning");
+    locations.onKey(["allow_non_tls"], message, "warning");
   }
-  checkMapping(tls?.verify_and_map, TLS, settings, places);
+  checkMapping(tls?.verify_and_map, TLS, settings, locations);
 }
 
 export function buildClient(settings: Settings) {

@@ -2,7 +2,7 @@
 
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import {
   advertise,
   count,
@@ -156,40 +156,44 @@ const HERE: Path = ["cluster"];
 
 const HASHED = /^\$2[abxy]\$/;
 
-export function checkCluster(settings: Settings, places: Places): void {
+export function checkCluster(settings: Settings, locations: Locations): void {
   const { cluster, gateway, leafnodes } = settings;
   if (cluster === undefined) return;
-  if (cluster.name === RESERVED_CLUSTER_NAME) places.onValue([...HERE, "name"], "the name _ is reserved");
-  checkBridge(settings, cluster, places);
-  checkAuthorization(cluster, places);
+  if (cluster.name === RESERVED_CLUSTER_NAME) locations.onValue([...HERE, "name"], "the name _ is reserved");
+  checkBridge(settings, cluster, locations);
+  checkAuthorization(cluster, locations);
   if (listenAddress(cluster) === null) {
-    if (places.isMissing([...HERE, "port"]) && places.isGiven([...HERE, "routes"])) {
-      places.onKey([...HERE, "routes"], "routes need a listener for the other servers; write port: 6222");
+    if (locations.isMissing([...HERE, "port"]) && locations.isGiven([...HERE, "routes"])) {
+      locations.onKey([...HERE, "routes"], "routes need a listener for the other servers; write port: 6222");
     }
     return;
   }
   const { tls } = cluster;
   if (tls !== undefined) {
-    checkCertificate(tls, [...HERE, "tls"], "routes", places);
+    checkCertificate(tls, [...HERE, "tls"], "routes", locations);
     if (tls.insecure)
-      places.onValue([...HERE, "tls", "insecure"], "other servers' certificates are not verified", "warning");
+      locations.onValue(
+        [...HERE, "tls", "insecure"],
+        "other servers' certificates are not verified",
+        "warning",
+      );
   }
-  checkCompression(cluster.compression, [...HERE, "compression"], places);
-  checkListener(cluster, { path: HERE, at: HERE, who: "other servers are accepted" }, places);
-  if (cluster.name === undefined && gateway === undefined && places.isMissing([...HERE, "name"])) {
-    places.onValue([...HERE, "name"], "the servers of a cluster need a common name; write name: region-a");
+  checkCompression(cluster.compression, [...HERE, "compression"], locations);
+  checkListener(cluster, { path: HERE, at: HERE, who: "other servers are accepted" }, locations);
+  if (cluster.name === undefined && gateway === undefined && locations.isMissing([...HERE, "name"])) {
+    locations.onValue([...HERE, "name"], "the servers of a cluster need a common name; write name: region-a");
   }
   if ((leafnodes?.remotes ?? []).every(({ disabled }) => disabled)) return;
   const message =
     "cannot be combined with cluster.port: messages would reach the hub by each server of this cluster; " +
     "connect the hub's servers by routes or a gateway, or remove cluster.port";
-  places.onKey(["leafnodes", "remotes"], message);
+  locations.onKey(["leafnodes", "remotes"], message);
 }
 
 /** Only a bridge has different names for its cluster and its gateway. */
-function checkBridge({ gateway }: Settings, cluster: ClusterSettings, places: Places): void {
+function checkBridge({ gateway }: Settings, cluster: ClusterSettings, locations: Locations): void {
   const differs = cluster.name !== undefined && gateway?.name !== undefined && cluster.name !== gateway.name;
-  const refuse = (key: string, message: string): void => places.onValue([...HERE, key], message);
+  const refuse = (key: string, message: string): void => locations.onValue([...HERE, key], message);
   if (!cluster.bridge) {
     const fix = "write the same name, or bridge: true if no other server of the cluster has gateways";
     if (differs) refuse("name", `differs from gateway.name, which is ${gateway.name}; ${fix}`);
@@ -198,19 +202,19 @@ function checkBridge({ gateway }: Settings, cluster: ClusterSettings, places: Pl
   else if (listenAddress(cluster) === null) refuse("bridge", "a bridge needs routes; write port: 6222");
 }
 
-function checkAuthorization({ authorization }: ClusterSettings, places: Places): void {
+function checkAuthorization({ authorization }: ClusterSettings, locations: Locations): void {
   if (authorization === undefined) return;
   const { user, password } = authorization;
   const path = [...HERE, "authorization"];
-  if (user === undefined && password !== undefined && places.isMissing([...path, "user"])) {
-    places.onValue([...path, "user"], "a password without a user; write user: NAME");
+  if (user === undefined && password !== undefined && locations.isMissing([...path, "user"])) {
+    locations.onValue([...path, "user"], "a password without a user; write user: NAME");
   }
-  if (user !== undefined && password === undefined && places.isMissing([...path, "password"])) {
-    places.onValue([...path, "password"], 'a user without a password; write password: "..."');
+  if (user !== undefined && password === undefined && locations.isMissing([...path, "password"])) {
+    locations.onValue([...path, "password"], 'a user without a password; write password: "..."');
   }
   if (password === undefined || !HASHED.test(password)) return;
   const message = "a hash cannot be sent to other servers; write the password, or $NAME of a variable";
-  places.onValue([...path, "password"], message, "warning");
+  locations.onValue([...path, "password"], message, "warning");
 }
 
 /** Null: this server has no routes. */

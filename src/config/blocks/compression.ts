@@ -2,7 +2,7 @@
 
 import type { CompressionMode, CompressionOptions } from "../../sessions/common/compression.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, choice, key, list, scalar, type ValueOf } from "../schema/schema.ts";
@@ -74,22 +74,26 @@ type CompressionSettings = ValueOf<typeof LEAF_COMPRESSION>;
 /** Maximum number of thresholds; they must increase, and more would select no further level. */
 const THRESHOLDS_MAX = 4;
 
-export function checkCompression(written: CompressionSettings | undefined, path: Path, places: Places): void {
+export function checkCompression(
+  written: CompressionSettings | undefined,
+  path: Path,
+  locations: Locations,
+): void {
   const here = [...path, "rtt_thresholds"];
-  if (typeof written !== "object" || !places.isGiven(here)) return;
+  if (typeof written !== "object" || !locations.isGiven(here)) return;
   if (written.mode !== "s2_auto") {
-    places.onKey(here, "without effect: only s2_auto uses round-trip times", "warning");
+    locations.onKey(here, "without effect: only s2_auto uses round-trip times", "warning");
     return;
   }
   const last = written.rtt_thresholds.findLastIndex((millis) => millis > 0);
   const used = written.rtt_thresholds.slice(0, last + 1);
   const rises = used.every((millis, at) => millis === 0 || used.slice(0, at).every((one) => one <= millis));
-  if (!rises) places.onValue(here, "the durations must be in ascending order; write [10ms, 50ms, 100ms]");
-  else if (used.length > THRESHOLDS_MAX) places.onValue(here, `at most ${THRESHOLDS_MAX} durations`);
+  if (!rises) locations.onValue(here, "the durations must be in ascending order; write [10ms, 50ms, 100ms]");
+  else if (used.length > THRESHOLDS_MAX) locations.onValue(here, `at most ${THRESHOLDS_MAX} durations`);
   else if (used.length === 0 && written.rtt_thresholds.length > 0) {
-    places.onValue(here, "at least one duration must be above 0");
-  } else if (used.length === 0 && places.isMissing([...here, 0])) {
-    places.onValue(here, "at least one duration is needed; write [10ms, 50ms, 100ms]");
+    locations.onValue(here, "at least one duration must be above 0");
+  } else if (used.length === 0 && locations.isMissing([...here, 0])) {
+    locations.onValue(here, "at least one duration is needed; write [10ms, 50ms, 100ms]");
   }
 }
 

@@ -1,7 +1,7 @@
 // The whole configuration: its keys by topic, the rules between blocks, and the form that the server uses.
 
 import { namesServer } from "../../lib/region-name.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { name, text } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, type Keys, key, type ValueOf } from "../schema/schema.ts";
 import { ACCOUNTS, AUTHORIZATION, buildAccounts, checkAccounts } from "./accounts.ts";
@@ -97,39 +97,42 @@ export const SETTINGS = block(
 /** The parsed settings of a configuration, with defaults applied. */
 export type Settings = ValueOf<typeof SETTINGS>;
 
-/** Adds a finding to `places` for every conflict between keys. */
-export function checkRules(settings: Settings, places: Places): void {
-  checkProcess(settings, places);
-  checkClients(settings, places);
-  checkClientTls(settings, places);
-  checkMonitoring(settings, places);
-  checkCollisions(settings, places);
-  checkBounds(settings, places);
-  checkAccounts(settings, places);
-  checkPermissions(settings, places);
-  checkTraffic(settings, places);
-  checkCluster(settings, places);
-  checkGateway(settings, places);
-  checkLeaf(settings, places);
-  checkWebSocket(settings, places);
+/** Adds a diagnostic to `locations` for every conflict between keys. */
+export function checkRules(settings: Settings, locations: Locations): void {
+  checkProcess(settings, locations);
+  checkClients(settings, locations);
+  checkClientTls(settings, locations);
+  checkMonitoring(settings, locations);
+  checkCollisions(settings, locations);
+  checkBounds(settings, locations);
+  checkAccounts(settings, locations);
+  checkPermissions(settings, locations);
+  checkTraffic(settings, locations);
+  checkCluster(settings, locations);
+  checkGateway(settings, locations);
+  checkLeaf(settings, locations);
+  checkWebSocket(settings, locations);
 }
 
-function checkBounds(settings: Settings, places: Places): void {
+function checkBounds(settings: Settings, locations: Locations): void {
   const { max_payload, max_pending, gateway, leafnodes } = settings;
   if (max_payload > max_pending) {
-    const path: Path = places.isGiven(["max_payload"]) ? ["max_payload"] : ["max_pending"];
-    places.onValue(path, `max_payload (${max_payload}) cannot be larger than max_pending (${max_pending})`);
+    const path: Path = locations.isGiven(["max_payload"]) ? ["max_payload"] : ["max_pending"];
+    locations.onValue(
+      path,
+      `max_payload (${max_payload}) cannot be larger than max_pending (${max_pending})`,
+    );
   }
   for (const [block, egress] of [
     ["gateway", gateway?.max_pending],
     ["leafnodes", leafnodes?.max_pending],
   ] as const) {
     if (egress === undefined || max_payload <= egress) continue;
-    places.onValue([block, "max_pending"], `cannot be smaller than max_payload (${max_payload})`);
+    locations.onValue([block, "max_pending"], `cannot be smaller than max_payload (${max_payload})`);
   }
 }
 
-/** Requires settings without error findings: required keys are assumed to be present. */
+/** Requires settings without error diagnostics: required keys are assumed to be present. */
 export function build(settings: Settings, operator: OperatorConfiguration | null = null) {
   const { cluster, gateway, leafnodes, websocket } = settings;
   const accounts = buildAccounts(settings, operator);

@@ -1,6 +1,6 @@
 // The `authorization` of gateways: one login for all remote clusters, or one for a single cluster.
 
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, type UnsupportedKeys, type ValueOf } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
@@ -57,13 +57,18 @@ export function checkLogin(
   { user, password }: ValueOf<typeof REMOTE_AUTHORIZATION>,
   path: Path,
   isMapped: boolean,
-  places: Places,
+  locations: Locations,
 ): void {
-  if (user === undefined && password !== undefined && places.isMissing([...path, "user"])) {
-    places.onValue([...path, "user"], "a password without a user; write user: NAME");
+  if (user === undefined && password !== undefined && locations.isMissing([...path, "user"])) {
+    locations.onValue([...path, "user"], "a password without a user; write user: NAME");
   }
-  if (user !== undefined && password === undefined && !isMapped && places.isMissing([...path, "password"])) {
-    places.onValue([...path, "password"], 'a user without a password; write password: "..."');
+  if (
+    user !== undefined &&
+    password === undefined &&
+    !isMapped &&
+    locations.isMissing([...path, "password"])
+  ) {
+    locations.onValue([...path, "password"], 'a user without a password; write password: "..."');
   }
 }
 

@@ -4,7 +4,7 @@ import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { name } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -59,16 +59,16 @@ export function urlsOf(remote: RemoteSettings): readonly WrittenGatewayUrl[] {
   return [...(remote.url === undefined ? [] : [remote.url]), ...(remote.urls ?? [])];
 }
 
-export function checkRemotes(settings: Settings, gateway: GatewaySettings, places: Places): void {
-  checkRepeated(gateway.gateways ?? [], places);
-  checkCovered(gateway.gateways ?? [], places);
+export function checkRemotes(settings: Settings, gateway: GatewaySettings, locations: Locations): void {
+  checkRepeated(gateway.gateways ?? [], locations);
+  checkCovered(gateway.gateways ?? [], locations);
   for (const [at, remote] of (gateway.gateways ?? []).entries()) {
     const path = ["gateway", "gateways", at];
-    if (remote.tls !== undefined) checkChoices(remote.tls, [...path, "tls"], places);
-    if (remote.name !== ALL_OTHERS) checkUrls(gateway, remote, path, places);
-    else if (urlsOf(remote).length > 0) places.onValue(path, 'the entry "*" holds rules only, and no URL');
-    checkAccounts(settings, remote, path, places);
-    checkLink(settings, remote.link, [...path, "link"], places);
+    if (remote.tls !== undefined) checkChoices(remote.tls, [...path, "tls"], locations);
+    if (remote.name !== ALL_OTHERS) checkUrls(gateway, remote, path, locations);
+    else if (urlsOf(remote).length > 0) locations.onValue(path, 'the entry "*" holds rules only, and no URL');
+    checkAccounts(settings, remote, path, locations);
+    checkLink(settings, remote.link, [...path, "link"], locations);
   }
 }
 
@@ -76,7 +76,7 @@ export function checkRemotes(settings: Settings, gateway: GatewaySettings, place
 const ADDRESS_KEYS = ["name", "url", "urls", "tls"];
 
 /** nats-server uses the last entry of a name. That is an error if rules or a login would be lost. */
-function checkRepeated(remotes: readonly RemoteSettings[], places: Places): void {
+function checkRepeated(remotes: readonly RemoteSettings[], locations: Locations): void {
   const seen = new Map<string | undefined, number>();
   for (const [at, { name }] of remotes.entries()) {
     const before = seen.get(name);
@@ -85,50 +85,50 @@ function checkRepeated(remotes: readonly RemoteSettings[], places: Places): void
     const path = ["gateway", "gateways", at, "name"];
     const listed = `the gateway ${name} is already listed as gateways[${before}]`;
     const isHarmless = Object.keys(remotes[before]!).every((key) => ADDRESS_KEYS.includes(key));
-    if (isHarmless) places.onValue(path, `${listed}; only the last entry counts`, "warning");
-    else places.onValue(path, `${listed}; merge the two entries`);
+    if (isHarmless) locations.onValue(path, `${listed}; only the last entry counts`, "warning");
+    else locations.onValue(path, `${listed}; merge the two entries`);
   }
 }
 
 /** Only one entry may apply to a gateway: a dial uses its TLS, rules and lanes before the name is known. */
-function checkCovered(remotes: readonly RemoteSettings[], places: Places): void {
+function checkCovered(remotes: readonly RemoteSettings[], locations: Locations): void {
   for (const [at, { name = "" }] of remotes.entries()) {
     const region = regionOf(name);
     if (!namesServer(name) || !remotes.some((other) => other.name === region)) continue;
     const message = `the entry ${region} already includes ${name}; move the URL there and remove this entry`;
-    places.onValue(["gateway", "gateways", at, "name"], message);
+    locations.onValue(["gateway", "gateways", at, "name"], message);
   }
 }
 
 /** A rule for an account that does not exist has no effect, so it is an error. */
-function checkAccounts(settings: Settings, remote: RemoteSettings, path: Path, places: Places): void {
+function checkAccounts(settings: Settings, remote: RemoteSettings, path: Path, locations: Locations): void {
   const known = knownAccounts(settings);
   if (known === null) return;
   for (const name of Object.keys(remote.accounts ?? {})) {
-    if (!known.includes(name)) places.onKey([...path, "accounts", name], `there is no account ${name}`);
+    if (!known.includes(name)) locations.onKey([...path, "accounts", name], `there is no account ${name}`);
   }
 }
 
-function checkUrls(gateway: GatewaySettings, remote: RemoteSettings, path: Path, places: Places): void {
+function checkUrls(gateway: GatewaySettings, remote: RemoteSettings, path: Path, locations: Locations): void {
   const [one, many] = [
     [...path, "url"],
     [...path, "urls"],
   ];
-  const isEmpty = remote.urls !== undefined && remote.urls.length === 0 && places.isMissing([...many, 0]);
-  if (places.isMissing(one) && (places.isMissing(many) || isEmpty)) {
-    places.onValue(many, 'a remote gateway needs a URL; write urls: ["nats://host:7222"]');
+  const isEmpty = remote.urls !== undefined && remote.urls.length === 0 && locations.isMissing([...many, 0]);
+  if (locations.isMissing(one) && (locations.isMissing(many) || isEmpty)) {
+    locations.onValue(many, 'a remote gateway needs a URL; write urls: ["nats://host:7222"]');
   }
   const isPlain = gateway.tls === undefined && remote.tls === undefined && remote.name !== gateway.name;
   const seen = new Set<string>();
   for (const { scheme, host, port } of urlsOf(remote)) {
     if (isPlain && scheme === "tls") {
-      places.onValue(
+      locations.onValue(
         remote.urls === undefined ? one : many,
         "a tls:// URL needs gateway.tls or a tls block beside it",
       );
     }
     const address = `${host.toLowerCase()}:${port}`;
-    if (seen.has(address)) places.onValue(many, `${address} is listed twice`, "warning");
+    if (seen.has(address)) locations.onValue(many, `${address} is listed twice`, "warning");
     seen.add(address);
   }
 }

@@ -54,12 +54,12 @@ interface WrittenRemoteRules extends WrittenRules {
   readonly accounts?: Readonly<Record<string, WrittenRules>> | undefined;
 }
 
-/** Returns null without rules. `place` is the key, for display. */
-export function rulesOf(written: WrittenRemoteRules, place: string): RemoteRuleOptions | null {
+/** Returns null without rules. `location` is the key, for display. */
+export function rulesOf(written: WrittenRemoteRules, location: string): RemoteRuleOptions | null {
   const { accounts } = written;
-  const crossing = crossingOf(written, place);
+  const crossing = crossingOf(written, location);
   if (accounts === undefined && crossing.in.length + crossing.out.length === 0) return null;
-  const accountsName = `${place}.accounts`;
+  const accountsName = `${location}.accounts`;
   return {
     ...crossing,
     accountsName,
@@ -72,11 +72,11 @@ export function rulesOf(written: WrittenRemoteRules, place: string): RemoteRuleO
   };
 }
 
-function crossingOf(written: WrittenRules, place: string): DirectionRules {
-  const both = ruleOf(written, place);
+function crossingOf(written: WrittenRules, location: string): DirectionRules {
+  const both = ruleOf(written, location);
   return {
-    out: [...both, ...ruleOf(written.export, `${place}.export`)],
-    in: [...both, ...ruleOf(written.import, `${place}.import`)],
+    out: [...both, ...ruleOf(written.export, `${location}.export`)],
+    in: [...both, ...ruleOf(written.import, `${location}.import`)],
   };
 }
 

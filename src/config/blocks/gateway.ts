@@ -3,7 +3,7 @@
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, list } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";
@@ -114,25 +114,29 @@ const HERE: Path = ["gateway"];
 
 const HASHED = /^\$2[abxy]\$/;
 
-export function checkGateway(settings: Settings, places: Places): void {
+export function checkGateway(settings: Settings, locations: Locations): void {
   const { gateway } = settings;
   if (gateway === undefined) return;
-  if (gateway.name === RESERVED_CLUSTER_NAME) places.onValue([...HERE, "name"], "the name _ is reserved");
-  checkServerName(settings, gateway, places);
-  checkListener(gateway, { path: HERE, at: HERE, who: "gateways are accepted" }, places);
-  checkAuthorization(gateway, places);
-  checkTls(gateway, places);
-  checkLink(settings, gateway.link, [...HERE, "link"], places);
-  checkRemotes(settings, gateway, places);
+  if (gateway.name === RESERVED_CLUSTER_NAME) locations.onValue([...HERE, "name"], "the name _ is reserved");
+  checkServerName(settings, gateway, locations);
+  checkListener(gateway, { path: HERE, at: HERE, who: "gateways are accepted" }, locations);
+  checkAuthorization(gateway, locations);
+  checkTls(gateway, locations);
+  checkLink(settings, gateway.link, [...HERE, "link"], locations);
+  checkRemotes(settings, gateway, locations);
 }
 
 /** Both parts become tokens of subjects. */
 const REGION_AND_SERVER = /^[\w-]+\/[\w-]+$/;
 
 /** A name `region/server` asks for one active server among those beside a cluster. */
-function checkServerName({ cluster, leafnodes }: Settings, { name }: GatewaySettings, places: Places): void {
+function checkServerName(
+  { cluster, leafnodes }: Settings,
+  { name }: GatewaySettings,
+  locations: Locations,
+): void {
   if (name === undefined || !namesServer(name)) return;
-  const refuse = (message: string): void => places.onValue([...HERE, "name"], message);
+  const refuse = (message: string): void => locations.onValue([...HERE, "name"], message);
   const shared = `the servers of a cluster share one name and all carry messages; write name: ${regionOf(name)}`;
   if (!REGION_AND_SERVER.test(name))
     refuse("expected region/server, both of letters, digits, - and _; write a name such as east/1");
@@ -146,41 +150,42 @@ function checkServerName({ cluster, leafnodes }: Settings, { name }: GatewaySett
     );
 }
 
-function checkAuthorization(gateway: GatewaySettings, places: Places): void {
+function checkAuthorization(gateway: GatewaySettings, locations: Locations): void {
   const { authorization } = gateway;
   const isMapped = gateway.tls?.verify_and_map === true;
   for (const [at, remote] of (gateway.gateways ?? []).entries()) {
     if (remote.authorization === undefined) continue;
-    checkLogin(remote.authorization, [...HERE, "gateways", at, "authorization"], isMapped, places);
+    checkLogin(remote.authorization, [...HERE, "gateways", at, "authorization"], isMapped, locations);
   }
   if (authorization === undefined) return;
   const path = [...HERE, "authorization"];
   const { password } = authorization;
-  checkLogin(authorization, path, isMapped, places);
+  checkLogin(authorization, path, isMapped, locations);
   if (password === undefined || !HASHED.test(password)) return;
   const isSent = (gateway.gateways ?? []).some((remote) => {
     return remote.name !== gateway.name && urlsOf(remote).some((url) => url.user === null);
   });
   if (!isSent) return;
   const message = "a hash cannot be sent to remote gateways; write user and password in their URLs";
-  places.onValue([...path, "password"], message, "warning");
+  locations.onValue([...path, "password"], message, "warning");
 }
 
-function checkTls(gateway: GatewaySettings, places: Places): void {
+function checkTls(gateway: GatewaySettings, locations: Locations): void {
   const { tls } = gateway;
   const path = [...HERE, "tls"];
   if (tls === undefined) return;
-  checkCertificate(tls, path, "gateways", places);
-  if (tls.insecure) places.onValue([...path, "insecure"], "peers' certificates are not verified", "warning");
-  if (tls.verify_and_map && places.isMissing([...HERE, "authorization", "user"])) {
-    places.onValue(
+  checkCertificate(tls, path, "gateways", locations);
+  if (tls.insecure)
+    locations.onValue([...path, "insecure"], "peers' certificates are not verified", "warning");
+  if (tls.verify_and_map && locations.isMissing([...HERE, "authorization", "user"])) {
+    locations.onValue(
       [...path, "verify_and_map"],
       "requires authorization.user, the name in the certificates of peers",
     );
   }
   if (tls.verify_cert_and_check_known_urls && (gateway.gateways ?? []).length === 0) {
     const message = "requires gateways, whose hosts must be in the certificates of peers";
-    places.onValue([...path, "verify_cert_and_check_known_urls"], message);
+    locations.onValue([...path, "verify_cert_and_check_known_urls"], message);
   }
 }
 

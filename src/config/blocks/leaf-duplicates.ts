@@ -1,24 +1,24 @@
 // Leaf node remotes that together would displace each other, or deliver messages twice.
 
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import type { Settings } from "./config.ts";
 import { type LeafRemoteSettings, leafUrlsOf } from "./leaf-remotes.ts";
 import { writtenTraffic } from "./traffic.ts";
 import { GLOBAL_ACCOUNT } from "./users.ts";
 
 /** Reports remotes that repeat an earlier one, or that reach its cluster with its login. */
-export function checkRepeatedRemotes(remotes: readonly LeafRemoteSettings[], places: Places): void {
+export function checkRepeatedRemotes(remotes: readonly LeafRemoteSettings[], locations: Locations): void {
   const first = new Map<string, number>();
   const clusters = new Map<string, number>();
   for (const [at, remote] of remotes.entries()) {
     const path: Path = ["leafnodes", "remotes", at];
-    if (LINK_KEYS.some((key) => remote[key] === undefined && places.isGiven([...path, key]))) continue;
+    if (LINK_KEYS.some((key) => remote[key] === undefined && locations.isGiven([...path, key]))) continue;
     const before = first.get(linkOf(remote));
     if (before === undefined) {
       first.set(linkOf(remote), at);
-      warnDuplicateHub(remote, at, clusters, places);
+      warnDuplicateHub(remote, at, clusters, locations);
     } else if (leafUrlsOf(remote).length > 0) {
-      places.onKey(path, `URLs, account and credentials are the same as in remotes[${before}] already`);
+      locations.onKey(path, `URLs, account and credentials are the same as in remotes[${before}] already`);
     }
   }
 }
@@ -28,7 +28,7 @@ function warnDuplicateHub(
   remote: LeafRemoteSettings,
   at: number,
   clusters: Map<string, number>,
-  places: Places,
+  locations: Locations,
 ): void {
   const { account = GLOBAL_ACCOUNT, credentials = null, nkey = null, disabled } = remote;
   if (disabled) return;
@@ -39,14 +39,14 @@ function warnDuplicateHub(
   for (const key of keys) if (!clusters.has(key)) clusters.set(key, at);
   if (before === undefined) return;
   const message = `connects account ${account} to the cluster of remotes[${before}] again, so messages arrive twice; write all URLs of the cluster into one remote`;
-  places.onKey(["leafnodes", "remotes", at], message, "warning");
+  locations.onKey(["leafnodes", "remotes", at], message, "warning");
 }
 
 /**
  * Warns if two accounts are linked to the same cluster and one imports a stream from the other. The cluster
  * usually has the same import, so imported messages arrive over both links.
  */
-export function checkImporters(settings: Settings, places: Places): void {
+export function checkImporters(settings: Settings, locations: Locations): void {
   const imports = new Set<string>();
   for (const { account, imports: all } of writtenTraffic(settings)) {
     for (const { stream } of all) {
@@ -65,7 +65,7 @@ export function checkImporters(settings: Settings, places: Places): void {
     );
     if (other === undefined) continue;
     const message = `account ${account} imports from account ${other.account}, which remotes[${other.at}] connects to the same cluster: imported messages arrive twice if the cluster has this import too`;
-    places.onKey(["leafnodes", "remotes", at], message, "warning");
+    locations.onKey(["leafnodes", "remotes", at], message, "warning");
   }
 }
 

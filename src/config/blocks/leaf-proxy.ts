@@ -2,7 +2,7 @@
 
 import type { LeafProxy } from "../../sessions/leaf/options.ts";
 import { isSecure, type Parsed, parseProxyUrl } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, scalar, type ValueOf } from "../schema/schema.ts";
 import { callerTls, TIME, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
@@ -35,12 +35,12 @@ export const PROXY = block({
 
 type ProxySettings = ValueOf<typeof PROXY>;
 
-export function checkProxy(proxy: ProxySettings | undefined, path: Path, places: Places): void {
+export function checkProxy(proxy: ProxySettings | undefined, path: Path, locations: Locations): void {
   if (proxy?.tls === undefined) return;
   const here = [...path, "proxy"];
-  checkChoices(proxy.tls, [...here, "tls"], places);
+  checkChoices(proxy.tls, [...here, "tls"], locations);
   if (proxy.url === undefined || isSecure(proxy.url)) return;
-  places.onKey([...here, "tls"], "needs a proxy whose URL is https://");
+  locations.onKey([...here, "tls"], "needs a proxy whose URL is https://");
 }
 
 export function buildProxy(proxy: ProxySettings | undefined, timeoutMillis: number): LeafProxy | null {

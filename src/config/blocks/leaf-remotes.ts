@@ -3,7 +3,7 @@
 import { isSeed } from "../../accounts/jwt/nkey.ts";
 import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
 import { block, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
@@ -191,36 +191,36 @@ export function hubName(remote: LeafRemoteSettings): string {
 export function checkRemotes(
   remotes: readonly LeafRemoteSettings[],
   accounts: ReadonlySet<string> | null,
-  places: Places,
+  locations: Locations,
 ): void {
   for (const [at, remote] of remotes.entries()) {
     const path: Path = ["leafnodes", "remotes", at];
-    checkUrls(remote, path, places);
-    checkLogin(remote, path, accounts, places);
-    checkFolder(remote, path, places);
-    checkTransport(remote, path, places);
-    checkProxy(remote.proxy, path, places);
+    checkUrls(remote, path, locations);
+    checkLogin(remote, path, accounts, locations);
+    checkFolder(remote, path, locations);
+    checkTransport(remote, path, locations);
+    checkProxy(remote.proxy, path, locations);
   }
-  checkInspect(remotes, places);
+  checkInspect(remotes, locations);
 }
 
-function checkInspect(remotes: readonly LeafRemoteSettings[], places: Places): void {
+function checkInspect(remotes: readonly LeafRemoteSettings[], locations: Locations): void {
   const first = remotes.findIndex(({ inspect, disabled }) => inspect && !disabled);
   for (const [at, remote] of remotes.entries()) {
     if (!remote.inspect) continue;
     const path: Path = ["leafnodes", "remotes", at];
     if (at > first && first >= 0 && !remote.disabled)
-      places.onKey([...path, "inspect"], `only one remote can inspect, and remotes[${first}] does`);
+      locations.onKey([...path, "inspect"], `only one remote can inspect, and remotes[${first}] does`);
     for (const other of ["account", "hub", "deny_imports", "deny_exports"].filter((each) =>
-      places.isGiven([...path, each]),
+      locations.isGiven([...path, each]),
     ))
-      places.onKey([...path, other], "cannot be combined with inspect: this remote forwards nothing");
+      locations.onKey([...path, other], "cannot be combined with inspect: this remote forwards nothing");
   }
 }
 
 /** Two servers beside one cluster find each other by their interest there. If neither knows of the other,
  *  both are active, and each returns to the regions what the other one has from them. */
-export function checkIsolation({ gateway, leafnodes }: Settings, places: Places): void {
+export function checkIsolation({ gateway, leafnodes }: Settings, locations: Locations): void {
   if (gateway === undefined) return;
   const message =
     "a second server beside this cluster, such as a standby, is not noticed, and messages would circle " +
@@ -228,28 +228,31 @@ export function checkIsolation({ gateway, leafnodes }: Settings, places: Places)
   for (const [at, { request_isolation, disabled }] of (leafnodes?.remotes ?? []).entries()) {
     if (!request_isolation || disabled) continue;
     const path = ["leafnodes", "remotes", at, "request_isolation"];
-    places.onValue(path, message, "warning");
+    locations.onValue(path, message, "warning");
   }
 }
 
 const LOGIN_KEYS = ["user", "password", "token"] as const;
 
-function checkUrls(remote: LeafRemoteSettings, path: Path, places: Places): void {
+function checkUrls(remote: LeafRemoteSettings, path: Path, locations: Locations): void {
   const one = [...path, "url"];
   const many = [...path, "urls"];
-  const isEmpty = remote.urls?.length === 0 && places.isMissing([...many, 0]);
-  if (places.isMissing(one) && (places.isMissing(many) || isEmpty)) {
-    places.onValue(many, 'a remote needs a URL; write urls: ["nats://host:7422"]');
+  const isEmpty = remote.urls?.length === 0 && locations.isMissing([...many, 0]);
+  if (locations.isMissing(one) && (locations.isMissing(many) || isEmpty)) {
+    locations.onValue(many, 'a remote needs a URL; write urls: ["nats://host:7422"]');
   }
   const urls = leafUrlsOf(remote);
   const written = remote.urls === undefined ? one : many;
   if (urls.some(isWebSocket) && !urls.every(isWebSocket)) {
-    places.onValue(written, "WebSocket URLs (ws://, wss://) and other URLs cannot be combined in one remote");
+    locations.onValue(
+      written,
+      "WebSocket URLs (ws://, wss://) and other URLs cannot be combined in one remote",
+    );
   }
   const seen = new Set<string>();
   for (const { host, port } of urls) {
     const address = `${host.toLowerCase()}:${port}`;
-    if (seen.has(address)) places.onValue(written, `${address} is listed twice`, "warning");
+    if (seen.has(address)) locations.onValue(written, `${address} is listed twice`, "warning");
     seen.add(address);
   }
 }
@@ -258,50 +261,50 @@ function checkLogin(
   remote: LeafRemoteSettings,
   path: Path,
   accounts: ReadonlySet<string> | null,
-  places: Places,
+  locations: Locations,
 ): void {
-  checkAccount(remote.account, [...path, "account"], accounts, places);
-  const login = LOGIN_KEYS.filter((key) => places.isGiven([...path, key]));
+  checkAccount(remote.account, [...path, "account"], accounts, locations);
+  const login = LOGIN_KEYS.filter((key) => locations.isGiven([...path, key]));
   if (login.includes("token") && login.length > 1) {
-    places.onKey([...path, "token"], "cannot be combined with user and password");
+    locations.onKey([...path, "token"], "cannot be combined with user and password");
   }
   const urls = [...(remote.url ?? []), ...(remote.urls ?? [])];
   if (login[0] !== undefined && urls.length > 0 && urls.every(({ user }) => user !== null)) {
-    places.onKey([...path, login[0]], "without effect: every URL has a login of its own", "warning");
+    locations.onKey([...path, login[0]], "without effect: every URL has a login of its own", "warning");
   }
   if (remote.nkey === undefined || remote.credentials === undefined) return;
-  places.onKey([...path, "nkey"], "cannot be combined with credentials");
+  locations.onKey([...path, "nkey"], "cannot be combined with credentials");
 }
 
 function checkFolder(
   { credentials, account, inspect }: LeafRemoteSettings,
   path: Path,
-  places: Places,
+  locations: Locations,
 ): void {
   if (!isCredentialsFolder(credentials)) return;
   const refuse = (key: string, remedy: string): void =>
-    places.onKey([...path, key], `cannot be combined with a folder of credentials; ${remedy}`);
+    locations.onKey([...path, key], `cannot be combined with a folder of credentials; ${remedy}`);
   if (account !== undefined) refuse("account", "remove it: each file in the folder names its account");
   if (inspect) refuse("inspect", "write a remote of its own, with a file outside the folder");
 }
 
-function checkTransport(remote: LeafRemoteSettings, path: Path, places: Places): void {
+function checkTransport(remote: LeafRemoteSettings, path: Path, locations: Locations): void {
   const urls = leafUrlsOf(remote);
   const { tls, compression } = remote;
-  if (tls !== undefined) checkChoices(tls, [...path, "tls"], places);
+  if (tls !== undefined) checkChoices(tls, [...path, "tls"], locations);
   if (tls?.insecure) {
-    places.onValue([...path, "tls", "insecure"], "the hub's certificate is not verified", "warning");
+    locations.onValue([...path, "tls", "insecure"], "the hub's certificate is not verified", "warning");
   }
   if (urls.length === 0) return;
   if (!urls.some(isWebSocket)) {
     const message = "without effect: no URL is ws:// or wss://";
-    if (remote.ws_compression) places.onKey([...path, "ws_compression"], message, "warning");
+    if (remote.ws_compression) locations.onKey([...path, "ws_compression"], message, "warning");
     return;
   }
   const mode = typeof compression === "object" ? compression.mode : compression;
   if (mode === undefined || mode === "off" || mode === "not supported") return;
   const message = "without effect over WebSocket; write ws_compression: true";
-  places.onKey([...path, "compression"], message, "warning");
+  locations.onKey([...path, "compression"], message, "warning");
 }
 
 /** Returns every URL of a remote, `url` first. Those without a login have the one that is written beside

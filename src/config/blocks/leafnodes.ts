@@ -2,7 +2,7 @@
 
 import type { LeafAuthorization, LeafUser } from "../../sessions/leaf/options.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import {
   advertise,
   duration,
@@ -202,68 +202,72 @@ const LISTENER_KEYS = [
   "isolate_leafnode_interest",
 ];
 
-export function checkLeaf(settings: Settings, places: Places): void {
+export function checkLeaf(settings: Settings, locations: Locations): void {
   const { leafnodes: leaf } = settings;
   if (leaf === undefined) return;
-  const accounts = isOperated(places) ? null : new Set(allAccounts(settings));
-  checkPurpose(leaf, places);
-  checkLink(settings, leaf.link, [...HERE, "link"], places);
-  checkAuthorization(leaf, accounts, places);
-  if (leaf.tls !== undefined) checkListenerTls(leaf.tls, [...HERE, "tls"], places);
-  checkCompression(leaf.compression, [...HERE, "compression"], places);
+  const accounts = isOperated(locations) ? null : new Set(allAccounts(settings));
+  checkPurpose(leaf, locations);
+  checkLink(settings, leaf.link, [...HERE, "link"], locations);
+  checkAuthorization(leaf, accounts, locations);
+  if (leaf.tls !== undefined) checkListenerTls(leaf.tls, [...HERE, "tls"], locations);
+  checkCompression(leaf.compression, [...HERE, "compression"], locations);
   for (const [at, remote] of (leaf.remotes ?? []).entries()) {
-    checkCompression(remote.compression, [...HERE, "remotes", at, "compression"], places);
+    checkCompression(remote.compression, [...HERE, "remotes", at, "compression"], locations);
   }
-  checkRemotes(leaf.remotes ?? [], accounts, places);
-  checkRepeatedRemotes(leaf.remotes ?? [], places);
-  checkImporters(settings, places);
-  checkIsolation(settings, places);
+  checkRemotes(leaf.remotes ?? [], accounts, locations);
+  checkRepeatedRemotes(leaf.remotes ?? [], locations);
+  checkImporters(settings, locations);
+  checkIsolation(settings, locations);
 }
 
 /** Warns if the block neither accepts leaf nodes nor dials hubs. */
-function checkPurpose(leaf: LeafSettings, places: Places): void {
-  const isGiven = (key: string): boolean => places.isGiven([...HERE, key]);
+function checkPurpose(leaf: LeafSettings, locations: Locations): void {
+  const isGiven = (key: string): boolean => locations.isGiven([...HERE, key]);
   if (listenAddress(leaf) !== null) {
-    checkListener(leaf, { path: HERE, at: HERE, who: "leaf nodes are accepted" }, places);
+    checkListener(leaf, { path: HERE, at: HERE, who: "leaf nodes are accepted" }, locations);
   } else if (!isGiven("port") && !isGiven("listen")) {
     if (!isGiven("remotes") || leaf.remotes?.length === 0) {
       const message = "without effect: it has neither a port nor remotes";
-      places.onKey(HERE, message, "warning");
+      locations.onKey(HERE, message, "warning");
     } else {
       const idle = LISTENER_KEYS.filter(isGiven);
       const message = "without effect: leaf nodes are not accepted without a port; write port: 7422";
-      for (const key of idle) places.onKey([...HERE, key], message, "warning");
+      for (const key of idle) locations.onKey([...HERE, key], message, "warning");
     }
   }
 }
 
-function checkAuthorization(leaf: LeafSettings, accounts: ReadonlySet<string> | null, places: Places): void {
+function checkAuthorization(
+  leaf: LeafSettings,
+  accounts: ReadonlySet<string> | null,
+  locations: Locations,
+): void {
   const { authorization } = leaf;
   if (authorization === undefined) return;
   const path = [...HERE, "authorization"];
   const { user, password, nkey, account, users = [] } = authorization;
   const hasUser = user !== undefined || password !== undefined;
   const single = hasUser ? "user and password" : "nkey";
-  if (hasUser && nkey !== undefined) places.onKey([...path, "nkey"], `cannot be combined with ${single}`);
+  if (hasUser && nkey !== undefined) locations.onKey([...path, "nkey"], `cannot be combined with ${single}`);
   if ((hasUser || nkey !== undefined) && users.length > 0) {
-    places.onKey([...path, "users"], `cannot be combined with ${single}`);
+    locations.onKey([...path, "users"], `cannot be combined with ${single}`);
   }
   const isMapped = leaf.tls?.verify_and_map === true;
-  if (hasUser) checkCredentials(authorization, path, isMapped, places);
-  checkAccount(account, [...path, "account"], accounts, places);
+  if (hasUser) checkCredentials(authorization, path, isMapped, locations);
+  checkAccount(account, [...path, "account"], accounts, locations);
   const first = new Map<string, number>();
   for (const [at, entry] of users.entries()) {
     const here = [...path, "users", at];
-    checkCredentials(entry, here, isMapped, places);
-    checkAccount(entry.account, [...here, "account"], accounts, places);
+    checkCredentials(entry, here, isMapped, locations);
+    checkAccount(entry.account, [...here, "account"], accounts, locations);
     const before = entry.user === undefined ? undefined : first.get(entry.user);
     if (before !== undefined) {
-      places.onValue([...here, "user"], `the user ${entry.user} is already listed as users[${before}]`);
+      locations.onValue([...here, "user"], `the user ${entry.user} is already listed as users[${before}]`);
     } else if (entry.user !== undefined) first.set(entry.user, at);
   }
   if (account === undefined || hasUser || users.every((entry) => entry.account !== undefined)) return;
   const message = "does not apply to the users below, as in nats-server; write it in each of them";
-  places.onKey([...path, "account"], message, "warning");
+  locations.onKey([...path, "account"], message, "warning");
 }
 
 interface WrittenLogin {
@@ -276,13 +280,18 @@ function checkCredentials(
   { user, password }: WrittenLogin,
   path: Path,
   isMapped: boolean,
-  places: Places,
+  locations: Locations,
 ): void {
-  if (user === undefined && places.isMissing([...path, "user"])) {
-    places.onValue([...path, "user"], "a user without a name; write user: NAME");
+  if (user === undefined && locations.isMissing([...path, "user"])) {
+    locations.onValue([...path, "user"], "a user without a name; write user: NAME");
   }
-  if (user !== undefined && password === undefined && !isMapped && places.isMissing([...path, "password"])) {
-    places.onValue([...path, "password"], 'a user without a password; write password: "..."');
+  if (
+    user !== undefined &&
+    password === undefined &&
+    !isMapped &&
+    locations.isMissing([...path, "password"])
+  ) {
+    locations.onValue([...path, "password"], 'a user without a password; write password: "..."');
   }
 }
 

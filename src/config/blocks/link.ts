@@ -3,7 +3,7 @@
 
 import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../sessions/common/lanes/options.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
@@ -109,36 +109,41 @@ export function checkLink(
   settings: Settings,
   link: LinkSettings | undefined,
   path: Path,
-  places: Places,
+  locations: Locations,
 ): void {
   const { lanes = [], weights = {} } = link ?? {};
-  const known = isOperated(places) ? null : knownAccounts(settings);
+  const known = isOperated(locations) ? null : knownAccounts(settings);
   const isUnknown = (account: string): boolean => known !== null && !known.includes(account);
   const unknown = (account: string): string => {
     const near = nearest(account, known ?? []);
     return `there is no account ${account}${near === null ? "" : `; did you mean ${near}?`}`;
   };
   for (const account of Object.keys(weights))
-    if (isUnknown(account)) places.onKey([...path, "weights", account], unknown(account));
-  if (lanes.length > LANES_MAX) places.onKey([...path, "lanes"], `at most ${LANES_MAX} lanes`);
+    if (isUnknown(account)) locations.onKey([...path, "weights", account], unknown(account));
+  if (lanes.length > LANES_MAX) locations.onKey([...path, "lanes"], `at most ${LANES_MAX} lanes`);
   for (const [at, one] of lanes.entries()) {
     const here = [...path, "lanes", at];
-    checkLane(one, lanes.slice(0, at), here, places);
+    checkLane(one, lanes.slice(0, at), here, locations);
     for (const [i, account] of (one.accounts ?? []).entries())
-      if (isUnknown(account)) places.onValue([...here, "accounts", i], unknown(account));
+      if (isUnknown(account)) locations.onValue([...here, "accounts", i], unknown(account));
   }
 }
 
-function checkLane(lane: LaneSettings, before: readonly LaneSettings[], here: Path, places: Places): void {
+function checkLane(
+  lane: LaneSettings,
+  before: readonly LaneSettings[],
+  here: Path,
+  locations: Locations,
+): void {
   const { name } = lane;
   const path = [...here, "name"];
   if (name === DEFAULT_LANE.name)
-    places.onValue(path, `${name} is the lane of all other messages; choose another name`);
+    locations.onValue(path, `${name} is the lane of all other messages; choose another name`);
   else if (name !== undefined && before.some((other) => other.name === name))
-    places.onValue(path, `the lane ${name} is already listed`);
+    locations.onValue(path, `the lane ${name} is already listed`);
   const all = before.find((other) => other.subjects === undefined && other.accounts === undefined);
   if (all !== undefined)
-    places.onKey(here, `without effect: the lane ${all.name} before it takes all messages`, "warning");
+    locations.onKey(here, `without effect: the lane ${all.name} before it takes all messages`, "warning");
 }
 
 export function linkOf(written: LinkSettings | undefined): LinkOptions {

@@ -1,7 +1,7 @@
 // What all listeners have in common: host, port, listen, PINGs, and the time limit for logins.
 
 import type { AdvertisedAddress, BoundAddress, ListenAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, host, listen, port } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 
@@ -86,23 +86,23 @@ export function advertisedAddress({ listen, advertise }: ListenerAddresses): Bou
   return { host: advertise?.host ?? listen.host, port: advertise?.port ?? listen.port };
 }
 
-/** `who` is the plural noun for what the listener accepts. The warning is placed at `at`. */
+/** `who` is the plural noun for what the listener accepts. The warning is reported at `at`. */
 export function checkListener(
   block: HostAndPort,
   { path, at, who }: { path: Path; at: Path; who: string },
-  places: Places,
+  locations: Locations,
 ): void {
-  const isGiven = (key: string): boolean => places.isGiven([...path, key]);
-  checkBesideListen(block, path, places);
+  const isGiven = (key: string): boolean => locations.isGiven([...path, key]);
+  checkBesideListen(block, path, locations);
   const isRead = !isGiven("host") && (block.listen !== undefined || !isGiven("listen"));
   if (writtenHost(block) !== null || !isRead) return;
   const message = `without a host ${who} on ${LOOPBACK} only; write host: 0.0.0.0 for all`;
-  places.onKey(at, message, "warning");
+  locations.onKey(at, message, "warning");
 }
 
-export function checkBesideListen(block: HostAndPort, path: Path, places: Places): void {
+export function checkBesideListen(block: HostAndPort, path: Path, locations: Locations): void {
   for (const key of ["host", "port"] as const)
-    checkSame([...path, key], block[key], ["listen", block.listen?.[key] ?? undefined], places);
+    checkSame([...path, key], block[key], ["listen", block.listen?.[key] ?? undefined], locations);
 }
 
 /** Two keys may name the same host or port. If they differ, nats-server takes either one at each start. */
@@ -110,10 +110,10 @@ export function checkSame<T>(
   path: Path,
   value: T | undefined,
   [name, other]: [string, T | undefined],
-  places: Places,
+  locations: Locations,
 ): void {
-  if (value === undefined || other === undefined || value === other || !places.isGiven(path)) return;
-  places.onKey(path, `contradicts ${name}; remove one of the two`);
+  if (value === undefined || other === undefined || value === other || !locations.isGiven(path)) return;
+  locations.onKey(path, `contradicts ${name}; remove one of the two`);
 }
 
 /** Time for a peer to authenticate. Source: nats-server 2.15, AUTH_TIMEOUT. */

@@ -1,7 +1,7 @@
 // All listeners that a configuration opens: their addresses, the keys that set them, and collisions.
 
 import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import type { Settings } from "./config.ts";
 import { type HostAndPort, LOOPBACK, listenAddress } from "./listener.ts";
 import { monitorAddress, secureMonitorAddress } from "./monitoring.ts";
@@ -16,7 +16,7 @@ export interface ConfiguredListener {
   readonly advertise: { readonly path: Path; readonly address: AdvertisedAddress } | null;
 }
 
-/** How findings name what a listener accepts. */
+/** How diagnostics name what a listener accepts. */
 const NAMES = {
   clients: "clients",
   gateways: "gateways",
@@ -81,14 +81,17 @@ export function isLoopback(host: string): boolean {
   return /^(::ffff:)?127(\.\d+){1,3}$/.test(bare) || /^(0*:){2,7}0*1$/.test(bare);
 }
 
-/** Records a finding for each listener whose port another one has already. */
-export function checkCollisions(settings: Settings, places: Places): void {
+/** Records a diagnostic for each listener whose port another one has already. */
+export function checkCollisions(settings: Settings, locations: Locations): void {
   const listeners = listenersOf(settings);
   for (const [at, { is, port: path, address }] of listeners.entries()) {
     for (const before of listeners.slice(0, at)) {
       if (!collide(before.address, address)) continue;
       const there = before.is === "monitoring" ? "monitoring is" : `${NAMES[before.is]} do`;
-      places.onValue(path, `${NAMES[is]} cannot listen on ${address.host}:${address.port}, where ${there}`);
+      locations.onValue(
+        path,
+        `${NAMES[is]} cannot listen on ${address.host}:${address.port}, where ${there}`,
+      );
     }
   }
 }

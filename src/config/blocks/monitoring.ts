@@ -1,7 +1,7 @@
 // Monitoring over HTTP and HTTPS: `http`, `https` and their ports.
 
 import type { BoundAddress, ListenAddress } from "../schema/address.ts";
-import type { Places } from "../schema/diagnostic.ts";
+import type { Locations } from "../schema/diagnostic.ts";
 import { listen, port, text } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -17,13 +17,13 @@ export const MONITORING = {
   http_base_path: key(text("a path", "/nats"), "Base path of the monitoring endpoints.", { default: "/" }),
 };
 
-export function checkMonitoring(settings: Settings, places: Places): void {
+export function checkMonitoring(settings: Settings, locations: Locations): void {
   const { http, http_port, https, https_port } = settings;
-  checkSame(["http_port"], http_port, ["http", http?.port], places);
-  checkSame(["https_port"], https_port, ["https", https?.port], places);
+  checkSame(["http_port"], http_port, ["http", http?.port], locations);
+  checkSame(["https_port"], https_port, ["https", https?.port], locations);
   for (const key of ["https", "https_port"] as const) {
-    if (settings[key] === undefined || !places.isMissing(["tls"])) continue;
-    places.onKey([key], "requires a certificate; write tls with cert_file and key_file");
+    if (settings[key] === undefined || !locations.isMissing(["tls"])) continue;
+    locations.onKey([key], "requires a certificate; write tls with cert_file and key_file");
   }
 }
 

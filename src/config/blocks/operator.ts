@@ -7,7 +7,7 @@ import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { hasNoRights } from "../../accounts/jwt/rights.ts";
 import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../accounts/jwt/trust.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { text } from "../schema/kinds.ts";
 import { CHECKS_AGAIN, choice, key, list, scalar, table } from "../schema/schema.ts";
 import type { FileText } from "../schema/written.ts";
@@ -116,37 +116,37 @@ const RESOLVER_KEYS = [
 /** Prefix of a JWT; any other value is a file name. */
 const JWT_PREFIX = "eyJ";
 
-/** Adds findings and returns the configuration of operator mode; null if it is disabled or invalid. */
+/** Adds diagnostics and returns the configuration of operator mode; null if it is disabled or invalid. */
 export function checkOperator(
   settings: Settings,
-  places: Places,
+  locations: Locations,
   readFile: (file: string) => FileText,
 ): OperatorConfiguration | null {
   if (settings.operator === undefined && settings.trusted_keys === undefined) {
-    checkIdle(places);
+    checkIdle(locations);
     return null;
   }
-  checkNoConfiguredUsers(settings, places);
-  const operators = trustedOperators(settings, places, readFile);
+  checkNoConfiguredUsers(settings, locations);
+  const operators = trustedOperators(settings, locations, readFile);
   const [first] = operators;
   if (first === undefined) return null;
-  const resolver = resolverOf(settings, first, places);
-  const systemAccount = systemAccountOf(settings, operators, places);
+  const resolver = resolverOf(settings, first, locations);
+  const systemAccount = systemAccountOf(settings, operators, locations);
   const pinnedAccounts = settings.resolver_pinned_accounts ?? null;
   const trust = { operators, systemAccount, pinnedAccounts };
-  const preload = readPreload(settings, new Trust(trust), places);
+  const preload = readPreload(settings, new Trust(trust), locations);
   if (resolver === null) return null;
   if (resolver.is === "url" && preload.size > 0) {
-    places.onKey(["resolver_preload"], "cannot be combined with a URL resolver");
+    locations.onKey(["resolver_preload"], "cannot be combined with a URL resolver");
   }
   const { url: resolverUrl, directory } = whereOf(resolver);
   const isKnown = accountsKnownTo(resolver, settings);
   if (systemAccount !== null && !isKnown(systemAccount)) {
-    places.onKey(["resolver_preload"], `lacks the system account ${systemAccount}`);
+    locations.onKey(["resolver_preload"], `lacks the system account ${systemAccount}`);
   }
-  checkLeafs(settings, isKnown, places);
-  const sentinel = sentinelOf(settings, places);
-  const resolverTls = tlsOf(settings, resolverUrl, places);
+  checkLeafs(settings, isKnown, locations);
+  const sentinel = sentinelOf(settings, locations);
+  const resolverTls = tlsOf(settings, resolverUrl, locations);
   return { trust, preload: [...preload.values()], resolverUrl, resolverTls, directory, sentinel };
 }
 
@@ -154,17 +154,17 @@ export function checkOperator(
  * Returns the default_sentinel JWT. It must be a bearer token, because clients that use it cannot sign a
  * nonce.
  */
-function sentinelOf({ default_sentinel: jwt }: Settings, places: Places): string | null {
+function sentinelOf({ default_sentinel: jwt }: Settings, locations: Locations): string | null {
   if (jwt === undefined) return null;
   const read = readClaims(jwt, "user");
   if (isRefusal(read)) {
-    places.onValue(["default_sentinel"], `not the JWT of a user: ${read.text}`);
+    locations.onValue(["default_sentinel"], `not the JWT of a user: ${read.text}`);
     return null;
   }
   const { rights, issuerAccount } = read.claims;
   // A user of a scoped signing key may be a bearer by the template in its account.
   if (!rights.bearer && (issuerAccount === "" || !hasNoRights(rights))) {
-    places.onValue(
+    locations.onValue(
       ["default_sentinel"],
       "the user must have a bearer token, because such clients have no seed",
     );
@@ -179,19 +179,19 @@ function whereOf(resolver: Known): { url: string | null; directory: DirectoryCon
   return { url, directory: resolver.is === "directory" ? resolver.directory : null };
 }
 
-function checkIdle(places: Places): void {
+function checkIdle(locations: Locations): void {
   for (const key of RESOLVER_KEYS) {
-    if (places.isGiven([key]) && !isOperated(places)) {
-      places.onKey([key], "without effect: there is no operator", "warning");
+    if (locations.isGiven([key]) && !isOperated(locations)) {
+      locations.onKey([key], "without effect: there is no operator", "warning");
     }
   }
 }
 
 /** Users are defined either by JWTs or in the configuration, not both. */
-function checkNoConfiguredUsers(settings: Settings, places: Places): void {
+function checkNoConfiguredUsers(settings: Settings, locations: Locations): void {
   const { accounts, authorization, websocket, leafnodes } = settings;
   const refuse = (path: Path, isGiven: boolean): void => {
-    if (isGiven) places.onKey(path, "cannot be combined with operator");
+    if (isGiven) locations.onKey(path, "cannot be combined with operator");
   };
   refuse(["accounts"], accounts !== undefined);
   for (const key of ["user", "password", "token", "users"] as const) {
@@ -207,17 +207,18 @@ function checkNoConfiguredUsers(settings: Settings, places: Places): void {
 /** Returns the operators given as JWTs or by their public keys. */
 function trustedOperators(
   { operator, trusted_keys: keys = [] }: Settings,
-  places: Places,
+  locations: Locations,
   readFile: (file: string) => FileText,
 ): OperatorClaims[] {
   if (operator === undefined) return (typeof keys === "string" ? [keys] : keys).map(operatorOfKey);
-  if (places.isGiven(["trusted_keys"])) places.onKey(["trusted_keys"], "cannot be combined with operator");
-  return readOperators(operator, places, readFile);
+  if (locations.isGiven(["trusted_keys"]))
+    locations.onKey(["trusted_keys"], "cannot be combined with operator");
+  return readOperators(operator, locations, readFile);
 }
 
 function readOperators(
   written: string | readonly string[],
-  places: Places,
+  locations: Locations,
   readFile: (file: string) => FileText,
 ): OperatorClaims[] {
   const isList = typeof written !== "string";
@@ -227,51 +228,51 @@ function readOperators(
     const isInline = value.startsWith(JWT_PREFIX);
     const read = isInline ? { text: value } : readFile(value);
     if ("problem" in read) {
-      places.onValue(path, `${value}: ${read.problem}`);
+      locations.onValue(path, `${value}: ${read.problem}`);
       continue;
     }
     const operator = operatorOf(read.text);
-    if (isRefusal(operator)) places.onValue(path, `not the JWT of an operator: ${operator.text}`);
+    if (isRefusal(operator)) locations.onValue(path, `not the JWT of an operator: ${operator.text}`);
     else claims.push(operator);
   }
-  if (claims.length === 0 && isList && written.length === 0 && places.isMissing(["operator", 0])) {
-    places.onValue(["operator"], "the list is empty; write the file with the JWT of an operator");
+  if (claims.length === 0 && isList && written.length === 0 && locations.isMissing(["operator", 0])) {
+    locations.onValue(["operator"], "the list is empty; write the file with the JWT of an operator");
   }
   return claims;
 }
 
 /** Returns a resolver or the directory of one; null if it is invalid and already reported. */
-function resolverOf(settings: Settings, first: OperatorClaims, places: Places): Known | null {
+function resolverOf(settings: Settings, first: OperatorClaims, locations: Locations): Known | null {
   const { resolver } = settings;
   if (resolver !== undefined && "is" in resolver) return resolver;
   if (resolver !== undefined) {
-    const directory = directoryOf(resolver, places);
+    const directory = directoryOf(resolver, locations);
     if (directory === undefined) return null;
     return directory === null ? { is: "memory" } : { is: "directory", directory };
   }
-  if (places.isGiven(["resolver"])) return null;
+  if (locations.isGiven(["resolver"])) return null;
   const url = urlOf(first.accountServerUrl);
   if (url !== null) return { is: "url", url: `${url}accounts/` };
-  const path = places.isGiven(["operator"]) ? "operator" : "trusted_keys";
-  places.onKey([path], "operator requires a resolver; write resolver: MEMORY, and resolver_preload");
+  const path = locations.isGiven(["operator"]) ? "operator" : "trusted_keys";
+  locations.onKey([path], "operator requires a resolver; write resolver: MEMORY, and resolver_preload");
   return null;
 }
 
 function systemAccountOf(
   settings: Settings,
   operators: readonly OperatorClaims[],
-  places: Places,
+  locations: Locations,
 ): string | null {
   const named = operators.map(({ systemAccount }) => systemAccount).filter((key) => key !== "");
   const { system_account: written } = settings;
-  if (!places.isGiven(["system_account"]) || written === SYSTEM_ACCOUNT)
+  if (!locations.isGiven(["system_account"]) || written === SYSTEM_ACCOUNT)
     return operators[0]!.systemAccount || null;
   if (!isPublicKey(written, "account")) {
-    places.onValue(["system_account"], "must be the public key of an account (A...) in operator mode");
+    locations.onValue(["system_account"], "must be the public key of an account (A...) in operator mode");
     return null;
   }
   if (named.length > 0 && !named.includes(written)) {
-    places.onValue(
+    locations.onValue(
       ["system_account"],
       `differs from the system account in the operator JWT, which is ${named[0]}`,
     );
@@ -280,17 +281,17 @@ function systemAccountOf(
 }
 
 /** Returns the valid preloaded JWTs, by public key. */
-function readPreload(settings: Settings, trust: Trust, places: Places): Map<string, string> {
+function readPreload(settings: Settings, trust: Trust, locations: Locations): Map<string, string> {
   const jwts = new Map<string, string>();
   for (const [key, jwt] of Object.entries(settings.resolver_preload ?? {})) {
     const path: Path = ["resolver_preload", key];
     if (!isPublicKey(key, "account")) {
-      places.onKey(path, "not the public key of an account: 56 letters and digits that begin with A");
+      locations.onKey(path, "not the public key of an account: 56 letters and digits that begin with A");
       continue;
     }
     const claims = trust.signedAccount(jwt);
-    if (isRefusal(claims)) places.onValue(path, `not the JWT of an account: ${claims.text}`);
-    else if (claims.subject !== key) places.onValue(path, `the JWT is that of ${claims.subject}`);
+    if (isRefusal(claims)) locations.onValue(path, `not the JWT of an account: ${claims.text}`);
+    else if (claims.subject !== key) locations.onValue(path, `the JWT is that of ${claims.subject}`);
     else jwts.set(key, jwt);
   }
   return jwts;
@@ -303,23 +304,23 @@ function accountsKnownTo(resolver: Known, { resolver_preload: preload = {} }: Se
   return (account) => resolver.is !== "memory" || Object.hasOwn(preload, account);
 }
 
-function checkLeafs({ leafnodes }: Settings, isKnown: IsKnown, places: Places): void {
+function checkLeafs({ leafnodes }: Settings, isKnown: IsKnown, locations: Locations): void {
   for (const [at, { account, credentials, inspect }] of (leafnodes?.remotes ?? []).entries()) {
     if (inspect) continue;
     const path: Path = ["leafnodes", "remotes", at, "account"];
     if (isCredentialsFolder(credentials)) {
       const remedy = "a sidecar needs no operator; remove it, or write one remote for each account";
-      places.onValue(path.with(-1, "credentials"), `a folder cannot be combined with operator: ${remedy}`);
+      locations.onValue(path.with(-1, "credentials"), `a folder cannot be combined with operator: ${remedy}`);
     } else if (account === undefined) {
-      if (places.isMissing(path)) {
-        places.onValue(
+      if (locations.isMissing(path)) {
+        locations.onValue(
           path,
           "a remote requires the public key of its account in operator mode; write account: A...",
         );
       }
     } else if (!isPublicKey(account, "account")) {
-      places.onValue(path, "must be the public key of an account (A...) in operator mode");
+      locations.onValue(path, "must be the public key of an account (A...) in operator mode");
     } else if (!isKnown(account))
-      places.onValue(path, "there is no such account; write it in resolver_preload");
+      locations.onValue(path, "there is no such account; write it in resolver_preload");
   }
 }

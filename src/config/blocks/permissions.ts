@@ -3,7 +3,7 @@
 import { allowedResponses, publishWithResponses } from "../../accounts/jwt/rights.ts";
 import type { Permission } from "../../accounts/permissions/permission.ts";
 import type { AllowedResponses } from "../../accounts/permissions/response-permissions.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, flag, subject, subjectOrGroup, subjects } from "../schema/kinds.ts";
 import { block, choice, key, list, type ValueOf } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -63,26 +63,26 @@ export type PermissionsSettings = ValueOf<typeof PERMISSIONS>;
 
 type RuleSettings = ValueOf<ReturnType<typeof rule>>;
 
-export function checkPermissions(settings: Settings, places: Places): void {
+export function checkPermissions(settings: Settings, locations: Locations): void {
   for (const { permissions, path } of writtenPermissions(settings)) {
     for (const key of ["publish", "subscribe"] as const) {
       const rule = permissions[key];
       const here = [...path, key];
-      if (Array.isArray(rule)) checkEmpty(rule, here, places);
-      else if (typeof rule === "object") checkEmpty(rule.allow, [...here, "allow"], places);
+      if (Array.isArray(rule)) checkEmpty(rule, here, locations);
+      else if (typeof rule === "object") checkEmpty(rule.allow, [...here, "allow"], locations);
     }
   }
   const { authorization } = settings;
   if (authorization?.user === undefined || authorization.default_permissions === undefined) return;
   const message = "without effect on the only user, as in nats-server; move the user to a list of users";
-  places.onKey(["authorization", "default_permissions"], message, "warning");
+  locations.onKey(["authorization", "default_permissions"], message, "warning");
 }
 
 /** An empty list looks as if it allowed nothing. */
-function checkEmpty(allow: string | readonly string[] | undefined, path: Path, places: Places): void {
-  if (allow === undefined || allow.length > 0 || !places.isMissing([...path, 0])) return;
+function checkEmpty(allow: string | readonly string[] | undefined, path: Path, locations: Locations): void {
+  if (allow === undefined || allow.length > 0 || !locations.isMissing([...path, 0])) return;
   const message = 'an empty list allows everything, as in nats-server; write deny: ">" for nothing';
-  places.onValue(path, message, "warning");
+  locations.onValue(path, message, "warning");
 }
 
 interface WrittenPermissions {

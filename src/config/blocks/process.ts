@@ -1,7 +1,7 @@
 // The process: admin socket, pid file, ports file, and lame duck mode.
 
 import type { Parsed } from "../schema/address.ts";
-import type { Places } from "../schema/diagnostic.ts";
+import type { Locations } from "../schema/diagnostic.ts";
 import { duration, HOUR_MILLIS, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -67,12 +67,12 @@ export const PROCESS = {
   ),
 };
 
-export function checkProcess(settings: Settings, places: Places): void {
+export function checkProcess(settings: Settings, locations: Locations): void {
   const { lame_duck_duration, lame_duck_grace_period } = settings;
   if (lame_duck_grace_period < lame_duck_duration) return;
-  const isGiven = places.isGiven(["lame_duck_grace_period"]);
+  const isGiven = locations.isGiven(["lame_duck_grace_period"]);
   const path = [isGiven ? "lame_duck_grace_period" : "lame_duck_duration"];
-  places.onValue(path, "must be shorter than lame_duck_duration");
+  locations.onValue(path, "must be shorter than lame_duck_duration");
 }
 
 export function buildProcess(settings: Settings) {

@@ -3,7 +3,7 @@
 import { STORED_ACCOUNTS_MAX } from "../../accounts/jwt/limits.ts";
 import type { ResolverOptions } from "../../server/operator/resolver.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Places } from "../schema/diagnostic.ts";
+import type { Locations } from "../schema/diagnostic.ts";
 import { count, duration, flag, text } from "../schema/kinds.ts";
 import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -135,26 +135,29 @@ const LOOKUP_MILLIS = 1_900;
 const CACHE_LIMIT = 1_000;
 
 /** Returns null if accounts are kept in memory, undefined if the block is invalid and already reported. */
-export function directoryOf(block: ResolverBlock, places: Places): DirectoryConfiguration | null | undefined {
+export function directoryOf(
+  block: ResolverBlock,
+  locations: Locations,
+): DirectoryConfiguration | null | undefined {
   const { type, dir } = block;
   if (type === undefined) {
-    if (places.isMissing(["resolver", "type"]))
-      places.onValue(["resolver"], "type is missing; write type: full");
+    if (locations.isMissing(["resolver", "type"]))
+      locations.onValue(["resolver"], "type is missing; write type: full");
     return undefined;
   }
   if (type === "memory") return null;
   const isCache = type === "cache";
   for (const key of isCache ? (["interval", "allow_delete", "hard_delete"] as const) : (["ttl"] as const)) {
     if (block[key] !== undefined && block[key] !== false) {
-      places.onKey(["resolver", key], `not supported by a resolver of type ${type}`);
+      locations.onKey(["resolver", key], `not supported by a resolver of type ${type}`);
     }
   }
   if (!isCache && block.hard_delete === true && block.allow_delete !== true) {
-    places.onKey(["resolver", "hard_delete"], "without effect: it requires allow_delete: true");
+    locations.onKey(["resolver", "hard_delete"], "without effect: it requires allow_delete: true");
   }
   if (dir === undefined) {
-    if (places.isMissing(["resolver", "dir"]))
-      places.onValue(["resolver"], "dir is missing; write dir: ./jwt");
+    if (locations.isMissing(["resolver", "dir"]))
+      locations.onValue(["resolver"], "dir is missing; write dir: ./jwt");
     return undefined;
   }
   return {
@@ -172,11 +175,11 @@ export function directoryOf(block: ResolverBlock, places: Places): DirectoryConf
 export function tlsOf(
   { resolver_tls: tls }: Settings,
   url: string | null,
-  places: Places,
+  locations: Locations,
 ): CallerTlsConfiguration | null {
   if (tls === undefined) return null;
   if (url === null || !/^https:/i.test(url)) {
-    places.onKey(["resolver_tls"], "without effect: the resolver has no https URL", "warning");
+    locations.onKey(["resolver_tls"], "without effect: the resolver has no https URL", "warning");
   }
   const { cert_file: certFile = null, key_file: keyFile = null, ca_file: caFile = null, insecure } = tls;
   return { certFile, keyFile, caFile, insecure };

@@ -2,7 +2,7 @@
 // nats-server 2.15 server/ciphersuites.go, which takes them from Go's crypto/tls.
 
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { flag } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { key, list, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
@@ -119,25 +119,25 @@ export const CHOICES = {
 export type ChosenTls = ValuesOf<typeof CHOICES>;
 
 /** Checks the cipher suites and curves of any tls block. */
-export function checkChoices(tls: ChosenTls, path: Path, places: Places): void {
+export function checkChoices(tls: ChosenTls, path: Path, locations: Locations): void {
   const { cipher_suites: suites, curve_preferences: curves } = tls;
   for (const [key, list] of [
     ["cipher_suites", suites],
     ["curve_preferences", curves],
   ] as const) {
-    if (list?.length === 0 && places.isMissing([...path, key, 0])) {
-      places.onValue([...path, key], "cannot be empty; remove it for the default");
+    if (list?.length === 0 && locations.isMissing([...path, key, 0])) {
+      locations.onValue([...path, key], "cannot be empty; remove it for the default");
     }
   }
   for (const [at, name] of (suites ?? []).entries()) {
     const suite = CIPHER_SUITES[name];
     const here = [...path, "cipher_suites", at];
     if (suite?.insecure && !tls.allow_insecure_cipher_suites) {
-      places.onValue(here, `${name} is insecure; write allow_insecure_cipher_suites: true to allow it`);
+      locations.onValue(here, `${name} is insecure; write allow_insecure_cipher_suites: true to allow it`);
     } else if (suite?.openssl === null) {
-      places.onValue(here, "without effect: all suites of TLS 1.3 are always enabled", "warning");
+      locations.onValue(here, "without effect: all suites of TLS 1.3 are always enabled", "warning");
     } else if (suite !== undefined && tls.min_version === "1.3") {
-      places.onValue(here, "without effect: it is a suite of TLS 1.2, and min_version is 1.3", "warning");
+      locations.onValue(here, "without effect: it is a suite of TLS 1.2, and min_version is 1.3", "warning");
     }
   }
 }

@@ -1,7 +1,7 @@
 // What the `tls` blocks have in common, and those of gateways and clients.
 
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { CERT_STORE, count, duration, flag, OCSP, OFF, text } from "../schema/kinds.ts";
 import {
   block,
@@ -263,12 +263,12 @@ export function checkCertificate(
   tls: ChosenTls,
   path: Path,
   who: "gateways" | "routes",
-  places: Places,
+  locations: Locations,
 ): void {
-  checkChoices(tls, path, places);
+  checkChoices(tls, path, locations);
   for (const key of ["cert_file", "key_file"]) {
-    if (places.isMissing([...path, "cert_file"]) && places.isMissing([...path, "key_file"])) {
-      places.onValue([...path, key], `${who} need a certificate; write ${key}: FILE`);
+    if (locations.isMissing([...path, "cert_file"]) && locations.isMissing([...path, "key_file"])) {
+      locations.onValue([...path, key], `${who} need a certificate; write ${key}: FILE`);
     }
   }
 }
@@ -280,13 +280,13 @@ interface CheckedListenerTls extends ChosenTls {
 }
 
 /** Checks the tls block of a listener, where client certificates are requested only with `verify`. */
-export function checkListenerTls(tls: CheckedListenerTls, path: Path, places: Places): void {
-  checkChoices(tls, path, places);
-  if (places.isMissing([...path, "cert_file"]) && places.isMissing([...path, "key_file"])) {
-    places.onValue(path, "a listener with TLS requires a certificate; write cert_file and key_file");
+export function checkListenerTls(tls: CheckedListenerTls, path: Path, locations: Locations): void {
+  checkChoices(tls, path, locations);
+  if (locations.isMissing([...path, "cert_file"]) && locations.isMissing([...path, "key_file"])) {
+    locations.onValue(path, "a listener with TLS requires a certificate; write cert_file and key_file");
   }
   if (tls.verify || tls.verify_and_map || (tls.pinned_certs ?? []).length === 0) return;
-  places.onKey(
+  locations.onKey(
     [...path, "pinned_certs"],
     "requires verify: true, because clients send certificates only on request",
   );

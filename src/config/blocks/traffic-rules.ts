@@ -3,7 +3,7 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../protocol/subject/mapping.ts";
 import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import type { Settings } from "./config.ts";
 import {
   destinationsOf,
@@ -22,33 +22,38 @@ import { allAccounts } from "./users.ts";
 
 const PERCENT = 100;
 
-export function checkTraffic(settings: Settings, places: Places): void {
+export function checkTraffic(settings: Settings, locations: Locations): void {
   const written = writtenTraffic(settings);
   const names = new Set(allAccounts(settings));
   const byName = new Map(written.map((each) => [each.account, each]));
   for (const each of written) {
     const { exports, imports, mappings, path } = each;
-    for (const [at, one] of exports.entries()) checkExport(one, [...path, "exports", at], names, places);
-    checkImports(each, imports, names, byName, places);
+    for (const [at, one] of exports.entries()) checkExport(one, [...path, "exports", at], names, locations);
+    checkImports(each, imports, names, byName, locations);
     for (const [source, to] of Object.entries(mappings)) {
-      checkMapping(source, to, [...path, "mappings", source], places);
+      checkMapping(source, to, [...path, "mappings", source], locations);
     }
   }
-  checkCycles(written, places);
+  checkCycles(written, locations);
 }
 
-function checkExport(written: ExportSettings, path: Path, names: ReadonlySet<string>, places: Places): void {
+function checkExport(
+  written: ExportSettings,
+  path: Path,
+  names: ReadonlySet<string>,
+  locations: Locations,
+): void {
   const { stream, service, accounts } = written;
-  checkEither(stream, service, path, places);
+  checkEither(stream, service, path, locations);
   for (const key of ["response_type", "threshold"] as const) {
     if (stream === undefined || written[key] === undefined) continue;
-    places.onKey([...path, key], "cannot be combined with stream");
+    locations.onKey([...path, key], "cannot be combined with stream");
   }
   for (const [at, name] of (accounts ?? []).entries()) {
-    if (!names.has(name)) places.onValue([...path, "accounts", at], noAccount(name));
+    if (!names.has(name)) locations.onValue([...path, "accounts", at], noAccount(name));
   }
-  if (accounts?.length !== 0 || !places.isMissing([...path, "accounts", 0])) return;
-  places.onValue(
+  if (accounts?.length !== 0 || !locations.isMissing([...path, "accounts", 0])) return;
+  locations.onValue(
     [...path, "accounts"],
     "an empty list lets every account import it, as in nats-server",
     "warning",
@@ -60,14 +65,14 @@ function noAccount(name: string): string {
 }
 
 /** Requires exactly one of `stream` and `service`. */
-function checkEither(stream: unknown, service: unknown, path: Path, places: Places): void {
+function checkEither(stream: unknown, service: unknown, path: Path, locations: Locations): void {
   if (stream !== undefined && service !== undefined) {
-    places.onKey([...path, "service"], "cannot be combined with stream; write two entries");
+    locations.onKey([...path, "service"], "cannot be combined with stream; write two entries");
     return;
   }
-  const isLacking = (key: string): boolean => places.isMissing([...path, key]);
+  const isLacking = (key: string): boolean => locations.isMissing([...path, key]);
   if (stream === undefined && service === undefined && isLacking("stream") && isLacking("service")) {
-    places.onValue(path, "an entry without stream or service");
+    locations.onValue(path, "an entry without stream or service");
   }
 }
 
@@ -76,54 +81,54 @@ function checkImports(
   imports: readonly ImportSettings[],
   names: ReadonlySet<string>,
   byName: ReadonlyMap<string, WrittenTraffic>,
-  places: Places,
+  locations: Locations,
 ): void {
   const seen = new Set<string>();
   for (const [at, written] of imports.entries()) {
     const path = [...block, "imports", at];
     const { stream, service, prefix, to, share } = written;
-    checkEither(stream, service, path, places);
+    checkEither(stream, service, path, locations);
     const kind = stream !== undefined ? "stream" : "service";
     const source = stream ?? service;
     if (source === undefined || (stream !== undefined && service !== undefined)) continue;
     if (service !== undefined && prefix !== undefined) {
-      places.onKey([...path, "prefix"], "without effect on a service; use to", "warning");
+      locations.onKey([...path, "prefix"], "without effect on a service; use to", "warning");
     }
     if (stream !== undefined && share !== undefined) {
-      places.onKey([...path, "share"], "without effect on a stream", "warning");
+      locations.onKey([...path, "share"], "without effect on a stream", "warning");
     }
     if (stream !== undefined && prefix !== undefined && to !== undefined) {
-      places.onKey([...path, "prefix"], "cannot be combined with to");
+      locations.onKey([...path, "prefix"], "cannot be combined with to");
     }
     const { account: exporter, subject } = source;
     if (exporter === undefined || subject === undefined) {
       for (const key of ["account", "subject"] as const) {
-        const missing = source[key] === undefined && places.isMissing([...path, kind, key]);
-        if (missing) places.onValue([...path, kind], `an import without ${key}`);
+        const missing = source[key] === undefined && locations.isMissing([...path, kind, key]);
+        if (missing) locations.onValue([...path, kind], `an import without ${key}`);
       }
       continue;
     }
     if (!names.has(exporter)) {
-      places.onValue([...path, kind, "account"], noAccount(exporter));
+      locations.onValue([...path, kind, "account"], noAccount(exporter));
       continue;
     }
     const found = exportFor(byName.get(exporter)?.exports ?? [], kind, subject, account);
     const what = `the account ${exporter}`;
     if (found === "none") {
-      places.onValue(
+      locations.onValue(
         [...path, kind, "subject"],
         `${what} does not export this ${kind}; write it in its exports`,
       );
     } else if (found === "private") {
-      places.onValue(
+      locations.onValue(
         [...path, kind, "subject"],
         `${what} does not export it to this account; add ${account} there`,
       );
     }
-    checkForm(written, kind, subject, path, places);
+    checkForm(written, kind, subject, path, locations);
     const local = kind === "stream" ? subject : localForm(written);
     const key = `${kind} ${exporter} ${local}`;
-    if (seen.has(key)) places.onValue(path, `the ${kind} ${local} of ${exporter} is imported twice`);
+    if (seen.has(key)) locations.onValue(path, `the ${kind} ${local} of ${exporter} is imported twice`);
     seen.add(key);
   }
 }
@@ -134,27 +139,32 @@ function checkForm(
   kind: "stream" | "service",
   subject: string,
   path: Path,
-  places: Places,
+  locations: Locations,
 ): void {
   const { prefix, to } = written;
   const key = to !== undefined ? "to" : "prefix";
   if (kind === "stream" && to === undefined && prefix !== undefined && isWild(prefix)) {
-    places.onValue([...path, "prefix"], "a prefix cannot have wildcards");
+    locations.onValue([...path, "prefix"], "a prefix cannot have wildcards");
     return;
   }
   const local = localForm(written);
   if (!isSubject(local)) {
-    places.onValue([...path, key], "not a subject: tokens are separated by dots and have no spaces");
+    locations.onValue([...path, key], "not a subject: tokens are separated by dots and have no spaces");
     return;
   }
   if (local === subject || !isWild(subject)) return;
   const made = SubjectTransform.compile(withWildcards(subject).pattern, withPlaceholders(local), true);
-  if (!(made instanceof SubjectTransform)) places.onValue([...path, key], made.problem);
+  if (!(made instanceof SubjectTransform)) locations.onValue([...path, key], made.problem);
 }
 
-function checkMapping(source: string, written: MappingsSettings[string], path: Path, places: Places): void {
+function checkMapping(
+  source: string,
+  written: MappingsSettings[string],
+  path: Path,
+  locations: Locations,
+): void {
   if (!isSubject(source)) {
-    places.onKey(path, "not a subject: tokens are separated by dots and have no spaces");
+    locations.onKey(path, "not a subject: tokens are separated by dots and have no spaces");
     return;
   }
   const seen = new Set<string>();
@@ -163,21 +173,22 @@ function checkMapping(source: string, written: MappingsSettings[string], path: P
     const here = Array.isArray(written) ? [...path, at] : path;
     const value = typeof written === "string" ? path : [...here, "destination"];
     if (destination === "") {
-      if (places.isMissing([...here, "destination"])) places.onValue(here, "an entry without destination");
+      if (locations.isMissing([...here, "destination"]))
+        locations.onValue(here, "an entry without destination");
       continue;
     }
-    if (typeof written !== "string" && places.isMissing([...here, "weight"])) {
-      places.onValue(here, `an entry without weight; write weight: ${PERCENT}%`);
+    if (typeof written !== "string" && locations.isMissing([...here, "weight"])) {
+      locations.onValue(here, `an entry without weight; write weight: ${PERCENT}%`);
     }
-    if (seen.has(destination)) places.onValue(value, `the destination ${destination} is listed twice`);
+    if (seen.has(destination)) locations.onValue(value, `the destination ${destination} is listed twice`);
     seen.add(destination);
     const sum = (sums.get(cluster) ?? 0) + weight;
     sums.set(cluster, sum);
-    if (sum > PERCENT) places.onValue([...here, "weight"], `the sum of the weights is ${sum}%`);
+    if (sum > PERCENT) locations.onValue([...here, "weight"], `the sum of the weights is ${sum}%`);
     const made = SubjectTransform.compile(source, destination);
-    if (!(made instanceof SubjectTransform)) places.onValue(value, made.problem);
+    if (!(made instanceof SubjectTransform)) locations.onValue(value, made.problem);
     else if (/[\t\n\f\r ]/.test(destination.replaceAll(/\{\{.*?\}\}/g, ""))) {
-      places.onValue(value, "not a subject: it has spaces");
+      locations.onValue(value, "not a subject: it has spaces");
     }
   }
 }
@@ -202,7 +213,7 @@ interface Edge {
 
 type Graph = ReadonlyMap<string, readonly Edge[]>;
 
-function checkCycles(written: readonly WrittenTraffic[], places: Places): void {
+function checkCycles(written: readonly WrittenTraffic[], locations: Locations): void {
   for (const kind of ["stream", "service"] as const) {
     const graph = new Map(written.map(({ account, imports }) => [account, edgesOf(imports, kind)]));
     const exported = new Map(
@@ -213,7 +224,7 @@ function checkCycles(written: readonly WrittenTraffic[], places: Places): void {
         const [edge] = edgesOf([each], kind);
         if (edge === undefined || !isCycle(kind, graph, exported, account, edge)) continue;
         const message = `import cycle between accounts ${account} and ${edge.exporter}`;
-        places.onValue([...path, "imports", at], message);
+        locations.onValue([...path, "imports", at], message);
       }
     }
   }

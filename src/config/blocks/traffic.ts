@@ -196,7 +196,7 @@ export function destinationsOf(written: MappingsSettings[string]): DestinationOp
   return all.map(({ destination = "", weight = 0, cluster = null }) => ({ destination, weight, cluster }));
 }
 
-/** Requires settings without error findings. Accounts without imports and mappings are omitted. */
+/** Requires settings without error diagnostics. Accounts without imports and mappings are omitted. */
 export function buildTraffic(settings: Settings): ImportOptions[] {
   const written = writtenTraffic(settings);
   const exportsOf = new Map(written.map(({ account, exports }) => [account, exports]));

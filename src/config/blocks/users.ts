@@ -3,7 +3,7 @@
 import { isPublicUserKey } from "../../accounts/jwt/nkey.ts";
 import { CONNECTION_TYPES, type ConnectionType } from "../../accounts/jwt/user-login.ts";
 import type { Parsed } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";
 import { block, key, list, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -73,7 +73,7 @@ export const GLOBAL_ACCOUNT = "$G";
 /** The system account exists in every server, configured or not. nats-server's name. */
 export const SYSTEM_ACCOUNT = "$SYS";
 
-/** A user as written; name or password may be missing. `path` is its place in the configuration. */
+/** A user as written; name or password may be missing. `path` is its location in the configuration. */
 interface WrittenUser {
   readonly account: string;
   readonly user: string | undefined;
@@ -87,8 +87,8 @@ interface WrittenUser {
 }
 
 /** Reports whether operator mode is enabled, where JWTs define the users. */
-export function isOperated(places: Places): boolean {
-  return places.isGiven(["operator"]) || places.isGiven(["trusted_keys"]);
+export function isOperated(locations: Locations): boolean {
+  return locations.isGiven(["operator"]) || locations.isGiven(["trusted_keys"]);
 }
 
 /** Returns the names in `accounts`, in the order of the file. */
@@ -187,35 +187,40 @@ function mapsCertificates({ tls, leafnodes, websocket }: Settings): boolean {
 }
 
 /** Warns of a client listener whose certificates select users although there are none. `tls`: its path. */
-export function checkMapping(isMapped: boolean | undefined, tls: Path, settings: Settings, places: Places) {
+export function checkMapping(
+  isMapped: boolean | undefined,
+  tls: Path,
+  settings: Settings,
+  locations: Locations,
+) {
   if (isMapped !== true || writtenUsers(settings).some(({ user }) => user !== undefined)) return;
   const message = "without effect: there are no users for the names in certificates";
-  places.onKey([...tls, "verify_and_map"], message, "warning");
+  locations.onKey([...tls, "verify_and_map"], message, "warning");
 }
 
-export function checkComplete(users: readonly WrittenUser[], settings: Settings, places: Places): void {
+export function checkComplete(users: readonly WrittenUser[], settings: Settings, locations: Locations): void {
   const isMapped = mapsCertificates(settings);
   for (const written of users) {
     const { user, password, nkey, path } = written;
     if (nkey !== undefined) {
       const key = user !== undefined ? "user" : password !== undefined ? "password" : null;
-      if (key !== null) places.onKey([...path, key], "cannot be combined with nkey");
+      if (key !== null) locations.onKey([...path, key], "cannot be combined with nkey");
       continue;
     }
-    if (places.isGiven([...path, "nkey"])) continue;
-    if (user === undefined && password === undefined && places.isMissing([...path, "user"])) {
-      places.onValue(path, 'an entry without a user; write user: NAME and password: "...", or nkey: U...');
-    } else if (user === undefined && places.isMissing([...path, "user"])) {
-      places.onValue([...path, "user"], "a password without a user; write user: NAME");
+    if (locations.isGiven([...path, "nkey"])) continue;
+    if (user === undefined && password === undefined && locations.isMissing([...path, "user"])) {
+      locations.onValue(path, 'an entry without a user; write user: NAME and password: "...", or nkey: U...');
+    } else if (user === undefined && locations.isMissing([...path, "user"])) {
+      locations.onValue([...path, "user"], "a password without a user; write user: NAME");
     } else if (isMapped || isNoAuthUser(settings, written)) {
-    } else if (password === undefined && places.isMissing([...path, "password"])) {
-      places.onValue([...path, "password"], 'a user without a password; write password: "..."');
+    } else if (password === undefined && locations.isMissing([...path, "password"])) {
+      locations.onValue([...path, "password"], 'a user without a password; write password: "..."');
     }
   }
 }
 
 /** A client sends only a user name or nkey, which must therefore identify a single account. */
-export function checkUnique(users: readonly WrittenUser[], places: Places): void {
+export function checkUnique(users: readonly WrittenUser[], locations: Locations): void {
   const before = new Map<string, WrittenUser>();
   for (const entry of users) {
     const key = entry.nkey === undefined ? "user" : "nkey";
@@ -223,7 +228,8 @@ export function checkUnique(users: readonly WrittenUser[], places: Places): void
     if (who === undefined) continue;
     const first = before.get(`${key} ${who}`);
     if (first === undefined) before.set(`${key} ${who}`, entry);
-    else places.onValue([...entry.path, key], `the ${key} ${who} already exists in account ${first.account}`);
+    else
+      locations.onValue([...entry.path, key], `the ${key} ${who} already exists in account ${first.account}`);
   }
 }
 
@@ -232,8 +238,8 @@ export function checkNoAuthUser(
   name: string | undefined,
   path: Path,
   users: readonly WrittenUser[],
-  places: Places,
+  locations: Locations,
 ): void {
   if (name === undefined || users.some((user) => calledBy(user) === name)) return;
-  places.onValue(path, `there is no user ${name}; write it in accounts or authorization.users`);
+  locations.onValue(path, `there is no user ${name}; write it in accounts or authorization.users`);
 }

@@ -1,7 +1,7 @@
 // The `websocket` block: the WebSocket listener for clients and leaf nodes.
 
 import { type Parsed, parseOrigin } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, duration, flag, text } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, choice, ignored, key, list, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
@@ -107,28 +107,28 @@ export type WebSocketSettings = NonNullable<Settings["websocket"]>;
 
 const HERE: Path = ["websocket"];
 
-export function checkWebSocket(settings: Settings, places: Places): void {
+export function checkWebSocket(settings: Settings, locations: Locations): void {
   const { websocket } = settings;
   if (websocket === undefined) return;
   const { tls, no_tls, no_auth_user: name } = websocket;
-  if (tls !== undefined) checkListenerTls(tls, [...HERE, "tls"], places);
-  checkMapping(tls?.verify_and_map, [...HERE, "tls"], settings, places);
-  checkNoAuthUser(name, [...HERE, "no_auth_user"], writtenUsers(settings), places);
+  if (tls !== undefined) checkListenerTls(tls, [...HERE, "tls"], locations);
+  checkMapping(tls?.verify_and_map, [...HERE, "tls"], settings, locations);
+  checkNoAuthUser(name, [...HERE, "no_auth_user"], writtenUsers(settings), locations);
   if (listenAddress(websocket) === null) {
-    const isGiven = places.isGiven([...HERE, "port"]) || places.isGiven([...HERE, "listen"]);
+    const isGiven = locations.isGiven([...HERE, "port"]) || locations.isGiven([...HERE, "listen"]);
     // nats-server ignores a block without a port, so nothing else is checked.
-    if (!isGiven) places.onKey(HERE, "without effect: it has no port; write port: 8443", "warning");
+    if (!isGiven) locations.onKey(HERE, "without effect: it has no port; write port: 8443", "warning");
     return;
   }
-  checkListener(websocket, { path: HERE, at: HERE, who: "WebSocket is accepted" }, places);
-  if (!no_tls && places.isMissing([...HERE, "tls"])) {
-    places.onValue(
+  checkListener(websocket, { path: HERE, at: HERE, who: "WebSocket is accepted" }, locations);
+  if (!no_tls && locations.isMissing([...HERE, "tls"])) {
+    locations.onValue(
       [...HERE, "tls"],
       "WebSocket requires TLS; write tls, or no_tls: true to allow connections without TLS",
     );
   }
   if (no_tls && tls !== undefined) {
-    places.onKey([...HERE, "no_tls"], "without effect if tls is set", "warning");
+    locations.onKey([...HERE, "no_tls"], "without effect if tls is set", "warning");
   }
 }
 

@@ -6,7 +6,7 @@ import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
 import { admitsGuests, calledBy, isOperated, writtenUsers } from "../blocks/users.ts";
 import { formatAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { othersOf } from "./links.ts";
 import type { Linted } from "./lint.ts";
 
@@ -19,59 +19,59 @@ const LOGINS: readonly Path[] = [
 ];
 
 export function lintNoCredentials(linted: Linted): void {
-  const { settings, listeners, places } = linted;
-  const isOpen = mayAnybodyLogIn(settings, places);
+  const { settings, listeners, locations } = linted;
+  const isOpen = mayAnybodyLogIn(settings, locations);
   for (const { is, host: path, address } of listeners.filter(isPublic)) {
     const where = `on ${formatAddress(address)}`;
     if (is === "clients" && isOpen && settings.tls?.verify !== true) {
-      places.danger("anybody", path, `clients need no credentials ${where}; write users in accounts`);
-    } else if (is === "gateways" && isBlockOpen("gateway", places)) {
+      locations.danger("anybody", path, `clients need no credentials ${where}; write users in accounts`);
+    } else if (is === "gateways" && isBlockOpen("gateway", locations)) {
       const message = `gateways need no credentials ${where}; write gateway.tls or gateway.authorization`;
-      places.danger("anybody", path, message);
-    } else if (is === "routes" && isBlockOpen("cluster", places)) {
+      locations.danger("anybody", path, message);
+    } else if (is === "routes" && isBlockOpen("cluster", locations)) {
       const message = `servers need no credentials ${where}; write cluster.tls or cluster.authorization`;
-      places.danger("anybody", path, message);
-    } else if (is === "leafs" && isOpen && isLeafOpen(settings, places)) {
+      locations.danger("anybody", path, message);
+    } else if (is === "leafs" && isOpen && isLeafOpen(settings, locations)) {
       const message = `leaf nodes need no credentials ${where}; write leafnodes.authorization or users in accounts`;
-      places.danger("anybody", path, message);
+      locations.danger("anybody", path, message);
     }
   }
   lintNoAuthUser(linted);
 }
 
 /** Returns false if any login is configured, even an invalid one. */
-function mayAnybodyLogIn(settings: Settings, places: Places): boolean {
+function mayAnybodyLogIn(settings: Settings, locations: Locations): boolean {
   if (admitsGuests(settings)) return true;
   if (settings.authorization?.token !== undefined || writtenUsers(settings).length > 0) return false;
-  return LOGINS.every((path) => places.isMissing(path));
+  return LOGINS.every((path) => locations.isMissing(path));
 }
 
-function isBlockOpen(block: "cluster" | "gateway", places: Places): boolean {
-  return places.isMissing([block, "tls"]) && places.isMissing([block, "authorization", "user"]);
+function isBlockOpen(block: "cluster" | "gateway", locations: Locations): boolean {
+  return locations.isMissing([block, "tls"]) && locations.isMissing([block, "authorization", "user"]);
 }
 
-function isLeafOpen({ leafnodes }: Settings, places: Places): boolean {
+function isLeafOpen({ leafnodes }: Settings, locations: Locations): boolean {
   if (leafnodes?.tls?.verify || leafnodes?.tls?.verify_and_map) return false;
-  return ["user", "nkey", "users"].every((key) => places.isMissing(["leafnodes", "authorization", key]));
+  return ["user", "nkey", "users"].every((key) => locations.isMissing(["leafnodes", "authorization", key]));
 }
 
 function lintNoAuthUser(linted: Linted): void {
-  const { settings, places } = linted;
+  const { settings, locations } = linted;
   const { no_auth_user: name, websocket } = settings;
   if (name !== undefined && isReachable(linted, "clients")) {
     const message = `${NAMELESS} log in as ${name}, from any machine; remove it, or listen on 127.0.0.1`;
-    places.danger("anybody", ["no_auth_user"], message);
+    locations.danger("anybody", ["no_auth_user"], message);
   }
   if (
     settings.default_sentinel !== undefined &&
     (isReachable(linted, "clients") || isReachable(linted, "webSocket"))
   ) {
     const message = `${NAMELESS} log in as the user of default_sentinel, from any machine; remove it`;
-    places.danger("anybody", ["default_sentinel"], message);
+    locations.danger("anybody", ["default_sentinel"], message);
   }
   if (websocket?.no_auth_user !== undefined && isReachable(linted, "webSocket")) {
     const message = `${NAMELESS} log in as ${websocket.no_auth_user}, from any machine; remove it`;
-    places.danger("anybody", ["websocket", "no_auth_user"], message);
+    locations.danger("anybody", ["websocket", "no_auth_user"], message);
   }
 }
 
@@ -92,32 +92,33 @@ const CLEAR: Readonly<
   secureMonitoring: null,
 };
 
-export function lintClearText({ settings, listeners, places }: Linted): void {
+export function lintClearText({ settings, listeners, locations }: Linted): void {
   for (const { is, host: path, address } of listeners.filter(isPublic)) {
     const said = CLEAR[is];
     if (said === null) continue;
     const where = formatAddress(address);
     const isClear =
-      is === "monitoring" || places.isMissing(said.block === null ? ["tls"] : [said.block, "tls"]);
+      is === "monitoring" || locations.isMissing(said.block === null ? ["tls"] : [said.block, "tls"]);
     if (isClear) {
       const message = `${said.who} unencrypted on ${where}; ${said.write}, or listen on 127.0.0.1`;
-      places.danger("clear-text", path, message);
+      locations.danger("clear-text", path, message);
     } else if (is === "clients" && settings.allow_non_tls && settings.tls?.handshake_first !== true) {
       const message = `clients may still connect without TLS on ${where}; remove it when all clients use TLS`;
-      places.danger("clear-text", ["allow_non_tls"], message);
+      locations.danger("clear-text", ["allow_non_tls"], message);
     }
   }
-  lintClearLogins(settings, places);
+  lintClearLogins(settings, locations);
 }
 
 /** A hub can ask for TLS, but only the remote's own settings make sure that it is used. */
-function lintClearLogins({ leafnodes }: Settings, places: Places): void {
+function lintClearLogins({ leafnodes }: Settings, locations: Locations): void {
   const hubs: Path[] = [];
   for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {
     const path = ["leafnodes", "remotes", at];
     const urls = leafUrlsOf(remote);
     const hasTls =
-      !places.isMissing([...path, "tls"]) || urls.some(({ scheme }) => scheme === "tls" || scheme === "wss");
+      !locations.isMissing([...path, "tls"]) ||
+      urls.some(({ scheme }) => scheme === "tls" || scheme === "wss");
     const hasSecret = (remote.password ?? remote.token) !== undefined;
     if (!hasTls && urls.some(({ host, user }) => !isLoopback(host) && (hasSecret || user !== null))) {
       hubs.push([...path, remote.urls === undefined ? "url" : "urls"]);
@@ -125,7 +126,7 @@ function lintClearLogins({ leafnodes }: Settings, places: Places): void {
   }
   const message =
     "password and messages can go to the hub unencrypted; write tls, or a URL with tls:// or wss://";
-  places.dangers("clear-text", hubs, message);
+  locations.dangers("clear-text", hubs, message);
 }
 
 const HASHED = /^\$2[abxy]\$/;
@@ -141,15 +142,15 @@ export function lintSharedToken(linted: Linted): void {
   if (linted.settings.authorization?.token === undefined || !areUsersReachable(linted)) return;
   const message =
     "all clients share one token, which cannot be revoked for a single client; write users in accounts";
-  linted.places.danger("shared-token", ["authorization", "token"], message);
+  linted.locations.danger("shared-token", ["authorization", "token"], message);
 }
 
 export function lintPlainPasswords(linted: Linted): void {
-  const { settings, places } = linted;
+  const { settings, locations } = linted;
   const plain: Path[] = [];
   const take = (password: string | undefined, path: Path): void => {
     // A password from an environment variable is not in the file.
-    if (password === undefined || HASHED.test(password) || places.get(path)?.origin) return;
+    if (password === undefined || HASHED.test(password) || locations.get(path)?.origin) return;
     plain.push(path);
   };
   if (areUsersReachable(linted)) {
@@ -163,7 +164,7 @@ export function lintPlainPasswords(linted: Linted): void {
   }
   const message =
     "a password in plain text; write its bcrypt hash ($2a$...), an nkey, or $NAME of a variable";
-  places.dangers("plain-password", plain, message);
+  locations.dangers("plain-password", plain, message);
 }
 
 interface Secret {
@@ -193,7 +194,7 @@ function mayGatewayHash({ gateway }: Settings): boolean {
   );
 }
 
-export function lintSystemAccount({ settings, places }: Linted): void {
+export function lintSystemAccount({ settings, locations }: Linted): void {
   const { system_account: system, leafnodes, websocket, authorization } = settings;
   const users = writtenUsers(settings);
   const inside = users.filter(({ account }) => account === system);
@@ -203,34 +204,34 @@ export function lintSystemAccount({ settings, places }: Linted): void {
   const why = `is in the system account, ${system}, which can monitor and control all servers`;
   if (isIn(settings.no_auth_user)) {
     const message = `clients without credentials ${why}; write a user of another account`;
-    places.danger("system-account", ["no_auth_user"], message);
+    locations.danger("system-account", ["no_auth_user"], message);
   }
   if (isIn(websocket?.no_auth_user)) {
     const message = `clients without credentials ${why}; write a user of another account`;
-    places.danger("system-account", ["websocket", "no_auth_user"], message);
+    locations.danger("system-account", ["websocket", "no_auth_user"], message);
   }
   if (leafnodes?.authorization?.account === system) {
     const message = `all these leaf nodes ${why}; write another account`;
-    places.danger("system-account", ["leafnodes", "authorization", "account"], message);
+    locations.danger("system-account", ["leafnodes", "authorization", "account"], message);
   }
   // Warn only if no other account accepts clients.
   const hasOthers = users.length > inside.length || authorization?.token !== undefined;
-  if (inside.length === 0 || hasOthers || admitsGuests(settings) || isOperated(places)) return;
+  if (inside.length === 0 || hasOthers || admitsGuests(settings) || isOperated(locations)) return;
   const message = `all users are in the system account, ${system}; give applications an account of their own`;
-  places.danger("system-account", inside[0]!.path, message);
+  locations.danger("system-account", inside[0]!.path, message);
 }
 
 const WRITE = "write ca_file with the authority that signed it, or pinned_certs";
 
-export function lintUnverified({ settings: { gateway, leafnodes }, places }: Linted): void {
+export function lintUnverified({ settings: { gateway, leafnodes }, locations }: Linted): void {
   const remotes: Path[] = [];
   for (const [at, { tls }] of (gateway?.gateways ?? []).entries()) {
     if (tls?.insecure) remotes.push(["gateway", "gateways", at, "tls", "insecure"]);
   }
-  places.dangers("unverified", remotes, `the remote gateway's certificate is not verified; ${WRITE}`);
+  locations.dangers("unverified", remotes, `the remote gateway's certificate is not verified; ${WRITE}`);
   const proxies: Path[] = [];
   for (const [at, { proxy }] of (leafnodes?.remotes ?? []).entries()) {
     if (proxy?.tls?.insecure) proxies.push(["leafnodes", "remotes", at, "proxy", "tls", "insecure"]);
   }
-  places.dangers("unverified", proxies, `the proxy's certificate is not verified; ${WRITE}`);
+  locations.dangers("unverified", proxies, `the proxy's certificate is not verified; ${WRITE}`);
 }

@@ -11,10 +11,10 @@ import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../b
 import { listOf } from "../blocks/permissions.ts";
 import { isCredentialsFolder } from "../blocks/users.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import type { Linted } from "./lint.ts";
 
-export function lintUnreachable({ listeners, places }: Linted): void {
+export function lintUnreachable({ listeners, locations }: Linted): void {
   for (const listener of listeners) {
     const { advertise } = listener;
     if (advertise === null) continue;
@@ -22,7 +22,7 @@ export function lintUnreachable({ listeners, places }: Linted): void {
     const problem = problemOf(host, isPublic(listener));
     if (problem === null) continue;
     const message = `${host} ${problem}; write the host by which they reach this server`;
-    places.danger("unreachable", advertise.path, message);
+    locations.danger("unreachable", advertise.path, message);
   }
 }
 
@@ -46,7 +46,7 @@ export function lintUnknownGateways(linted: Linted): void {
   if (gateway === undefined || gateway.reject_unknown || othersOf(gateway).length === 0) return;
   if (!isReachable(linted, "gateways")) return;
   const message = "clusters that are not listed in gateways are accepted; write reject_unknown: true";
-  linted.places.danger("unknown-gateways", ["gateway", "reject_unknown"], message);
+  linted.locations.danger("unknown-gateways", ["gateway", "reject_unknown"], message);
 }
 
 /** The rules for a connection are selected by the name that the peer gives, which it may choose freely. */
@@ -54,7 +54,7 @@ export function lintUnprovenNames(linted: Linted): void {
   const { gateway } = linted.settings;
   if (gateway === undefined || !isReachable(linted, "gateways")) return;
   if (gateway.tls?.verify_cert_and_check_known_urls === true) return;
-  lintUnprovenRegion(gateway, linted.places);
+  lintUnprovenRegion(gateway, linted.locations);
   const others = othersOf(gateway);
   if (others.length < SHARED_LIST_MIN) return;
   const canPose = (remote: RemoteSettings): boolean =>
@@ -65,7 +65,7 @@ export function lintUnprovenNames(linted: Linted): void {
     ? "write authorization: {user: NAME, password: ...} here, and the same login in its URL for this cluster"
     : "write a login into each of its URLs, so that it does not get the one of gateway.authorization";
   const message = `${unproven.name} can bypass its rules with the name of another cluster; ${remedy}`;
-  linted.places.danger(
+  linted.locations.danger(
     "unproven-name",
     ["gateway", "gateways", (gateway.gateways ?? []).indexOf(unproven)],
     message,
@@ -84,7 +84,7 @@ function hasSharedLogin(gateway: GatewaySettings, remote: RemoteSettings): boole
 }
 
 /** Another region that knows the login of our own could claim to be its active server. */
-function lintUnprovenRegion(gateway: GatewaySettings, places: Places): void {
+function lintUnprovenRegion(gateway: GatewaySettings, locations: Locations): void {
   const { name: own = "", gateways = [] } = gateway;
   const at = gateways.findIndex(
     (entry) => entry.name !== own && isOurs(gateway, entry.name) && isShared(entry),
@@ -93,7 +93,7 @@ function lintUnprovenRegion(gateway: GatewaySettings, places: Places): void {
   const message =
     `other regions can log in as a server of ${regionOf(own)}; write authorization: {user: NAME, ` +
     "password: ...} here and the same login in its URLs, or tls.verify_cert_and_check_known_urls: true";
-  places.danger("unproven-name", ["gateway", "gateways", at], message);
+  locations.danger("unproven-name", ["gateway", "gateways", at], message);
 }
 
 /** `_INBOX` or `_R_` as the first word, or wildcards alone. `>` says that there is no boundary. */
@@ -116,13 +116,13 @@ function changesStreams(entry: string): boolean {
 
 /** Finds entries that open more than their subjects. Responses pass an allow list by their tag, so an entry
  *  for inboxes only opens those of other requests. */
-export function lintAllowLists({ settings: { gateway }, places }: Linted): void {
+export function lintAllowLists({ settings: { gateway }, locations }: Linted): void {
   const check = (allow: Parameters<typeof listOf>[0], path: Path, opened: string): void => {
     const entries = listOf(allow);
     if (entries.includes(">")) return;
     const warn = (entry: string | undefined, effect: string): void => {
       if (entry !== undefined)
-        places.danger("wide-allow-list", [...path, "allow"], `${entry} lets the region ${effect}`);
+        locations.danger("wide-allow-list", [...path, "allow"], `${entry} lets the region ${effect}`);
     };
     warn(
       entries.find((each) => INBOXES.test(each)),
@@ -155,7 +155,7 @@ function isOurs({ name: own = "" }: GatewaySettings, name = ""): boolean {
 }
 
 /** If a list includes its own region, all regions can use the same list, and none can be forgotten. */
-export function lintUnlistedSelf({ settings: { gateway }, places }: Linted): void {
+export function lintUnlistedSelf({ settings: { gateway }, locations }: Linted): void {
   if (gateway === undefined) return;
   const { name, gateways = [] } = gateway;
   const others = othersOf(gateway);
@@ -165,18 +165,22 @@ export function lintUnlistedSelf({ settings: { gateway }, places }: Linted): voi
     const message =
       `does not contain ${regionOf(name)}, so this server cannot connect to the others of its region; ` +
       "write an entry with the URL of each";
-    return places.danger("own-cluster-unlisted", ["gateway", "gateways"], message);
+    return locations.danger("own-cluster-unlisted", ["gateway", "gateways"], message);
   }
   if (others.length < SHARED_LIST_MIN) return;
   if (others.every((other) => urlsOf(other).every(({ host }) => isLoopback(host)))) return;
   const message =
     `does not contain ${name} itself, so regions cannot share one list and a missing region ` +
     "goes unnoticed; add this cluster, it is never dialed";
-  places.danger("own-cluster-unlisted", ["gateway", "gateways"], message);
+  locations.danger("own-cluster-unlisted", ["gateway", "gateways"], message);
 }
 
-export function lintSelfConnections({ settings: { gateway, leafnodes }, listeners, places }: Linted): void {
-  if (gateway !== undefined) lintOwnGateway(gateway, listeners, places);
+export function lintSelfConnections({
+  settings: { gateway, leafnodes },
+  listeners,
+  locations,
+}: Linted): void {
+  if (gateway !== undefined) lintOwnGateway(gateway, listeners, locations);
   const own = addressesOf(listeners, "leafs");
   for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {
     const url = remote.disabled
@@ -184,7 +188,7 @@ export function lintSelfConnections({ settings: { gateway, leafnodes }, listener
       : leafUrlsOf(remote).find(({ host, port }) => own.has(key({ host, port })));
     if (url === undefined) continue;
     const path = ["leafnodes", "remotes", at, remote.urls === undefined ? "url" : "urls"];
-    places.danger(
+    locations.danger(
       "oneself",
       path,
       `${formatAddress(url)} is this server itself; write the address of the hub`,
@@ -197,14 +201,14 @@ export function lintSelfConnections({ settings: { gateway, leafnodes }, listener
 function lintOwnGateway(
   gateway: GatewaySettings,
   listeners: readonly ConfiguredListener[],
-  places: Places,
+  locations: Locations,
 ): void {
   const { name, gateways = [] } = gateway;
   if (name === undefined) return;
   const others = othersOf(gateway);
   if (others.length === 0 && !namesServer(name) && gateways.some((entry) => entry.name === name)) {
     const message = `the only entry is ${name} itself, which is never dialed; write the other clusters`;
-    places.danger("oneself", ["gateway", "gateways"], message);
+    locations.danger("oneself", ["gateway", "gateways"], message);
   }
   const own = addressesOf(listeners, "gateways");
   const ours = gateways.filter((entry) => isOurs(gateway, entry.name)).flatMap(urlsOf);
@@ -216,14 +220,14 @@ function lintOwnGateway(
       const message =
         `differs from gateway.name, ${name}, only in case, so it is another cluster; write ${name} if it ` +
         "is this one";
-      places.danger("oneself", [...path, "name"], message);
+      locations.danger("oneself", [...path, "name"], message);
       continue;
     }
     const url = urlsOf(entry).find(({ host, port }) => own.has(key({ host, port })));
     if (url === undefined) continue;
     const where = formatAddress(url);
     const message = `${where} is an address of this cluster, ${name}; write one of ${entry.name}`;
-    places.danger("oneself", [...path, entry.urls === undefined ? "url" : "urls"], message);
+    locations.danger("oneself", [...path, entry.urls === undefined ? "url" : "urls"], message);
   }
 }
 
@@ -252,13 +256,13 @@ interface Remote {
   readonly urls?: readonly unknown[] | undefined;
 }
 
-export function lintSingleUrls({ settings: { gateway, leafnodes }, places }: Linted): void {
+export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: Linted): void {
   const single: Record<"gateways" | "remotes", Path[]> = { gateways: [], remotes: [] };
   const take = (remote: Remote, urls: readonly { readonly host: string }[], path: Path): void => {
     const [first] = urls;
     const key = remote.urls === undefined ? "url" : "urls";
     // A second URL may be given but invalid.
-    const isAlone = urls.length === 1 && !places.isGiven([...path, "urls", 1]);
+    const isAlone = urls.length === 1 && !locations.isGiven([...path, "urls", 1]);
     if (first === undefined || !isAlone || isLoopback(first.host)) return;
     single[path[0] === "gateway" ? "gateways" : "remotes"].push([...path, key]);
   };
@@ -274,12 +278,12 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, places }: Lin
   const write = "write urls with several servers";
   const region = `only one URL: if that server is down, the region is not reachable; ${write}`;
   const hub = `only one URL: if that server is down, the hub is not reachable; ${write}`;
-  places.dangers("single-url", single.gateways, region);
-  places.dangers("single-url", single.remotes, hub);
+  locations.dangers("single-url", single.gateways, region);
+  locations.dangers("single-url", single.remotes, hub);
 }
 
 /** Both clusters would apply an import between two accounts that cross. */
-export function lintUnreadImports({ settings: { gateway, leafnodes }, places }: Linted): void {
+export function lintUnreadImports({ settings: { gateway, leafnodes }, locations }: Linted): void {
   const remotes = (leafnodes?.remotes ?? []).filter(({ disabled, hub }) => !disabled && !hub);
   if (gateway === undefined || remotes.some(({ inspect }) => inspect)) return;
   const hasFolder = remotes.some(({ credentials }) => isCredentialsFolder(credentials));
@@ -287,5 +291,5 @@ export function lintUnreadImports({ settings: { gateway, leafnodes }, places }: 
   const message =
     "if these accounts import from each other, events arrive twice and services run twice; add a remote " +
     "with inspect: true and a user of the cluster's system account";
-  places.danger("imports-unread", ["leafnodes", "remotes"], message);
+  locations.danger("imports-unread", ["leafnodes", "remotes"], message);
 }

@@ -2,7 +2,7 @@
 
 import type { Settings } from "../blocks/config.ts";
 import { type ConfiguredListener, listenersOf } from "../blocks/listeners.ts";
-import type { Danger, Places } from "../schema/diagnostic.ts";
+import type { Danger, Locations } from "../schema/diagnostic.ts";
 import {
   lintClearText,
   lintNoCredentials,
@@ -26,7 +26,7 @@ import {
 export interface Linted {
   readonly settings: Settings;
   readonly listeners: readonly ConfiguredListener[];
-  readonly places: Places;
+  readonly locations: Locations;
 }
 
 /** The check for each kind of danger. */
@@ -48,19 +48,19 @@ const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
   "large-payload": lintLargePayload,
 };
 
-/** Adds a warning to `places` for every setting that the file alone shows to be dangerous. */
-export function lint(settings: Settings, places: Places): void {
-  const linted = { settings, listeners: listenersOf(settings), places };
+/** Adds a warning to `locations` for every setting that the file alone shows to be dangerous. */
+export function lint(settings: Settings, locations: Locations): void {
+  const linted = { settings, listeners: listenersOf(settings), locations };
   for (const check of Object.values(LINTS)) check(linted);
 }
 
 /** nats-server also warns above this size. Unit: bytes. Source: MAX_PAYLOAD_MAX_SIZE in server/const.go. */
 const PAYLOAD_BYTES_WISE = 8 * 1024 * 1024;
 
-function lintLargePayload({ settings: { max_payload: bytes }, places }: Linted): void {
+function lintLargePayload({ settings: { max_payload: bytes }, locations }: Linted): void {
   if (bytes <= PAYLOAD_BYTES_WISE) return;
   const message =
     `${bytes} bytes: messages over 8MB delay all others on a link; write 8MB or less, and split ` +
     "large messages";
-  places.danger("large-payload", ["max_payload"], message);
+  locations.danger("large-payload", ["max_payload"], message);
 }

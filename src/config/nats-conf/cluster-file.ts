@@ -1,11 +1,11 @@
-// The configuration of a nats-server that is to get a sidecar: its values by key, findings about them, and
+// The configuration of a nats-server that is to get a sidecar: its values by key, diagnostics about them, and
 // additions to its text that leave all else as it is.
 
 import { Scalar } from "yaml";
 import {
   ConfigurationError,
-  type FilePlace,
-  type Finding,
+  type Diagnostic,
+  type FileLocation,
   formatPath,
   type Path,
 } from "../schema/diagnostic.ts";
@@ -19,7 +19,7 @@ interface Addition {
 
 export class ClusterFile {
   readonly root: ConfKey;
-  readonly findings: Finding[] = [];
+  readonly diagnostics: Diagnostic[] = [];
   readonly #texts = new Map<string, string>();
   readonly #additions = new Map<string, Addition[]>();
 
@@ -35,10 +35,10 @@ export class ClusterFile {
     this.root = new ConfKey(this, root, [], { file: source.file, line: 0, column: 0 });
   }
 
-  /** The new text of each file with additions. Throws ConfigurationError if a finding is an error. */
+  /** The new text of each file with additions. Throws ConfigurationError if a diagnostic is an error. */
   changed(): Map<string, string> {
-    if (this.findings.some(({ severity }) => severity === "error"))
-      throw new ConfigurationError(this.findings);
+    if (this.diagnostics.some(({ severity }) => severity === "error"))
+      throw new ConfigurationError(this.diagnostics);
     const files = [...this.#additions].map(([file, additions]) => {
       const lastFirst = additions.toSorted((a, b) => a.offset - b.offset).reverse();
       const add = (whole: string, { offset, text }: Addition) =>
@@ -50,16 +50,16 @@ export class ClusterFile {
 
   /** Adds a line at the end of the main file. */
   append(line: string): void {
-    const { file } = this.root.place;
+    const { file } = this.root.location;
     const text = this.#texts.get(file)!;
     // As in JSON, braces may enclose all keys.
     const isBraced = /^(?:\s|(?:#|\/\/).*\n)*\{/.test(text);
-    if (isBraced) this.insert(this.#placeOfBrace(file, text), line);
+    if (isBraced) this.insert(this.#locationOfBrace(file, text), line);
     else this.#add(file, text.length, `${text.endsWith("\n") ? "" : "\n"}${line}\n`);
   }
 
-  /** Adds a line after the bracket or brace at `place`. Returns false if there is none. */
-  insert({ file, line, column }: FilePlace, added: string): boolean {
+  /** Adds a line after the bracket or brace at `location`. Returns false if there is none. */
+  insert({ file, line, column }: FileLocation, added: string): boolean {
     const lines = this.#texts.get(file)?.split("\n") ?? [];
     const written = lines[line - 1] ?? "";
     if (!/[[{]/.test(written.charAt(column - 1))) return false;
@@ -70,7 +70,7 @@ export class ClusterFile {
     return true;
   }
 
-  #placeOfBrace(file: string, text: string): FilePlace {
+  #locationOfBrace(file: string, text: string): FileLocation {
     const lines = text.split("\n");
     const at = lines.findIndex((line) => /^\s*\{/.test(line));
     return { file, line: at + 1, column: lines[at]!.indexOf("{") + 1 };
@@ -87,7 +87,7 @@ export class ConfKey {
     private readonly file: ClusterFile,
     private readonly value: ConfValue | undefined,
     private readonly path: Path,
-    readonly place: FilePlace,
+    readonly location: FileLocation,
   ) {}
 
   get name(): string {
@@ -122,7 +122,7 @@ export class ConfKey {
   get items(): ConfKey[] {
     const value = this.#read();
     if (value?.is !== "list") return value === undefined ? [] : [this];
-    return value.items.map((item, at) => this.#child(at, item.value, item.value.place));
+    return value.items.map((item, at) => this.#child(at, item.value, item.value.location));
   }
 
   /** The keys of a map, except those that only define a variable. The last one of a name counts. */
@@ -130,7 +130,7 @@ export class ConfKey {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries.filter(({ isVariable }) => !isVariable) : [];
     const byName = new Map(entries.map((entry) => [entry.key, entry]));
-    return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.place));
+    return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.location));
   }
 
   /** The key with one of these names, which are in lower case. */
@@ -138,13 +138,13 @@ export class ConfKey {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries : [];
     const entry = entries.findLast(({ key }) => names.includes(key.toLowerCase()));
-    return this.#child(names[0]!, entry?.value, entry?.place ?? this.place);
+    return this.#child(names[0]!, entry?.value, entry?.location ?? this.location);
   }
 
   /** Adds a key to this map, or an item to this list. */
   add(line: string): void {
     if (this === this.file.root) this.file.append(line);
-    else if (this.value === undefined || !this.file.insert(this.value.place, line))
+    else if (this.value === undefined || !this.file.insert(this.value.location, line))
       this.refuse("the sidecars need an entry here, but this is a variable; write its value in its place");
   }
 
@@ -156,10 +156,10 @@ export class ConfKey {
     this.#report(message, "error");
   }
 
-  #report(message: string, severity: Finding["severity"]): void {
+  #report(message: string, severity: Diagnostic["severity"]): void {
     const path = formatPath(this.path);
-    if (this.file.findings.some((other) => other.path === path && other.message === message)) return;
-    this.file.findings.push({ ...this.place, path, message, severity });
+    if (this.file.diagnostics.some((other) => other.path === path && other.message === message)) return;
+    this.file.diagnostics.push({ ...this.location, path, message, severity });
   }
 
   #read(): ConfValue | undefined {
@@ -169,8 +169,8 @@ export class ConfKey {
     return undefined;
   }
 
-  #child(step: string | number, value: ConfValue | undefined, place: FilePlace): ConfKey {
-    return new ConfKey(this.file, value, [...this.path, step], place);
+  #child(step: string | number, value: ConfValue | undefined, location: FileLocation): ConfKey {
+    return new ConfKey(this.file, value, [...this.path, step], location);
   }
 }
 

@@ -1,7 +1,7 @@
 // A cursor over text in nats-server's configuration syntax, with line numbers and comments. Source:
 // nats-server 2.15 conf/lex.go.
 
-import type { FilePlace } from "../schema/diagnostic.ts";
+import type { FileLocation } from "../schema/diagnostic.ts";
 import { type Commented, ConfFault } from "./tree.ts";
 
 /** Returned by `peek` at the end of the text. */
@@ -35,9 +35,9 @@ export class ConfCursor {
   }
 
   /**
-   * Returns the place of an offset. Fast for increasing offsets; a smaller one scans again from the start.
+   * Returns the location of an offset. Fast for increasing offsets; a smaller one scans again from the start.
    */
-  place(offset = this.at): FilePlace {
+  location(offset = this.at): FileLocation {
     if (offset < this.#lineFrom) this.#goTo(1, 0);
     while (this.#lineEnd >= 0 && this.#lineEnd < offset) this.#goTo(this.#line + 1, this.#lineEnd + 1);
     return { file: this.file, line: this.#line, column: offset - this.#lineFrom + 1 };
@@ -50,7 +50,7 @@ export class ConfCursor {
   }
 
   fault(message: string, offset = this.at): ConfFault {
-    return new ConfFault(this.place(offset), message);
+    return new ConfFault(this.location(offset), message);
   }
 
   /** Skips everything that Go treats as a space, including new lines. */
@@ -73,7 +73,7 @@ export class ConfCursor {
     }
     const from = start + (first === HASH ? 1 : 2);
     while (this.at < this.text.length && !isNewLine(this.peek())) this.at += 1;
-    const { line, column } = this.place(start);
+    const { line, column } = this.location(start);
     const before = this.text.slice(start - column + 1, start);
     return { text: this.text.slice(from, this.at).trimEnd(), line, isAlone: before.trim() === "" };
   }

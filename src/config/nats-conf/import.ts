@@ -6,11 +6,11 @@ import { SETTINGS } from "../blocks/config.ts";
 import { readWritten } from "../read/read.ts";
 import {
   ConfigurationError,
-  type Finding,
-  formatFinding,
+  type Diagnostic,
+  formatDiagnostic,
   formatPath,
+  Locations,
   type Path,
-  Places,
 } from "../schema/diagnostic.ts";
 import { knownKey, reportOtherKey, unsupportedKey } from "../schema/key-names.ts";
 import { alternative, type BlockKind, readScalar, scalar, type ValueKind } from "../schema/schema.ts";
@@ -24,9 +24,9 @@ import { entriesOf, plainOf, writtenConf } from "./written.ts";
 export interface Imported {
   readonly yaml: string;
   /** Errors: keys that could not be converted. Warnings: other differences from the original. */
-  readonly notes: readonly Finding[];
-  /** Findings about the converted keys, at their places in the original. */
-  readonly findings: readonly Finding[];
+  readonly notes: readonly Diagnostic[];
+  /** Diagnostics about the converted keys, at their locations in the original. */
+  readonly diagnostics: readonly Diagnostic[];
   /** Whether the server starts with the YAML. */
   readonly isUsable: boolean;
 }
@@ -34,20 +34,20 @@ export interface Imported {
 /** Converts the text to YAML. Throws ConfigurationError if the original cannot be parsed. */
 export function importNatsConf(text: string, source: ConfSource): Imported {
   const { root, head } = parseNatsConf(text, source);
-  const printer = new YamlPrinter(new Places(source.file), source.environment);
+  const printer = new YamlPrinter(new Locations(source.file), source.environment);
   const document = new Document(printer.root(root));
-  const notes = printer.notes.findings();
+  const notes = printer.notes.diagnostics();
   const first = ` Written by isthmus import from ${source.file}.`;
   document.commentBefore = commentText(head.length > 0 ? [first, "", ...head] : [first]);
-  document.comment = commentText(notes.map((note) => ` ${formatFinding(note)}`));
+  document.comment = commentText(notes.map((note) => ` ${formatDiagnostic(note)}`));
   const yaml = document.toString({ lineWidth: 0, flowCollectionPadding: false });
   const converted = (_map: ConfMap, _kind: ValueKind, path: Path) => printer.converted.get(formatPath(path))!;
   try {
-    const { warnings } = readWritten((places) => writtenConf(root, places, converted), source);
-    return { yaml, notes, findings: warnings, isUsable: !printer.hasGuard };
+    const { warnings } = readWritten((locations) => writtenConf(root, locations, converted), source);
+    return { yaml, notes, diagnostics: warnings, isUsable: !printer.hasGuard };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    return { yaml, notes, findings: error.findings, isUsable: false };
+    return { yaml, notes, diagnostics: error.diagnostics, isUsable: false };
   }
 }
 
@@ -69,7 +69,7 @@ class YamlPrinter {
   hasGuard = false;
 
   constructor(
-    readonly notes: Places,
+    readonly notes: Locations,
     private readonly environment: EnvironmentVariables,
   ) {}
 
@@ -88,7 +88,7 @@ class YamlPrinter {
     if (variable !== null) return variable;
     if (value.variable !== null) {
       const message = `YAML would interpret $${value.variable} differently, so its current value is written`;
-      this.notes.at(value.place, path, message, "warning");
+      this.notes.at(value.location, path, message, "warning");
     }
     if (value.is === "map") return this.#map(value, alternative(kind, "map"), path);
     if (value.is === "list") return this.#list(value, alternative(kind, "list"), path);
@@ -115,11 +115,11 @@ class YamlPrinter {
   }
 
   /** Reports a key that the block does not have, and returns whether the YAML must keep it. */
-  #keepsOtherKey(block: BlockKind, { key, place, value }: ConfEntry, path: Path): boolean {
-    const entry = { key, place, value: writtenConf(value, this.notes) };
+  #keepsOtherKey(block: BlockKind, { key, location, value }: ConfEntry, path: Path): boolean {
+    const entry = { key, location, value: writtenConf(value, this.notes) };
     const isError = reportOtherKey(block, entry, path, this.notes);
     if (!isError || !restrictsAccess(key, path, unsupportedKey(block, key) === null)) return false;
-    this.notes.at(place, [...path, key], KEPT, "warning");
+    this.notes.at(location, [...path, key], KEPT, "warning");
     this.hasGuard = true;
     return true;
   }

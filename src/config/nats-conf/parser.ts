@@ -47,13 +47,13 @@ export function parseNatsConf(text: string, source: ConfSource): ConfFile {
   const parser = new ConfParser(cursor, session);
   try {
     const { entries } = parser.read();
-    if (session.findings.length > 0) throw new ConfigurationError(session.findings);
-    const place = { file: source.file, line: 1, column: 1 };
-    return { root: { is: "map", entries, place, variable: null }, head: parser.head };
+    if (session.diagnostics.length > 0) throw new ConfigurationError(session.diagnostics);
+    const location = { file: source.file, line: 1, column: 1 };
+    return { root: { is: "map", entries, location, variable: null }, head: parser.head };
   } catch (error) {
     if (!(error instanceof ConfFault)) throw error;
-    const fault = { ...error.place, path: "", message: error.message, severity: "error" } as const;
-    throw new ConfigurationError([...session.findings, fault]);
+    const fault = { ...error.location, path: "", message: error.message, severity: "error" } as const;
+    throw new ConfigurationError([...session.diagnostics, fault]);
   }
 }
 
@@ -130,7 +130,7 @@ class ConfParser {
   #readMap(): Sized {
     const { cursor } = this;
     const start = cursor.at;
-    const place = cursor.place();
+    const location = cursor.location();
     this.#descend();
     const block = this.#open();
     cursor.at += 1;
@@ -151,13 +151,13 @@ class ConfParser {
     this.#depth -= 1;
     this.#blocks.pop();
     const { entries, values, height } = block;
-    return { value: { is: "map", entries, place, variable: null }, values, height: height + 1 };
+    return { value: { is: "map", entries, location, variable: null }, values, height: height + 1 };
   }
 
   #readList(): Sized {
     const { cursor } = this;
     const start = cursor.at;
-    const place = cursor.place();
+    const location = cursor.location();
     this.#descend();
     cursor.at += 1;
     const items: ConfItem[] = [];
@@ -174,26 +174,26 @@ class ConfParser {
         remarks.add(remark);
         continue;
       }
-      const { line } = cursor.place();
+      const { line } = cursor.location();
       const sized = this.#readValue(true);
       const item: ConfItem = { value: sized.value, comments: remarks.above(line).near, trailing: null };
       items.push(item);
       values += sized.values;
       height = Math.max(height, sized.height);
-      remarks.follow(item, cursor.place().line);
+      remarks.follow(item, cursor.location().line);
       endItem(cursor, remarks);
     }
     cursor.at += 1;
     this.#depth -= 1;
-    return { value: { is: "list", items, place, variable: null }, values, height: height + 1 };
+    return { value: { is: "list", items, location, variable: null }, values, height: height + 1 };
   }
 
   /** Reads a key with its value, or an include. */
   #readEntry(block: OpenMap, isInMap: boolean): void {
     const { cursor } = this;
     const start = cursor.at;
-    const place = cursor.place();
-    const { near, far } = block.remarks.above(place.line);
+    const location = cursor.location();
+    const { near, far } = block.remarks.above(location.line);
     if (this.#blocks.length === 1 && block.entries.length === 0) this.head = far;
     const isQuoted = cursor.peek() === QUOTE || cursor.peek() === APOSTROPHE;
     const key = isQuoted ? readBetweenQuotes(cursor) : bareKey(cursor);
@@ -210,9 +210,9 @@ class ConfParser {
     const isMissing = next === END ? !isSeparated : isInMap && (next === COMMA || next === BRACE_END);
     if (isMissing) throw cursor.fault("the key has no value; write KEY: VALUE", start);
     const sized = this.#readValue(false);
-    const entry = { key, place, value: sized.value, comments: near, trailing: null, isVariable: false };
+    const entry = { key, location, value: sized.value, comments: near, trailing: null, isVariable: false };
     add(block, entry, sized);
-    block.remarks.follow(entry, cursor.place().line);
+    block.remarks.follow(entry, cursor.location().line);
   }
 
   #readValue(inList: boolean): Sized {
@@ -230,7 +230,7 @@ class ConfParser {
   /** Looks up a variable in the enclosing maps, innermost first, then in the environment. */
   #lookUp(name: string, start: number): Sized {
     const { cursor, session } = this;
-    const place = cursor.place(start);
+    const location = cursor.location(start);
     for (const { scope } of this.#blocks.toReversed()) {
       const found = scope.get(name);
       if (found === undefined) continue;
@@ -240,19 +240,19 @@ class ConfParser {
       if (session.values > VALUES_MAX)
         throw cursor.fault(`variables make more than ${VALUES_MAX} values`, start);
       if (this.#depth + height > DEPTH_MAX) throw cursor.fault("nested too deeply", start);
-      return { ...found.sized, value: { ...found.sized.value, place } };
+      return { ...found.sized, value: { ...found.sized.value, location } };
     }
     const { environment } = session.source;
     const text = Object.hasOwn(environment, name) ? environment[name] : undefined;
     if (text !== undefined) return this.#fromEnvironment(name, text, start);
     if (session.source.keepsUnset)
-      return { value: { is: "text", value: "", place, variable: name }, values: 1, height: 0 };
+      return { value: { is: "text", value: "", location, variable: name }, values: 1, height: 0 };
     const hint = `set it, or put a text that begins with $ in quotes: "$${name}"`;
     const message = `no key above and no environment variable is called ${name}; ${hint}`;
-    const isLast = this.variable !== null || session.findings.length >= MISSING_MAX;
+    const isLast = this.variable !== null || session.diagnostics.length >= MISSING_MAX;
     if (isLast) throw cursor.fault(message, start);
-    session.findings.push({ ...place, path: "", message, severity: "error" });
-    return { value: { is: "text", value: "", place, variable: null }, values: 1, height: 0 };
+    session.diagnostics.push({ ...location, path: "", message, severity: "error" });
+    return { value: { is: "text", value: "", location, variable: null }, values: 1, height: 0 };
   }
 
   /** Parses an environment variable as if its value were written here. Messages never contain the value. */
@@ -265,8 +265,8 @@ class ConfParser {
     const parser = new ConfParser(new ConfCursor(`${VARIABLE_KEY}=${text}`, cursor.file), session, name);
     try {
       const found = parser.readVariable();
-      const place = cursor.place(start);
-      return { ...found, value: { ...found.value, place, variable: name } };
+      const location = cursor.location(start);
+      return { ...found, value: { ...found.value, location, variable: name } };
     } catch (error) {
       if (!(error instanceof ConfFault)) throw error;
       const hint = `a text with spaces needs quotes: ${name}='"..."'`;
@@ -286,7 +286,7 @@ class ConfParser {
     return found.sized;
   }
 
-  /** Adds the keys of another file at this place. That file cannot use the variables of this one. */
+  /** Adds the keys of another file at this location. That file cannot use the variables of this one. */
   #include(block: OpenMap, comments: readonly string[]): void {
     const { cursor, session } = this;
     cursor.skipBlanks();

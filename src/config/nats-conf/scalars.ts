@@ -43,7 +43,7 @@ function skipDigits(cursor: ConfCursor): void {
 }
 
 function text(cursor: ConfCursor, start: number, value: string): ConfScalar {
-  return { is: "text", value, place: cursor.place(start), variable: null };
+  return { is: "text", value, location: cursor.location(start), variable: null };
 }
 
 /** Single quotes: no escapes, and new lines are part of the text. */
@@ -128,7 +128,7 @@ function bareValue(cursor: ConfCursor, start: number, parts: Parts, isFresh: boo
   if (parts.hasEscapes || !isFresh) return text(cursor, start, value);
   const lower = value.toLowerCase();
   if (Object.hasOwn(BOOLEANS, lower)) {
-    return { is: "boolean", value: BOOLEANS[lower]!, place: cursor.place(start), variable: null };
+    return { is: "boolean", value: BOOLEANS[lower]!, location: cursor.location(start), variable: null };
   }
   if (!value.startsWith("$") || value.startsWith(BCRYPT)) return text(cursor, start, value);
   return { is: "reference", name: value.slice(1) };
@@ -189,7 +189,7 @@ function integer(cursor: ConfCursor, start: number): ConfScalar {
   if (value === null || value !== BigInt.asIntN(64, value)) {
     throw cursor.fault("the number is too large: it must fit in 64 bits", start);
   }
-  return { is: "integer", value, source, place: cursor.place(start), variable: null };
+  return { is: "integer", value, source, location: cursor.location(start), variable: null };
 }
 
 /** Reads the fraction after the dot; a second dot makes the value an address. */
@@ -209,7 +209,7 @@ function float(cursor: ConfCursor, start: number): ConfScalar {
   const source = cursor.text.slice(start, cursor.at);
   const value = /^[-.0-9]+$/.test(source) ? Number(source) : Number.NaN;
   if (!Number.isFinite(value)) throw cursor.fault("not a number, or one that is too large", start);
-  return { is: "float", value, place: cursor.place(start), variable: null };
+  return { is: "float", value, location: cursor.location(start), variable: null };
 }
 
 const DATE = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)Z/;
@@ -221,7 +221,7 @@ function readDate(cursor: ConfCursor, start: number): ConfScalar {
     throw cursor.fault(`not a date such as 2024-05-04T18:53:41Z; ${IN_QUOTES}`, start);
   }
   cursor.at = start + match[0].length;
-  return { is: "date", value: match[0], place: cursor.place(start), variable: null };
+  return { is: "date", value: match[0], location: cursor.location(start), variable: null };
 }
 
 function isValidTime(fields: readonly number[]): boolean {

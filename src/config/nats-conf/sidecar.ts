@@ -3,7 +3,7 @@
 
 import { Document, isCollection, isSeq, visit } from "yaml";
 import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
-import type { Finding } from "../schema/diagnostic.ts";
+import type { Diagnostic } from "../schema/diagnostic.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
 import { checkCluster } from "./sidecar-checks.ts";
 import {
@@ -45,12 +45,12 @@ export interface SidecarPlan {
   readonly files: ReadonlyMap<string, string>;
   /** The new text of each file of the cluster that changes, by path. */
   readonly changed: ReadonlyMap<string, string>;
-  readonly warnings: readonly Finding[];
+  readonly warnings: readonly Diagnostic[];
   /** What to do, in this order. */
   readonly steps: readonly string[];
 }
 
-/** Throws ConfigurationError with all findings if a sidecar could not connect, or would do harm. */
+/** Throws ConfigurationError with all diagnostics if a sidecar could not connect, or would do harm. */
 export function planSidecar(cluster: ClusterFile, request: SidecarRequest): SidecarPlan {
   const { root } = cluster;
   checkCluster(root);
@@ -86,7 +86,7 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
     files,
     changed,
     steps: stepsOf(root, request, yaml, changed.size > 0),
-    warnings: cluster.findings,
+    warnings: cluster.diagnostics,
   };
 }
 

@@ -1,20 +1,20 @@
 // The parsed form of a nats-server configuration, and the limits of parsing one.
 
-import type { FilePlace, Finding } from "../schema/diagnostic.ts";
+import type { Diagnostic, FileLocation } from "../schema/diagnostic.ts";
 import type { EnvironmentVariables, FileText } from "../schema/written.ts";
 
-interface Placed {
-  readonly place: FilePlace;
+interface Located {
+  readonly location: FileLocation;
   /** The environment variable that the value came from; null: none. */
   readonly variable: string | null;
 }
 
-interface ConfText extends Placed {
+interface ConfText extends Located {
   readonly is: "text";
   readonly value: string;
 }
 
-interface ConfInteger extends Placed {
+interface ConfInteger extends Located {
   readonly is: "integer";
   /** The 64-bit value, with the suffix applied. */
   readonly value: bigint;
@@ -22,28 +22,28 @@ interface ConfInteger extends Placed {
   readonly source: string;
 }
 
-interface ConfFloat extends Placed {
+interface ConfFloat extends Located {
   readonly is: "float";
   readonly value: number;
 }
 
-interface ConfBoolean extends Placed {
+interface ConfBoolean extends Located {
   readonly is: "boolean";
   readonly value: boolean;
 }
 
-interface ConfDate extends Placed {
+interface ConfDate extends Located {
   readonly is: "date";
   /** A valid date such as `2024-05-04T18:53:41Z`. */
   readonly value: string;
 }
 
-export interface ConfList extends Placed {
+export interface ConfList extends Located {
   readonly is: "list";
   readonly items: readonly ConfItem[];
 }
 
-export interface ConfMap extends Placed {
+export interface ConfMap extends Located {
   readonly is: "map";
   /** All keys, including repeated ones; the last one of a name counts, as in nats-server. */
   readonly entries: readonly ConfEntry[];
@@ -67,7 +67,7 @@ export interface ConfItem extends Commented {
 
 export interface ConfEntry extends Commented {
   readonly key: string;
-  readonly place: FilePlace;
+  readonly location: FileLocation;
   readonly value: ConfValue;
   /** The entry is used as a variable by a later `$NAME`, so its name may be unknown to the schema. */
   isVariable: boolean;
@@ -80,10 +80,10 @@ export interface ConfFile {
   readonly head: readonly string[];
 }
 
-/** A syntax error and its place; the parser throws nothing else, and `parseNatsConf` catches it. */
+/** A syntax error and its location; the parser throws nothing else, and `parseNatsConf` catches it. */
 export class ConfFault extends Error {
   constructor(
-    readonly place: FilePlace,
+    readonly location: FileLocation,
     message: string,
   ) {
     super(message);
@@ -124,8 +124,8 @@ export class ConfSession {
   readonly files: string[];
   /** Environment variables that are being read. */
   readonly variables = new Set<string>();
-  /** Findings that do not stop the parser. */
-  readonly findings: Finding[] = [];
+  /** Diagnostics that do not stop the parser. */
+  readonly diagnostics: Diagnostic[] = [];
 
   constructor(readonly source: ConfSource) {
     this.files = [source.file];

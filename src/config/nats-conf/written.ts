@@ -2,28 +2,28 @@
 // name counts, a key may only define a variable, 0 means the default, and listeners use all addresses.
 
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
-import type { Path, Places } from "../schema/diagnostic.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
 import { knownKey } from "../schema/key-names.ts";
 import { accepts, alternative, type BlockKind, type ValueKind } from "../schema/schema.ts";
 import type { WrittenValue } from "../schema/written.ts";
 import { parseNatsConf } from "./parser.ts";
 import type { ConfEntry, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
 
-/** Reads a nats-server configuration. Throws ConfigurationError with all findings if one is an error. */
+/** Reads a nats-server configuration. Throws ConfigurationError with all diagnostics if one is an error. */
 export function readNatsConf(text: string, source: ConfigurationSource & ConfSource): Loaded {
   const { root } = parseNatsConf(text, source);
-  return readWritten((places) => writtenConf(root, places), source);
+  return readWritten((locations) => writtenConf(root, locations), source);
 }
 
 /** `select` returns the entries of a map that are read. */
-export function writtenConf(value: ConfValue, places: Places, select = entriesOf): WrittenValue {
-  const inner = (each: { readonly value: ConfValue }) => writtenConf(each.value, places, select);
+export function writtenConf(value: ConfValue, locations: Locations, select = entriesOf): WrittenValue {
+  const inner = (each: { readonly value: ConfValue }) => writtenConf(each.value, locations, select);
   return {
-    place: value.place,
+    location: value.location,
     open(kind, path) {
       if (value.is === "list") return { is: "list", items: value.items.map(inner) };
       if (value.is === "map") {
-        const entries = select(value, alternative(kind, "map"), path, places);
+        const entries = select(value, alternative(kind, "map"), path, locations);
         return { is: "map", entries: entries.map((entry) => ({ ...entry, value: inner(entry) })) };
       }
       const source = value.is === "integer" ? value.source : String(value.value);
@@ -41,19 +41,24 @@ export function plainOf(value: ConfScalar): string | number | boolean {
 }
 
 /** Returns the entries of a map as nats-server understands them, and warns of repeated keys. */
-export function entriesOf(map: ConfMap, kind: ValueKind, path: Path, places: Places): readonly ConfEntry[] {
+export function entriesOf(
+  map: ConfMap,
+  kind: ValueKind,
+  path: Path,
+  locations: Locations,
+): readonly ConfEntry[] {
   if (kind.is !== "block") {
     // In a table such as `accounts`, a single value that is used as a variable is not an entry.
     const isEntry = ({ isVariable, value: { is } }: ConfEntry) =>
       !isVariable || is === "map" || is === "list";
-    return lastOfEach(map.entries.filter(isEntry), (key) => key, path, places);
+    return lastOfEach(map.entries.filter(isEntry), (key) => key, path, locations);
   }
   const keys = map.entries.filter(({ key, isVariable }) => !isVariable || knownKey(kind, key) !== null);
   const last = lastOfEach(
     keys,
     (key) => kind.names.get(key.toLowerCase()) ?? key.toLowerCase(),
     path,
-    places,
+    locations,
   );
   const entries = last.filter((entry) => !meansDefault(entry, kind));
   return kind.names.has("listen") ? withHost({ ...map, entries }, kind) : entries;
@@ -63,15 +68,15 @@ function lastOfEach(
   entries: readonly ConfEntry[],
   nameOf: (key: string) => string,
   path: Path,
-  places: Places,
+  locations: Locations,
 ): ConfEntry[] {
   const byName = new Map(entries.map((entry) => [nameOf(entry.key), entry]));
   return entries.filter((entry) => {
     const last = byName.get(nameOf(entry.key))!;
     if (last === entry) return true;
-    const { file, line, column } = last.place;
+    const { file, line, column } = last.location;
     const message = `given again at ${file}:${line}:${column}, and that value is used`;
-    places.at(entry.place, [...path, entry.key], message, "warning");
+    locations.at(entry.location, [...path, entry.key], message, "warning");
     return false;
   });
 }
@@ -89,7 +94,7 @@ const EVERYWHERE = "0.0.0.0";
 const REMARK = [" nats-server listens on all addresses by default; here this must be configured."];
 
 /** Returns the entries of a block with a listener, with nats-server's default address written out. */
-function withHost({ entries, place: ofMap }: ConfMap, block: BlockKind): readonly ConfEntry[] {
+function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): readonly ConfEntry[] {
   const indexOf = (name: string): number =>
     entries.findIndex(({ key }) => knownKey(block, key)?.name === name);
   if (indexOf("host") >= 0) return entries;
@@ -102,16 +107,16 @@ function withHost({ entries, place: ofMap }: ConfMap, block: BlockKind): readonl
   }
   const port = indexOf("port");
   if (port < 0 && block.keys["port"]!.default === undefined) return entries;
-  const place = entries[port]?.place ?? ofMap;
-  const value = { is: "text", value: EVERYWHERE, place, variable: null } as const;
-  const host = { key: "host", place, value, comments: REMARK, trailing: null, isVariable: false };
+  const location = entries[port]?.location ?? ofMap;
+  const value = { is: "text", value: EVERYWHERE, location, variable: null } as const;
+  const host = { key: "host", location, value, comments: REMARK, trailing: null, isVariable: false };
   return entries.toSpliced(Math.max(0, port), 0, host);
 }
 
 /** Adds the address to `4222` or `:4222`; returns null if the value has an address. */
 function withHostIn(value: ConfValue): ConfValue | null {
-  const { place } = value;
+  const { location } = value;
   const written = value.is === "integer" ? `:${value.value}` : value.is === "text" ? value.value : "";
   if (!written.startsWith(":")) return null;
-  return { is: "text", value: `${EVERYWHERE}${written}`, place, variable: null };
+  return { is: "text", value: `${EVERYWHERE}${written}`, location, variable: null };
 }

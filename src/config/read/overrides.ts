@@ -1,7 +1,7 @@
 // Applies command line flags to the settings of the file; flags win key by key, as in nats-server.
 
 import type { Settings } from "../blocks/config.ts";
-import type { Places } from "../schema/diagnostic.ts";
+import type { Locations } from "../schema/diagnostic.ts";
 
 /** Validated values of flags; absent: not given. Port 0: any free port. */
 export interface Overrides {
@@ -20,8 +20,8 @@ export interface Overrides {
   readonly traceVerbose?: boolean;
 }
 
-/** Returns the settings with the flags applied; findings on these keys name the command line. */
-export function override(settings: Settings, overrides: Overrides, places: Places): Settings {
+/** Returns the settings with the flags applied; diagnostics on these keys name the command line. */
+export function override(settings: Settings, overrides: Overrides, locations: Locations): Settings {
   const replaced: Partial<Settings> = {
     ...clientListener(settings, overrides),
     ...present("server_name", overrides.serverName),
@@ -42,9 +42,9 @@ export function override(settings: Settings, overrides: Overrides, places: Place
     replaced.https = { host: settings.https?.host ?? null, port: overrides.httpsPort };
     replaced.https_port = undefined;
   }
-  const place = { file: "command line", line: 0, column: 0 };
+  const location = { file: "command line", line: 0, column: 0 };
   for (const key of Object.keys(replaced)) {
-    places.set([key], { key: place, value: place, origin: null });
+    locations.set([key], { key: location, value: location, origin: null });
   }
   return { ...settings, ...replaced };
 }

@@ -4,7 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Settings } from "../blocks/config.ts";
 import { urlsOf } from "../blocks/gateway-remotes.ts";
-import type { Places } from "../schema/diagnostic.ts";
+import type { Locations } from "../schema/diagnostic.ts";
 import type { FileText } from "../schema/written.ts";
 
 /**
@@ -14,7 +14,7 @@ import type { FileText } from "../schema/written.ts";
  */
 export function withOwnServer(
   settings: Settings,
-  places: Places,
+  locations: Locations,
   readFile: (file: string) => FileText,
 ): Settings {
   const { gateway } = settings;
@@ -37,7 +37,7 @@ export function withOwnServer(
       ? "gateway.tls.cert_file has no certificate"
       : `${file} is valid for ${own.length} of the hosts in the entry ${region} of gateways (${hosts})`;
   const remedy = `give it a certificate for its own host only, or write name: ${region}/1 and advertise: HOST`;
-  places.onValue(["gateway", "name"], `cannot tell which server this is: ${why}; ${remedy}`);
+  locations.onValue(["gateway", "name"], `cannot tell which server this is: ${why}; ${remedy}`);
   // A valid name, so that the other checks do not report this key again.
   return { ...settings, gateway: { ...gateway, name: `${region}/1` } };
 }

@@ -1,10 +1,10 @@
-// Converts the text of a configuration to a Configuration, or to findings; accesses no files itself.
+// Converts the text of a configuration to a Configuration, or to diagnostics; accesses no files itself.
 
 import { createHash } from "node:crypto";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
 import { checkOperator } from "../blocks/operator.ts";
 import { lint } from "../lint/lint.ts";
-import { ConfigurationError, type Finding, type Path, Places } from "../schema/diagnostic.ts";
+import { ConfigurationError, type Diagnostic, Locations, type Path } from "../schema/diagnostic.ts";
 import { SettingsReader } from "../schema/reader.ts";
 import type { EnvironmentVariables, FileText, WrittenValue } from "../schema/written.ts";
 import { writtenYaml } from "../schema/yaml.ts";
@@ -18,8 +18,8 @@ export interface Loaded {
   readonly settings: Settings;
   /** As the server uses it. */
   readonly configuration: Configuration;
-  /** Findings about valid but probably unintended settings. */
-  readonly warnings: readonly Finding[];
+  /** Diagnostics about valid but probably unintended settings. */
+  readonly warnings: readonly Diagnostic[];
   /**
    * `sha256:...` of the file's settings, independent of syntax, layout and comments. Secrets are left out:
    * /varz shows the digest, and a reader could test guessed passwords against it.
@@ -38,7 +38,7 @@ interface NamedFile {
 }
 
 export interface ConfigurationSource {
-  /** The file name used in findings. */
+  /** The file name used in diagnostics. */
   readonly file: string;
   readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;
@@ -48,36 +48,36 @@ export interface ConfigurationSource {
   readonly readFile?: (file: string) => FileText;
 }
 
-/** Reads YAML. Throws ConfigurationError with all findings if one of them is an error. */
+/** Reads YAML. Throws ConfigurationError with all diagnostics if one of them is an error. */
 export function readConfiguration(text: string, source: ConfigurationSource): Loaded {
-  return readWritten((places) => writtenYaml(text, places, source.environment), source);
+  return readWritten((locations) => writtenYaml(text, locations, source.environment), source);
 }
 
 /** The same for any syntax. `parse` returns null after it has recorded why the text cannot be read. */
 export function readWritten(
-  parse: (places: Places) => WrittenValue | null,
+  parse: (locations: Locations) => WrittenValue | null,
   source: ConfigurationSource,
 ): Loaded {
   const { readFile = noFile, environment, overrides = {} } = source;
-  const places = new Places(source.file);
-  const written = parse(places);
-  if (written === null) throw new ConfigurationError(places.findings());
-  const reader = new SettingsReader(places, environment, readFile);
+  const locations = new Locations(source.file);
+  const written = parse(locations);
+  if (written === null) throw new ConfigurationError(locations.diagnostics());
+  const reader = new SettingsReader(locations, environment, readFile);
   const ofFile = reader.read(SETTINGS, written);
-  const settings = withOwnServer(override(ofFile, overrides, places), places, readFile);
-  checkRules(settings, places);
-  const operator = checkOperator(settings, places, readFile);
+  const settings = withOwnServer(override(ofFile, overrides, locations), locations, readFile);
+  checkRules(settings, locations);
+  const operator = checkOperator(settings, locations, readFile);
   for (const { path, file } of namedFiles(settings)) {
     const problem = source.unreadable?.(file) ?? null;
-    if (problem !== null) places.onValue(path, problem);
+    if (problem !== null) locations.onValue(path, problem);
   }
-  lint(settings, places);
-  const findings = places.findings();
-  if (places.hasErrors) throw new ConfigurationError(findings);
+  lint(settings, locations);
+  const diagnostics = locations.diagnostics();
+  if (locations.hasErrors) throw new ConfigurationError(diagnostics);
   return {
     settings,
     configuration: build(settings, operator),
-    warnings: findings,
+    warnings: diagnostics,
     digest: digestOf(effectiveOf(ofFile)),
     files: new Map(),
     secretFiles: [...reader.secretFiles],

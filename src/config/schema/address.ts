@@ -30,7 +30,7 @@ export interface WrittenGatewayUrl {
   readonly password: string | null;
 }
 
-/** A value, or why the text could not be parsed; the problem follows the key in a finding. */
+/** A value, or why the text could not be parsed; the problem follows the key in a diagnostic. */
 export type Parsed<T> = { readonly value: T } | { readonly problem: string };
 
 /** Formats `host:port` as in a URL. */

@@ -1,13 +1,13 @@
-// Configuration findings: what is wrong, where, and what to write instead.
+// Configuration diagnostics: what is wrong, where, and what to write instead.
 
 import { IsthmusError } from "../../lib/errors.ts";
 
 export type Severity = "error" | "warning";
 
 /**
- * An error or warning about a configuration. `line` and `column` start at 1; line 0: no place in the file.
+ * An error or warning about a configuration. `line` and `column` start at 1; line 0: no location in the file.
  */
-export interface Finding {
+export interface Diagnostic {
   readonly file: string;
   readonly line: number;
   readonly column: number;
@@ -41,33 +41,35 @@ export type Danger =
   | "unreachable"
   | "unverified";
 
-/** Additional fields of a finding, for tools. */
-export type Details = Pick<Finding, "allowed" | "nearest" | "danger">;
+/** Additional fields of a diagnostic, for tools. */
+export type Details = Pick<Diagnostic, "allowed" | "nearest" | "danger">;
 
-/** A place in a file; line 0: none. */
-export interface FilePlace {
+/** A location in a file; line 0: none. */
+export interface FileLocation {
   readonly file: string;
   readonly line: number;
   readonly column: number;
 }
 
 /**
- * Formats a finding: `appliance.yaml:12:5 gateway.gateways[0].urls: expected a list of URLs, got a number`.
+ * Formats a diagnostic: `appliance.yaml:12:5 gateway.gateways[0].urls: expected a list of URLs, got a
+ * number`.
  */
-export function formatFinding(finding: Finding): string {
-  const place = finding.line > 0 ? `${finding.file}:${finding.line}:${finding.column}` : finding.file;
-  const path = finding.path === "" ? "" : ` ${finding.path}`;
-  const warning = finding.severity === "warning" ? " warning:" : "";
-  return `${place}${path}:${warning} ${finding.message}`;
+export function formatDiagnostic(diagnostic: Diagnostic): string {
+  const location =
+    diagnostic.line > 0 ? `${diagnostic.file}:${diagnostic.line}:${diagnostic.column}` : diagnostic.file;
+  const path = diagnostic.path === "" ? "" : ` ${diagnostic.path}`;
+  const warning = diagnostic.severity === "warning" ? " warning:" : "";
+  return `${location}${path}:${warning} ${diagnostic.message}`;
 }
 
-/** Thrown for an invalid configuration; carries all findings, including warnings. */
+/** Thrown for an invalid configuration; carries all diagnostics, including warnings. */
 export class ConfigurationError extends IsthmusError {
   override readonly name = "ConfigurationError";
   readonly code = "configuration";
 
-  constructor(readonly findings: readonly Finding[]) {
-    super(findings.map(formatFinding).join("\n"));
+  constructor(readonly diagnostics: readonly Diagnostic[]) {
+    super(diagnostics.map(formatDiagnostic).join("\n"));
   }
 }
 
@@ -87,22 +89,22 @@ export function formatPath(path: Path): string {
   return text;
 }
 
-/** The place and origin of one value in the text. */
+/** The location and origin of one value in the text. */
 export interface Spot {
-  /** The place of the key; for a list entry, of the entry. */
-  readonly key: FilePlace;
-  readonly value: FilePlace;
+  /** The location of the key; for a list entry, of the entry. */
+  readonly key: FileLocation;
+  readonly value: FileLocation;
   /** The environment variable, as $NAME, or the file that the value came from; null: neither. */
   readonly origin: string | null;
 }
 
-/** Maximum number of findings; a final one counts the omitted ones. */
-const FINDINGS_MAX = 200;
+/** Maximum number of diagnostics; a final one counts the omitted ones. */
+const DIAGNOSTICS_MAX = 200;
 
-export class Places {
+export class Locations {
   readonly #spots = new Map<string, Spot>();
   readonly #broken = new Set<string>();
-  readonly #findings: Finding[] = [];
+  readonly #diagnostics: Diagnostic[] = [];
   #leftOut = 0;
   #leftOutErrors = 0;
 
@@ -121,7 +123,8 @@ export class Places {
     return this.#spots.has(formatPath(path));
   }
 
-  /** Marks an invalid value that already has a finding, so that none of its keys is reported as missing. */
+  /** Marks an invalid value that already has a diagnostic, so that none of its keys is reported as
+   *  missing. */
   markBroken(path: Path): void {
     this.#broken.add(formatPath(path));
   }
@@ -134,14 +137,15 @@ export class Places {
     return !this.isGiven(path);
   }
 
-  /** Records a finding about a value. If the key is absent, it is placed at the nearest enclosing block. */
+  /** Records a diagnostic about a value. If the key is absent, it is reported at the nearest enclosing
+   *  block. */
   onValue(path: Path, message: string, severity: Severity = "error", details: Details = {}): void {
     const spot = this.#nearest(path);
     const exact = spot !== null && spot === this.get(path);
     this.at(exact ? spot.value : (spot?.key ?? this.nowhere), path, message, severity, details);
   }
 
-  /** Records a finding about a key, independent of its value. */
+  /** Records a diagnostic about a key, independent of its value. */
   onKey(path: Path, message: string, severity: Severity = "error"): void {
     this.at(this.#nearest(path)?.key ?? this.nowhere, path, message, severity);
   }
@@ -151,19 +155,19 @@ export class Places {
     this.onValue(path, message, "warning", { danger });
   }
 
-  /** Records one warning for several places, at the first of them; does nothing without places. */
+  /** Records one warning for several locations, at the first of them; does nothing without locations. */
   dangers(danger: Danger, paths: readonly Path[], message: string): void {
     const [first, ...others] = paths;
     if (first === undefined) return;
     this.danger(
       danger,
       first,
-      others.length === 0 ? message : `${message} (and in ${others.length} more places)`,
+      others.length === 0 ? message : `${message} (and in ${others.length} more locations)`,
     );
   }
 
   at(
-    place: FilePlace,
+    location: FileLocation,
     path: Path,
     message: string,
     severity: Severity = "error",
@@ -174,34 +178,34 @@ export class Places {
       if (severity === "error") this.#leftOutErrors += 1;
       return;
     }
-    this.#findings.push({ ...place, path: formatPath(path), message, severity, ...details });
+    this.#diagnostics.push({ ...location, path: formatPath(path), message, severity, ...details });
   }
 
-  /** Returns all findings in the order of the text, those of included files last. */
-  findings(): Finding[] {
-    const included = ({ file, line }: Finding): string => (file === this.file || line === 0 ? "" : file);
-    const findings = this.#findings.toSorted(
+  /** Returns all diagnostics in the order of the text, those of included files last. */
+  diagnostics(): Diagnostic[] {
+    const included = ({ file, line }: Diagnostic): string => (file === this.file || line === 0 ? "" : file);
+    const diagnostics = this.#diagnostics.toSorted(
       (a, b) => included(a).localeCompare(included(b)) || a.line - b.line || a.column - b.column,
     );
     if (this.#leftOut > 0) {
-      const message = `${this.#leftOut} more findings are not shown`;
+      const message = `${this.#leftOut} more diagnostics are not shown`;
       const severity = this.#leftOutErrors > 0 ? "error" : "warning";
-      findings.push({ ...this.nowhere, path: "", message, severity });
+      diagnostics.push({ ...this.nowhere, path: "", message, severity });
     }
-    return findings;
+    return diagnostics;
   }
 
-  /** Further findings are only counted, so callers need not create their messages. */
+  /** Further diagnostics are only counted, so callers need not create their messages. */
   get isFull(): boolean {
-    return this.#findings.length >= FINDINGS_MAX;
+    return this.#diagnostics.length >= DIAGNOSTICS_MAX;
   }
 
   get hasErrors(): boolean {
-    return this.#leftOutErrors > 0 || this.#findings.some((finding) => finding.severity === "error");
+    return this.#leftOutErrors > 0 || this.#diagnostics.some((diagnostic) => diagnostic.severity === "error");
   }
 
-  /** The place of findings about the file as a whole. */
-  get nowhere(): FilePlace {
+  /** The location of diagnostics about the file as a whole. */
+  get nowhere(): FileLocation {
     return { file: this.file, line: 0, column: 0 };
   }
 

@@ -1,6 +1,6 @@
 // Finds the key of the schema for a written name, and reports names that have none.
 
-import type { Path, Places } from "./diagnostic.ts";
+import type { Locations, Path } from "./diagnostic.ts";
 import { flag, text } from "./kinds.ts";
 import { nearest } from "./nearest.ts";
 import type { BlockKind, Unsupported, ValueKind } from "./schema.ts";
@@ -37,25 +37,35 @@ export function unsupportedKey({ unsupported }: BlockKind, written: string): Uns
 }
 
 /**
- * Records the finding for an entry that is no key of the block at `path`, unless its value asks for what
- * Isthmus does anyway. Returns whether the finding is an error.
+ * Records the diagnostic for an entry that is no key of the block at `path`, unless its value asks for what
+ * Isthmus does anyway. Returns whether the diagnostic is an error.
  */
-export function reportOtherKey(block: BlockKind, entry: WrittenEntry, path: Path, places: Places): boolean {
+export function reportOtherKey(
+  block: BlockKind,
+  entry: WrittenEntry,
+  path: Path,
+  locations: Locations,
+): boolean {
   const here = [...path, entry.key];
   const unsupported = unsupportedKey(block, entry.key);
   if (unsupported === null) {
-    reportUnknown(block, entry, here, places);
+    reportUnknown(block, entry, here, locations);
     return true;
   }
   const { what, advice, isIgnored, off = [] } = unsupported;
   const opened = off.length === 0 ? null : entry.value.open(flag(), here);
   if (opened?.is === "scalar" && off.includes(opened.value)) return false;
   if (isIgnored || (opened?.is === "map" && opened.entries.some((inner) => disables(inner, here)))) {
-    places.at(entry.place, here, `without effect: ${isIgnored ? what : `${what} is disabled`}`, "warning");
+    locations.at(
+      entry.location,
+      here,
+      `without effect: ${isIgnored ? what : `${what} is disabled`}`,
+      "warning",
+    );
     return false;
   }
   const verdict = unsupported.isRemoved ? "no longer supported" : "not supported yet";
-  places.at(entry.place, here, `${verdict}: ${what}${advice === undefined ? "" : `; ${advice}`}`);
+  locations.at(entry.location, here, `${verdict}: ${what}${advice === undefined ? "" : `; ${advice}`}`);
   return true;
 }
 
@@ -65,11 +75,17 @@ function disables({ key, value }: WrittenEntry, path: Path): boolean {
   return opened?.is === "scalar" && opened.value === false;
 }
 
-function reportUnknown(block: BlockKind, { key, place }: WrittenEntry, path: Path, places: Places): void {
-  // The search for a similar key is slow, and a finding that is only counted needs none.
-  if (places.isFull) return places.at(place, path, "unknown key");
+function reportUnknown(
+  block: BlockKind,
+  { key, location }: WrittenEntry,
+  path: Path,
+  locations: Locations,
+): void {
+  // The search for a similar key is slow, and a diagnostic that is only counted needs none.
+  if (locations.isFull) return locations.at(location, path, "unknown key");
   const allowed = Object.keys(block.keys);
   const near = nearest(key.toLowerCase(), [...block.names.keys(), ...Object.keys(block.unsupported)]);
-  if (near === null) places.at(place, path, "unknown key", "error", { allowed });
-  else places.at(place, path, `unknown key; did you mean ${near}?`, "error", { allowed, nearest: near });
+  if (near === null) locations.at(location, path, "unknown key", "error", { allowed });
+  else
+    locations.at(location, path, `unknown key; did you mean ${near}?`, "error", { allowed, nearest: near });
 }

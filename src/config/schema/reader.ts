@@ -1,8 +1,8 @@
 // Reads a written configuration along the schema: keys, secrets in files, types and defaults. A wrong value
-// gets a finding and is replaced by its default or omitted, so that the other values can still be checked.
+// gets a diagnostic and is replaced by its default or omitted, so that the other values can still be checked.
 
 import { isDeepStrictEqual } from "node:util";
-import type { FilePlace, Path, Places } from "./diagnostic.ts";
+import type { FileLocation, Locations, Path } from "./diagnostic.ts";
 import { type KnownKey, knownKey, reportOtherKey } from "./key-names.ts";
 import { nameProblem } from "./kinds.ts";
 import {
@@ -27,37 +27,38 @@ import { wrongValue } from "./wrong-value.ts";
 /** `${NAME}` within a URL. */
 const IN_URL = /\$\{([A-Za-z_]\w*)\}/g;
 
-/** Its private methods return undefined for an invalid value, which then has a finding. */
+/** Its private methods return undefined for an invalid value, which then has a diagnostic. */
 export class SettingsReader {
   /** The files from which it has read a password or token. */
   readonly secretFiles = new Set<string>();
 
   constructor(
-    private readonly places: Places,
+    private readonly locations: Locations,
     private readonly environment: EnvironmentVariables,
     private readonly readFile: (file: string) => FileText,
   ) {}
 
-  /** Returns the typed settings. If `places` has errors afterwards, they are only fit for further checks. */
+  /** Returns the typed settings. If `locations` has errors afterwards, they are only fit for further
+   *  checks. */
   read<T>(schema: BlockKind<T>, root: WrittenValue): T {
-    return this.#member(schema, root, root.place, []) as T;
+    return this.#member(schema, root, root.location, []) as T;
   }
 
   /** Reads the whole file or an entry of a table. These may be empty if they are blocks: `ORDERS:`. */
-  #member(kind: ValueKind, written: WrittenValue, key: FilePlace, path: Path): unknown {
+  #member(kind: ValueKind, written: WrittenValue, key: FileLocation, path: Path): unknown {
     const opened = this.#open(kind, written, key, path);
     if (kind.is !== "block") return this.#value(kind, opened, path);
     const isEmpty = opened?.is === "scalar" && opened.value === null;
     return (isEmpty ? undefined : this.#value(kind, opened, path)) ?? this.#block(kind, [], path);
   }
 
-  #open(kind: ValueKind, written: WrittenValue, key: FilePlace, path: Path): OpenedValue | null {
-    this.places.set(path, { key, value: written.place, origin: null });
+  #open(kind: ValueKind, written: WrittenValue, key: FileLocation, path: Path): OpenedValue | null {
+    this.locations.set(path, { key, value: written.location, origin: null });
     return written.open(kind, path);
   }
 
   #value(expected: ValueKind, opened: OpenedValue | null, path: Path): unknown {
-    if (opened === null) return this.places.markBroken(path);
+    if (opened === null) return this.locations.markBroken(path);
     const kind = alternative(expected, opened.is);
     if (kind.is === "scalar" && opened.is === "scalar") return this.#scalar(kind, opened, path);
     if (kind.is === "list" && opened.is === "list") return this.#list(kind.entry, opened.items, path);
@@ -73,7 +74,7 @@ export class SettingsReader {
     const values = new Map<string, unknown>();
     for (const entry of entries) {
       const known = knownKey(block, entry.key);
-      if (known === null) reportOtherKey(block, entry, path, this.places);
+      if (known === null) reportOtherKey(block, entry, path, this.locations);
       else if (this.#isFirst(seen, known.name, entry, path)) {
         values.set(known.name, this.#key(block, known, entry, [...path, known.name]));
       }
@@ -84,20 +85,20 @@ export class SettingsReader {
       const value = values.get(name) ?? byDefault;
       if (value !== undefined) settings[name] = value;
       if (key.withoutEffect !== undefined && !isDeepStrictEqual(value, byDefault)) {
-        this.places.onKey([...path, name], `without effect: ${key.withoutEffect}`, "warning");
+        this.locations.onKey([...path, name], `without effect: ${key.withoutEffect}`, "warning");
       }
-      if (key.required !== undefined && this.places.isMissing([...path, name])) {
-        this.places.onValue([...path, name], key.required);
+      if (key.required !== undefined && this.locations.isMissing([...path, name])) {
+        this.locations.onValue([...path, name], key.required);
       }
       if (key.needs !== undefined && seen.has(name) && !seen.has(key.needs)) {
-        this.places.onKey([...path, name], `${name} needs ${key.needs} beside it`);
+        this.locations.onKey([...path, name], `${name} needs ${key.needs} beside it`);
       }
     }
     return settings;
   }
 
   #key({ keys }: BlockKind, { name, kind, isInFile }: KnownKey, entry: WrittenEntry, path: Path): unknown {
-    const opened = this.#open(kind, entry.value, entry.place, path);
+    const opened = this.#open(kind, entry.value, entry.location, path);
     return this.#value(keys[name]!.kind, isInFile && opened ? this.#secretIn(opened, path) : opened, path);
   }
 
@@ -105,13 +106,13 @@ export class SettingsReader {
     const seen = new Map<string, WrittenEntry>();
     const table: Record<string, unknown> = {};
     for (const entry of entries) {
-      const { key, place } = entry;
+      const { key, location } = entry;
       // Assigning `__proto__` to a plain object would change its prototype.
-      if (key === "__proto__") this.places.at(place, path, "a key must be a plain name");
+      if (key === "__proto__") this.locations.at(location, path, "a key must be a plain name");
       else if (this.#isFirst(seen, key, entry, path)) {
         const problem = nameProblem(key);
-        if (problem !== null) this.places.at(place, [...path, key], problem);
-        const value = this.#member(kind, entry.value, place, [...path, key]);
+        if (problem !== null) this.locations.at(location, [...path, key], problem);
+        const value = this.#member(kind, entry.value, location, [...path, key]);
         if (value !== undefined) table[key] = value;
       }
     }
@@ -123,8 +124,8 @@ export class SettingsReader {
     const first = seen.get(name);
     if (first === undefined) seen.set(name, entry);
     else {
-      const message = `duplicate key: line ${first.place.line} already has it as ${first.key}`;
-      this.places.at(entry.place, [...path, name], message);
+      const message = `duplicate key: line ${first.location.line} already has it as ${first.key}`;
+      this.locations.at(entry.location, [...path, name], message);
     }
     return first === undefined;
   }
@@ -134,7 +135,7 @@ export class SettingsReader {
     const list: unknown[] = [];
     for (const [at, item] of items.entries()) {
       const here = [...path, at];
-      const value = this.#value(kind, this.#open(kind, item, item.place, here), here);
+      const value = this.#value(kind, this.#open(kind, item, item.location, here), here);
       if (value !== undefined) list.push(value);
       else if (kind.is === "block") list.push(this.#block(kind, [], here));
     }
@@ -143,18 +144,19 @@ export class SettingsReader {
 
   #scalar(kind: ScalarKind, written: OpenedScalar, path: Path): unknown {
     const opened = kind.secret === "in URL" ? this.#withVariables(written, path) : written;
-    if (opened === null) return this.places.markBroken(path);
-    if (opened.origin !== null) this.places.set(path, { ...this.places.get(path)!, origin: opened.origin });
+    if (opened === null) return this.locations.markBroken(path);
+    if (opened.origin !== null)
+      this.locations.set(path, { ...this.locations.get(path)!, origin: opened.origin });
     const outcome = readScalar(kind, opened.value);
     if ("problem" in outcome) return this.#refuse(kind, opened, outcome.problem, path);
     const caution = kind.caution?.(opened.value) ?? null;
-    if (caution !== null) this.places.onValue(path, caution, "warning");
+    if (caution !== null) this.locations.onValue(path, caution, "warning");
     return outcome.value;
   }
 
   #refuse(kind: ValueKind, opened: OpenedValue, problem: string, path: Path): undefined {
-    this.places.onValue(path, wrongValue(kind, opened, problem), "error", { allowed: [kind.wants] });
-    this.places.markBroken(path);
+    this.locations.onValue(path, wrongValue(kind, opened, problem), "error", { allowed: [kind.wants] });
+    this.locations.markBroken(path);
   }
 
   /** Replaces each `${NAME}` in a URL by the variable, with any characters in it. Null: one is unset. */
@@ -163,7 +165,7 @@ export class SettingsReader {
     const names = [...url.value.matchAll(IN_URL)].map(([, name]) => name!);
     const unset = names.find((name) => typeof this.environment[name] !== "string");
     if (unset !== undefined) {
-      this.places.onValue(path, `environment variable ${unset} is not set`);
+      this.locations.onValue(path, `environment variable ${unset} is not set`);
       return null;
     }
     const value = url.value.replace(IN_URL, (_, name: string) => encodeURIComponent(this.environment[name]!));
@@ -173,7 +175,7 @@ export class SettingsReader {
   /** Reads a secret from the named file, without the line end after it. Null: the file is unusable. */
   #secretIn(name: OpenedValue, path: Path): OpenedScalar | null {
     const fail = (problem: string): null => {
-      this.places.onValue(path, problem);
+      this.locations.onValue(path, problem);
       return null;
     };
     const file = name.is === "scalar" ? name.value : null;

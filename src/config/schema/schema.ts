@@ -9,7 +9,7 @@ export interface Range {
   readonly max: number;
 }
 
-/** How findings and documentation describe a kind of value. */
+/** How diagnostics and documentation describe a kind of value. */
 interface KindNote {
   /** Follows "expected": `a duration such as 10s`. */
   readonly wants: string;
@@ -20,7 +20,7 @@ interface KindNote {
   readonly range?: Range;
   /** All allowed values, without alternative spellings. */
   readonly values?: readonly string[];
-  /** True: findings never quote the value; "in URL": they never quote the credentials in it. */
+  /** True: diagnostics never quote the value; "in URL": they never quote the credentials in it. */
   readonly secret?: boolean | "in URL";
   /** Returns a warning about a valid value that probably means something else; null for others. */
   readonly caution?: (value: unknown) => string | null;
@@ -226,7 +226,7 @@ export function alternativeOf(kind: ValueKind, value: unknown): ValueKind {
 }
 
 /**
- * The problem of a value of the wrong kind; the finding then names the expected kind and the actual value.
+ * The problem of a value of the wrong kind; the diagnostic then names the expected kind and the actual value.
  */
 export const OTHER_KIND = "of another kind";
 

@@ -1,11 +1,11 @@
 // A configuration as it is written, in any syntax. A syntax only opens its values, one level at a time;
 // `reader.ts` does everything else. Values that the schema does not ask for are never opened.
 
-import type { FilePlace, Path } from "./diagnostic.ts";
+import type { FileLocation, Path } from "./diagnostic.ts";
 import type { ValueKind } from "./schema.ts";
 
 export interface WrittenValue {
-  readonly place: FilePlace;
+  readonly location: FileLocation;
   /** `kind` is what the schema expects at `path`. Returns null after it has recorded an error. */
   open(kind: ValueKind, path: Path): OpenedValue | null;
 }
@@ -27,8 +27,8 @@ export interface OpenedScalar {
 
 export interface WrittenEntry {
   readonly key: string;
-  /** The place of the key. */
-  readonly place: FilePlace;
+  /** The location of the key. */
+  readonly location: FileLocation;
   readonly value: WrittenValue;
 }
 

@@ -4,13 +4,13 @@ import { accepts, OTHER_KIND, type ValueKind } from "./schema.ts";
 import { withoutSecrets } from "./secrets.ts";
 import type { OpenedScalar, OpenedValue } from "./written.ts";
 
-/** Maximum length of a value quoted in a finding. Unit: characters. */
+/** Maximum length of a value quoted in a diagnostic. Unit: characters. */
 const SHOWN_MAX = 60;
 
 /** Matches a URL that holds only a scheme, a host and a port; anything more may contain a password. */
 const PLAIN_URL = /^([a-z+-]+:\/\/[\w.-]+|[\w.-]+:\d{4,5})$|^[a-z+-]+:\/\/[\w.-]+:\d{4,5}$/i;
 
-/** Returns the message of the finding. `problem` is what the kind has against the value. */
+/** Returns the message of the diagnostic. `problem` is what the kind has against the value. */
 export function wrongValue(kind: ValueKind, opened: OpenedValue, problem: string): string {
   if (opened.is !== "scalar") {
     const got = opened.is === "list" ? "a list" : "a block of keys";
@@ -32,7 +32,7 @@ function described({ value }: OpenedScalar, got: string | null): string {
   return got === null ? `a ${type}` : `the ${type} ${got}`;
 }
 
-/** Returns a value as quoted in findings, or null if it is or may contain a secret. */
+/** Returns a value as quoted in diagnostics, or null if it is or may contain a secret. */
 function quoted({ secret = false }: ValueKind, { value, source, origin }: OpenedScalar): string | null {
   const isUrl = secret === "in URL" && typeof value === "string" && PLAIN_URL.test(value);
   if ((secret && !isUrl) || origin !== null) return null;

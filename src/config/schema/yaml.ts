@@ -15,7 +15,7 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import type { FilePlace, Path, Places } from "./diagnostic.ts";
+import type { FileLocation, Locations, Path } from "./diagnostic.ts";
 import { accepts, type ValueKind } from "./schema.ts";
 import type {
   EnvironmentVariables,
@@ -28,23 +28,24 @@ import type {
 /** Maximum number of values that YAML aliases may add, so that a small file cannot expand to gigabytes. */
 const ALIASED_VALUES_MAX = 10_000;
 
-/** Maximum number of syntax findings; later ones are usually consequences of the first. */
-const SYNTAX_FINDINGS_MAX = 10;
+/** Maximum number of syntax diagnostics; later ones are usually consequences of the first. */
+const SYNTAX_DIAGNOSTICS_MAX = 10;
 
 const NO_VALUE: OpenedScalar = { is: "scalar", value: null, source: "", origin: null };
 
-/** Parses the text of a configuration. Returns null if it is not YAML; `places` then has the findings. */
+/** Parses the text of a configuration. Returns null if it is not YAML; `locations` then has the
+ *  diagnostics. */
 export function writtenYaml(
   text: string,
-  places: Places,
+  locations: Locations,
   environment: EnvironmentVariables,
 ): WrittenValue | null {
   try {
-    return new YamlFile(text, places, environment).root();
+    return new YamlFile(text, locations, environment).root();
   } catch (error) {
     // The parser is recursive, so deeply nested text overflows the stack; it throws nothing else.
     if (!(error instanceof RangeError)) throw error;
-    places.onValue([], "nested too deeply");
+    locations.onValue([], "nested too deeply");
     return null;
   }
 }
@@ -57,7 +58,7 @@ class YamlFile {
 
   constructor(
     text: string,
-    private readonly places: Places,
+    private readonly locations: Locations,
     private readonly environment: EnvironmentVariables,
   ) {
     this.#document = parseDocument(text, {
@@ -74,20 +75,23 @@ class YamlFile {
     const { errors, warnings, contents } = this.#document;
     const lines = new Set<number>();
     for (const error of [...errors, ...warnings]) {
-      const place = this.#place(error.pos[0]);
+      const location = this.#location(error.pos[0]);
       // One mistake can cause several errors on the same line; report only the first.
-      if (lines.has(place.line) || lines.size >= SYNTAX_FINDINGS_MAX) continue;
-      this.places.at(place, [], syntaxMessage(error));
-      lines.add(place.line);
+      if (lines.has(location.line) || lines.size >= SYNTAX_DIAGNOSTICS_MAX) continue;
+      this.locations.at(location, [], syntaxMessage(error));
+      lines.add(location.line);
     }
-    return lines.size > 0 ? null : this.#written(contents, this.places.nowhere, false);
+    return lines.size > 0 ? null : this.#written(contents, this.locations.nowhere, false);
   }
 
-  /** An empty value has no place of its own and gets `near`. `isAliased`: an alias led to this node. */
-  #written(node: unknown, near: FilePlace, isAliased: boolean): WrittenValue {
+  /** An empty value has no location of its own and gets `near`. `isAliased`: an alias led to this node. */
+  #written(node: unknown, near: FileLocation, isAliased: boolean): WrittenValue {
     const isEmpty = !isNode(node) || (isScalar(node) && node.value === null && !node.source);
-    if (isEmpty) return { place: near, open: () => NO_VALUE };
-    return { place: this.#placeOf(node), open: (kind, path) => this.#open(node, kind, path, isAliased) };
+    if (isEmpty) return { location: near, open: () => NO_VALUE };
+    return {
+      location: this.#locationOf(node),
+      open: (kind, path) => this.#open(node, kind, path, isAliased),
+    };
   }
 
   #open(node: Node, kind: ValueKind, path: Path, isAliased: boolean): OpenedValue | null {
@@ -98,7 +102,7 @@ class YamlFile {
       return this.#fail(node, path, `no anchor &${node.source} is defined before this alias`);
     }
     if (isAliased) {
-      // Only the first value over the limit gets a finding.
+      // Only the first value over the limit gets a diagnostic.
       if (this.#aliasedValues > ALIASED_VALUES_MAX) return null;
       this.#aliasedValues += node.items.length;
       const message = `aliases add more than ${ALIASED_VALUES_MAX} values to this file`;
@@ -107,7 +111,7 @@ class YamlFile {
     if (isMap(node)) return { is: "map", entries: this.#entries(node, path, isAliased) };
     const items = node.items
       .filter(isNode)
-      .map((item) => this.#written(item, this.#placeOf(item), isAliased));
+      .map((item) => this.#written(item, this.#locationOf(item), isAliased));
     return { is: "list", items };
   }
 
@@ -115,9 +119,9 @@ class YamlFile {
     const entries: WrittenEntry[] = [];
     for (const { key, value } of map.items) {
       if (isScalar(key) && key.value !== null) {
-        const place = this.#placeOf(key);
+        const location = this.#locationOf(key);
         const name = key.source ?? String(key.value);
-        entries.push({ key: name, place, value: this.#written(value, place, isAliased) });
+        entries.push({ key: name, location, value: this.#written(value, location, isAliased) });
       } else this.#fail(isNode(key) ? key : map, path, "a key must be a plain name");
     }
     return entries;
@@ -134,17 +138,17 @@ class YamlFile {
   }
 
   #fail(node: Node, path: Path, message: string): null {
-    this.places.at(this.#placeOf(node), path, message);
+    this.locations.at(this.#locationOf(node), path, message);
     return null;
   }
 
-  #placeOf(node: Node): FilePlace {
-    return this.#place(node.range?.[0] ?? 0);
+  #locationOf(node: Node): FileLocation {
+    return this.#location(node.range?.[0] ?? 0);
   }
 
-  #place(offset: number): FilePlace {
+  #location(offset: number): FileLocation {
     const { line, col } = this.#lines.linePos(offset);
-    return { file: this.places.file, line: Math.max(1, line), column: Math.max(1, col) };
+    return { file: this.locations.file, line: Math.max(1, line), column: Math.max(1, col) };
   }
 }
 

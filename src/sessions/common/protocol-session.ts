@@ -174,7 +174,8 @@ export abstract class ProtocolSession extends Session {
     this.heartbeat.start(now, delayMillis * (1 + (this.id % 20) / 100));
   }
 
-  /** Handles a protocol violation: logs the place and the fault, sends an -ERR and closes the connection. */
+  /** Handles a protocol violation: logs the location and the fault, sends an -ERR and closes the
+   *  connection. */
   closeForFault(fault: FaultName, answer: string | null = FAULTS[fault].answer): void {
     if (fault !== this.reader.fault) this.reader.brokenLine(fault);
     const error = new WireError(fault, this.reader.where(this.name));

@@ -39,7 +39,7 @@ export function clusterNameRefusal(cluster: string): LeafRefusal | null {
 /** Closes the connection for a fault before the login. The peer learns only of limits that it exceeded. */
 export function closeForEarlyFault(session: ProtocolSession, fault: FaultName): void {
   if (fault === "line-too-long" || fault === "payload-too-large") return session.closeForFault(fault);
-  // The first reason stays, and the next call only logs the place.
+  // The first reason stays, and the next call only logs the location.
   if (fault === "verb-unknown") session.close("Authentication Failure", "Authorization Violation");
   session.closeForFault(fault, "Authorization Violation");
 }
