@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { setPriority } from "node:os";
 
 const THREADS = "/proc/self/task";
-/** The engine ends idle threads, and starts new ones with the priority of the main thread. */
+/** The runtime ends idle threads, and starts new ones with the priority of the main thread. */
 const CHECK_MILLIS = 1_000;
 const COMPILER_NAME = /^(JITWorker|JSCWarmUp)/;
 const NICE = 15;

@@ -5,8 +5,8 @@ import { timesText } from "./targets.ts";
 
 /** The first pattern counts that matches `suite: case`. docs/develop/profiles.md has the measurements. */
 const REASONS: readonly (readonly [cases: RegExp, reason: string])[] = [
-  [/extra memory/, "The engine compiles code for the first long list."],
-  [/first remote|first burst/, "The engine is still compiling this code, on the same core."],
+  [/extra memory/, "The JIT compiles code for the first long list."],
+  [/first remote|first burst/, "The JIT is still compiling this code, on the same core."],
   [/^transition: send 1×1(,000)?:/, "The handshake takes most of the time, with cold caches."],
   [/TLS of the/, "Bun copies decrypted data four times."],
   [/^subjects: new subject/, "Isthmus prepares the fast path for it, which pays from the next messages on."],
@@ -15,7 +15,7 @@ const REASONS: readonly (readonly [cases: RegExp, reason: string])[] = [
   [/^tails: .*certificate/, "The new files are read and checked in the thread that forwards messages."],
   [
     /^tails: .*(first times|after the start)/,
-    "The engine compiles this code in threads that share the one core.",
+    "The JIT compiles this code in threads that share the one core.",
   ],
   [/^tails: metrics/, "A few steps of a scrape take up to a millisecond, and the machine itself pauses."],
   [/p99|max/, "Garbage collections, compiler threads on the same core, and pauses of the machine itself."],

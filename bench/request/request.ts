@@ -132,7 +132,7 @@ async function begin(system: System, slot: number, pinned: Pinning | null): Prom
   return { name: slot === 0 ? "nats-server" : "Isthmus", regions, load };
 }
 
-/** By count, because the engine compiles by count, and both servers do that on one core. */
+/** By count, because the JIT compiles by count, and both servers do that on one core. */
 async function warm({ load }: Side, turnsMax: number): Promise<void> {
   for (let [turn, answered] = [0, 0]; turn < turnsMax && answered < WARM_REQUESTS; turn++) {
     answered += (await load.ask({ ask: "fast", millis: 300, underWay: 64 })).answered;

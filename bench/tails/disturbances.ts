@@ -14,7 +14,7 @@ import { dialWire, type WireEnd } from "../lib/wire-end.ts";
 export const ACCOUNTS = 100;
 /** How often a disturbance happens in a round. */
 export const TIMES = 3;
-/** After this many, the engine has little left to compile for them. */
+/** After this many, the JIT has little left to compile for them. */
 export const WARM_LOGINS = 40;
 export const WARM_SCRAPES = 200;
 /** Isthmus reads changed files at the second check after the change. */

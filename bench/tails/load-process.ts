@@ -33,7 +33,7 @@ export type Sample = Partial<Record<CaseName, Interval>>;
 const PER_SECOND = 10_000;
 /** Time from one disturbance to the next, unless it takes longer. */
 const PERIOD_MILLIS = 400;
-/** Faster traffic before the first case, until the engine has compiled the path of a message. */
+/** Faster traffic before the first case, until the JIT has compiled the path of a message. */
 const WARM_PER_SECOND = 50_000;
 const WARM_MILLIS = 1_200;
 /** The load allocates for a round when it begins. */

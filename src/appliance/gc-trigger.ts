@@ -1,5 +1,5 @@
 // Requests garbage collections when memory has grown. Bun collects less and less often while the heap looks
-// stable, and counts memory reserved by compiled code as heap; a busy server would otherwise accumulate a
+// stable, and counts memory reserved by WebAssembly as heap; a busy server would otherwise accumulate a
 // hundred MiB of garbage.
 
 import type { Millis } from "../lib/clock.ts";

@@ -1,5 +1,5 @@
 // A region of the warm-up: a core with its driver and its log, and clients. It uses the same classes and
-// system calls as a server, because the engine compiles a function again when it meets other ones.
+// system calls as a server, because the JIT compiles a function again when it meets other ones.
 
 import { devNull } from "node:os";
 import { loadText } from "../config/load.ts";

@@ -1,5 +1,5 @@
 // Warm-up before the listeners open: two regions connect, exchange messages and disconnect, again and again.
-// The engine then compiles the frequently used code; otherwise everything would be several times slower just
+// The JIT then compiles the frequently used code; otherwise everything would be several times slower just
 // after a restart, when all remotes and clients reconnect at once. docs/develop/decisions/0014.
 
 import type { Millis } from "../lib/clock.ts";
@@ -17,7 +17,7 @@ const SUBSCRIPTIONS = [0, 1, 2, 3].map((at) => `SUB orders.${at}.new ${at}\r\n`)
 const MESSAGES = "PUB orders.1.new 16\r\n0123456789abcdef\r\n".repeat(4);
 const REQUEST = "SUB answers 99\r\nPUB orders.2.new answers 2\r\nhi\r\nUNSUB 99\r\nPING\r\n";
 
-/** Runs the warm-up, which leaves only compiled code behind. Resolves with the number of messages that
+/** Runs the warm-up, which leaves only JIT code behind. Resolves with the number of messages that
  *  crossed the gateways, and never fails. */
 export async function warmUp(millis = WARM_UP_MILLIS): Promise<number> {
   const both: WarmUpRegion[] = [];

@@ -1,4 +1,4 @@
-// Reads the interest lists of gateways in batches, with compiled code. Each list has a start, interest lines
+// Reads the interest lists of gateways in batches, with WebAssembly. Each list has a start, interest lines
 // and a complete; the next account follows.
 
 import { SP } from "../lib/ascii.ts";
@@ -29,7 +29,7 @@ interface Templates {
 
 /** Made by the interest store. One remote uses it at a time, from `fill` until it has read the content. */
 export class InterestBatchReader {
-  /** The account whose name the compiled code has; 0 if its id is not known yet. */
+  /** The account whose name the WebAssembly code has; 0 if its id is not known yet. */
   account = 0;
   readonly #memory: InterestMemory;
   #at = BATCH_TEXT;

@@ -1,4 +1,4 @@
-// The interest store: all subscription patterns of all accounts, with their owners. Compiled code changes and
+// The interest store: all subscription patterns of all accounts, with their owners. WebAssembly changes and
 // searches it in a memory of its own, which is read here. Millions of entries cost the garbage collector
 // nothing, and no change or match allocates an object.
 
@@ -131,7 +131,7 @@ export class InterestStore extends InterestRecords {
     return size < 0 ? null : bytes.subarray(LINES, LINES + size);
   }
 
-  /** Copies an account's name and a space to where the compiled code reads them. Returns their length. */
+  /** Copies an account's name and a space to where the WebAssembly code reads them. Returns their length. */
   #copyAccountName(name: Uint8Array): number {
     assert(name.length < TEXT_BYTES, "the name of an account is too long");
     const { bytes } = this.memory;
@@ -184,7 +184,7 @@ export class InterestStore extends InterestRecords {
     return to - from > TEXT_BYTES ? 0 : this.#copyPattern(buf, from, to);
   }
 
-  /** @hot Copies a subject to where the compiled code reads it. Returns its length. */
+  /** @hot Copies a subject to where the WebAssembly code reads it. Returns its length. */
   #copyPattern(buf: Uint8Array, from: number, to: number): number {
     assert(to - from <= TEXT_BYTES, "a pattern is too long");
     return copyBytes(buf, from, to, this.memory.bytes, TEXT) - TEXT;

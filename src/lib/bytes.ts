@@ -39,7 +39,7 @@ export function rangeEquals(buf: Uint8Array, from: number, to: number, expected:
   return true;
 }
 
-/** Up to this many bytes a loop is faster than a call into the engine. */
+/** Up to this many bytes a loop is faster than a call into the runtime. */
 const LOOP_BYTES = 24;
 
 /** @hot Copies source[from, to) to target[at, …) and returns the new end. Both may be the same buffer. */

@@ -20,7 +20,7 @@ export class SystemRandom implements Random {
 }
 
 /** A repeatable sequence (mulberry32): the same seed gives the same numbers. The state is one word, which may
- *  be in shared memory, so that compiled code continues the sequence. */
+ *  be in shared memory, so that WebAssembly continues the sequence. */
 export class SeededRandom implements Random {
   constructor(
     seed: number,

@@ -1,5 +1,5 @@
 // Parses the lines of all protocols, as their tables of verbs describe them. The fast path parses message
-// lines with compiled code; test/support/line-vectors.ts has lines that both must read alike.
+// lines with WebAssembly; test/support/line-vectors.ts has lines that both must read alike.
 
 import type { Arena } from "../lib/arena.ts";
 import { PIPE, PLUS, SP } from "../lib/ascii.ts";

@@ -1,4 +1,4 @@
-// Finds what allocates in functions marked `@hot`, by their text. Whether the engine removes an allocation
+// Finds what allocates in functions marked `@hot`, by their text. Whether the JIT removes an allocation
 // depends on how far it has compiled the function, so measuring would give another answer in each run.
 
 import type { Source } from "./sources.ts";

@@ -44,7 +44,7 @@ test("the masked checksum is rotated by 15 bits and shifted", () => {
   expect(maskedCrc32c(Buffer.from("PING\r\n"), 0, 6)).toBe(0x24cc90ab);
 });
 
-test("compiled code gives the same checksum for any part of a buffer", () => {
+test("WebAssembly gives the same checksum for any part of a buffer", () => {
   const bytes = Uint8Array.from({ length: 40_000 }, (_, i) => Math.imul(i ^ (i >>> 5), 0x9e3779b1) >>> 24);
   fc.assert(
     fc.property(fc.nat(100), fc.oneof(fc.nat(300), fc.nat(bytes.length - 100)), (from, size) => {

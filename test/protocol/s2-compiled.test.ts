@@ -1,4 +1,4 @@
-// The memory of the compiled S2 codec: whatever a block contains, only its output is written.
+// The memory of the WebAssembly S2 codec: whatever a block contains, only its output is written.
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";

@@ -104,7 +104,7 @@ describe.each([...CODECS])("%s", (_name, codec) => {
   });
 });
 
-test("compiled code and the fallback accept the same blocks and give the same output", () => {
+test("WebAssembly and the fallback accept the same blocks and give the same output", () => {
   const [compiled, fallback] = [CODECS.get("compiled")!, CODECS.get("fallback")!];
   const blocks = originals.flatMap(({ stream }) =>
     [...chunksOf(stream)].filter(({ type }) => type === 0).map(({ body }) => body.subarray(4)),

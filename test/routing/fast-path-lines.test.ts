@@ -1,5 +1,5 @@
-// The compiled fast path reads message lines like the parser: it gets the same lines with the same expected
-// results, and may leave any of them to the parser.
+// The WebAssembly fast path reads message lines like the parser: it gets the same lines with the same
+// expected results, and may leave any of them to the parser.
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";

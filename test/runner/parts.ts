@@ -17,7 +17,7 @@ export interface Part {
 /** Default timeout of a test. Some take seconds of processor time, and a busy machine takes longer for it. */
 const TEST_MILLIS = 60_000;
 
-/** Each file of these folders is a job. Each other folder is one job: its files share compiled code. */
+/** Each file of these folders is a job. Each other folder is one job: its files share JIT code. */
 const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
 
 /** These start first, because a long job at the end would run alone. From the summary of a run. */
@@ -43,13 +43,13 @@ const SLOWEST = [
   "test/packaging/wasm.test.ts",
 ];
 
-/** Tests are too short for the engine's last optimizer to pay: without it they take a third less processor
+/** Tests are too short for the JIT's last optimizer to pay: without it they take a third less processor
  *  time. The servers that they start keep it, see lab/process.ts. */
-const ENGINE = { BUN_JSC_useFTLJIT: "0" };
+const JIT = { BUN_JSC_useFTLJIT: "0" };
 
-const UNIT_ENGINE = {
-  ...ENGINE,
-  // Each server has a WebAssembly memory. With thousands of servers in one process, the engine would run a
+const UNIT_JIT = {
+  ...JIT,
+  // Each server has a WebAssembly memory. With thousands of servers in one process, the runtime would run a
   // full garbage collection for each, to reserve address space that tests don't need: ten times slower.
   BUN_JSC_useWasmFastMemory: "0",
 };
@@ -110,7 +110,7 @@ function checkJob(line: string): Job {
 
 function testJob(path: string, ...flags: string[]): Job {
   const command = [process.execPath, "test", "--only-failures", `--timeout=${TEST_MILLIS}`, ...flags, path];
-  return { title: path, command, env: REAL.test(path) ? ENGINE : UNIT_ENGINE, isTest: true };
+  return { title: path, command, env: REAL.test(path) ? JIT : UNIT_JIT, isTest: true };
 }
 
 function oldJob(file: string): Job {

@@ -1,5 +1,5 @@
-// Lines with their expected results, for all code that reads lines: the parser, and the compiled code of the
-// fast path and of the interest store.
+// Lines with their expected results, for all code that reads lines: the parser, and the WebAssembly code of
+// the fast path and of the interest store.
 
 import { FAULTS } from "../../src/protocol/fault.ts";
 import type { Protocol } from "./readings.ts";

@@ -1,4 +1,4 @@
-// Layout of the interest memory, shared by src/interest/store.ts, which reads it, and the compiled code,
+// Layout of the interest memory, shared by src/interest/store.ts, which reads it, and the WebAssembly code,
 // which maintains it. The AssemblyScript compiler reads this file too, so it may only contain plain
 // constants.
 //

@@ -10,7 +10,7 @@ const IPPROTO_TCP = 6;
 const TCP_NOTSENT_LOWAT = 25;
 
 export class SocketOptions {
-  /** Has an ArrayBuffer of its own, because the engine may move the contents of small arrays. */
+  /** Has an ArrayBuffer of its own, because the garbage collector may move the contents of small arrays. */
   readonly #value = new Int32Array(new ArrayBuffer(64));
   readonly #valueAt = ptr(this.#value);
 

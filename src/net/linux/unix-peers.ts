@@ -25,8 +25,8 @@ export interface UnixPeer {
 }
 
 export class UnixPeers {
-  /** The answer of a call, and its length. They have ArrayBuffers of their own, because the engine may move
-   *  the contents of small arrays. */
+  /** The answer of a call, and its length. They have ArrayBuffers of their own, because the garbage collector
+   *  may move the contents of small arrays. */
   readonly #value = new Int32Array(new ArrayBuffer(128));
   readonly #length = new Int32Array(new ArrayBuffer(64));
 

@@ -11,7 +11,7 @@ const TAG_COPY_2 = 2;
 
 /** The tag contains the length of a literal up to this many bytes. */
 const SHORT_LITERAL_MAX = 60;
-/** Below this many bytes a loop is faster than a call into the engine. */
+/** Below this many bytes a loop is faster than a call into the runtime. */
 const LOOP_BYTES = 32;
 const WORD_BYTES = 4;
 /** At this distance from both ends, an element of one tag cannot reach beyond them, even when copied word by

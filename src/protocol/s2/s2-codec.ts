@@ -1,5 +1,5 @@
 // Interface of the expensive parts of S2: checksums, block decoding and chunk encoding. The implementation is
-// compiled code where the machine supports it.
+// WebAssembly where the machine supports it.
 
 export type S2Level = "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
 

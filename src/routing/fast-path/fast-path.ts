@@ -1,6 +1,6 @@
-// The fast path: forwards many messages at a time in compiled code, when their receivers are cached. This
-// file decides which messages it may take, and adds its counts to sessions and accounts. The compiled code is
-// in src/routing/fast-path.
+// The fast path: forwards many messages at a time in WebAssembly, when their receivers are cached. This
+// file decides which messages it may take, and adds its counts to sessions and accounts. The WebAssembly code
+// is in src/routing/fast-path.
 
 import type { Generations } from "../../interest/generation.ts";
 import { bytesOf } from "../../lib/bytes.ts";

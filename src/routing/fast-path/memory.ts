@@ -1,4 +1,4 @@
-// The compiled fast path and its memory, which also contains the receive window and the output buffers. On
+// The WebAssembly fast path and its memory, which also contains the receive window and the output buffers. On
 // machines without WebAssembly SIMD there is no fast path, and all messages take the slow path.
 
 import { FAST_PATH_CODE } from "./fast-path-code.ts";
@@ -87,7 +87,7 @@ interface Code {
 
 const PAGE_BYTES = 65_536;
 
-/** Compiled once, so that all cores benefit when the engine optimizes it. */
+/** Compiled once, so that all cores benefit when the JIT optimizes it. */
 const MODULE = moduleOf(Uint8Array.fromBase64(FAST_PATH_CODE));
 
 export class FastPathMemory {

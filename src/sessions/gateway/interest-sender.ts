@@ -1,5 +1,5 @@
 // The interest that a region gets: RS+ and RS- by account. Queue groups and plain interest are separate
-// lists, and compiled code writes the plain one. Source: gateway.md §3.5.
+// lists, and WebAssembly writes the plain one. Source: gateway.md §3.5.
 
 import type { Cursor } from "../../interest/store.ts";
 import { LF } from "../../lib/ascii.ts";

@@ -123,7 +123,7 @@ export class GatewayOutbound extends ProtocolSession {
   /** The reader reports a message as a fault. */
   protected onMessage(): void {}
 
-  /** Its own loop, because compiled code reads as much interest as it can before each line. */
+  /** Its own loop, because WebAssembly reads as much interest as it can before each line. */
   protected override readLines(now: Millis): void {
     while (this.readsNext()) {
       if (this.confirmed && !this.isTraced) {

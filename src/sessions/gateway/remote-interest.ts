@@ -1,5 +1,5 @@
 // Handles the interest that a remote gateway sends over an outbound connection. It reads single lines, and
-// batches with compiled code. Source: gateway.md §3.
+// batches with WebAssembly. Source: gateway.md §3.
 
 import { ACCOUNT_MAX, TEMPLATE_BYTES } from "../../interest/wasm/interest-layout.ts";
 import { CR, LF } from "../../lib/ascii.ts";
@@ -48,7 +48,7 @@ export class RemoteInterest {
     readonly rows: RemoteRows,
   ) {}
 
-  /** @hot Reads from the front of the input what compiled code can read: interest lines of accounts, and the
+  /** @hot Reads from the front of the input what WebAssembly can read: interest lines of accounts, and the
    *  start and complete commands of their lists. */
   readBatch(reader: LineReader, now: Millis): void {
     const { store, arena } = this.core;
@@ -242,7 +242,7 @@ const KEY = '"gateway_cmd_payload":"';
 const TEXTS = 8;
 
 export class CommandShapes {
-  /** The templates in the layout of the compiled code: start, then complete. */
+  /** The templates in the layout of the WebAssembly code: start, then complete. */
   readonly bytes = new Uint8Array(2 * TEMPLATE_BYTES);
   /** Increases with each learned template; 0 while there is none. */
   version = 0;

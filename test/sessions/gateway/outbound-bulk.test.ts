@@ -1,4 +1,4 @@
-// Interest lines that compiled code processes in batches, compared with the same lines on the slow path.
+// Interest lines that WebAssembly processes in batches, compared with the same lines on the slow path.
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";

@@ -1,4 +1,4 @@
-// S2 codec in compiled code with a memory of its own. Input is copied into the memory, and encoded output is
+// S2 codec in WebAssembly with a memory of its own. Input is copied into the memory, and encoded output is
 // copied out of it; decoded bytes are read in place. Not available on machines without WebAssembly SIMD.
 
 import { assert } from "../../../lib/assert.ts";

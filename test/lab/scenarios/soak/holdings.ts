@@ -13,7 +13,7 @@ export interface Holding {
   readonly descriptors: number;
   readonly rows: number;
   readonly timers: number;
-  /** After a full garbage collection. Without the memory of compiled code, which only counts as resident. */
+  /** After a full garbage collection. Without WebAssembly memory, which only counts as resident. */
   readonly heapBytes: number;
   readonly residentBytes: number;
 }

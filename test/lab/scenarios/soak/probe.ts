@@ -15,7 +15,7 @@ WebAssembly.Memory = new Proxy(WebAssembly.Memory, {
 process.on("SIGWINCH", () => {
   Bun.gc(true);
   const { heapSize, protectedObjectTypeCounts } = heapStats();
-  // Compiled code reserves far more than it uses, and the engine counts that twice.
+  // WebAssembly reserves far more than it uses, and the runtime counts that twice.
   const reserved = memories.reduce((sum, memory) => sum + (memory.deref()?.buffer.byteLength ?? 0), 0);
   const timers = protectedObjectTypeCounts["Timeout"] ?? 0;
   process.stderr.write(`probe: ${heapSize - 2 * reserved} bytes, ${timers} timers\n`);
