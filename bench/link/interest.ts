@@ -60,7 +60,7 @@ function deviceIds(): string[] {
 async function sentInterest(world: LinkWorld): Promise<{ bytes: number; seconds: number }> {
   const before = world.wireBytes;
   const opened = world.connections;
-  world.mend();
+  world.restore();
   const until = performance.now() + TOLD_MILLIS_MAX;
   let [from, last, bytes] = [0, 0, 0];
   while (from === 0 || performance.now() - last < QUIET_MILLIS || !(await isKnown(world))) {

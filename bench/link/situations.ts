@@ -268,7 +268,7 @@ function outage(kind: Kind, quick: boolean): Promise<Measured> {
     await Bun.sleep(from * 1_000);
     world.sever();
     await Bun.sleep((to - from) * 1_000);
-    world.mend();
+    world.restore();
     await ended;
     const [orders] = load.flows as [Sent];
     const values = {

@@ -42,7 +42,7 @@ export async function showSlowLink(output: Steps): Promise<void> {
     await Bun.sleep(CUT_FROM_MILLIS);
     world.sever();
     await Bun.sleep(CUT_MILLIS);
-    world.mend();
+    world.restore();
     await ended;
     await showArrivals(output, load, world);
     await showCost(output, world);

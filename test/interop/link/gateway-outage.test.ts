@@ -67,7 +67,7 @@ test("almost no interest is sent again after a cut, although the regions have 50
   expect(told).toBeGreaterThan(500_000);
   for (const name of NAMES) all.tap(name).sever();
   await until("the region is disconnected", async () => (await remoteOf(all)).state !== "connected");
-  for (const name of NAMES) all.tap(name).mend();
+  for (const name of NAMES) all.tap(name).restore();
   await until("the link is back", async () => (await remoteOf(all)).resumptions === 1);
   await reaches(near!, far!);
   expect(all.tap("WEST").bytes("back") - told).toBeLessThan(20_000);

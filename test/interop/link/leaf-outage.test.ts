@@ -57,7 +57,7 @@ async function away(all: LeafWorld): Promise<void> {
 }
 
 async function back(all: LeafWorld): Promise<void> {
-  all.tap("HUB").mend();
+  all.tap("HUB").restore();
   await until("the link is resumed", async () => (await remoteOf(all)).resumptions === 1, 20_000);
 }
 
@@ -138,7 +138,7 @@ test("a leaf node that is started again while its link is disconnected gets a ne
   const { all, hub } = await linked();
   await away(all);
   await all.member("EDGE").kill();
-  all.tap("HUB").mend();
+  all.tap("HUB").restore();
   await all.member("EDGE").start();
   const edge = await all.client("EDGE", { account: "APP" });
   await reaches(hub, edge);

@@ -91,7 +91,7 @@ describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
         taps[1 - i]!.sever((await monitor<{ server_id: string }>(world.member(name), "varz")).server_id);
       // Longer than a bridge waits after the other one has left.
       await Bun.sleep(4_500);
-      for (const tap of taps) tap.mend();
+      for (const tap of taps) tap.restore();
     });
     expect(lost).toBe(0);
     const logs = BRIDGES.map((name) => world.member(name).log).join("");

@@ -31,7 +31,7 @@ export async function losesNothing(
     await countTo(50);
     for (const tap of taps) tap.sever();
     await countTo(350);
-    for (const tap of taps) tap.mend();
+    for (const tap of taps) tap.restore();
     await countTo(400);
   } finally {
     clearInterval(timer);

@@ -135,7 +135,7 @@ export class LinkTap {
     for (const connection of this.connections) connection.cut();
   }
 
-  /** Closes connections, and new ones as soon as their dialer is known, until `mend`. */
+  /** Closes connections, and new ones as soon as their dialer is known, until `restore`. */
   sever(dialer = EVERYONE): void {
     this.#severed.add(dialer);
     for (const connection of this.connections) this.#cutSevered(connection);
@@ -145,13 +145,13 @@ export class LinkTap {
     if (this.#severed.size > 0 && !connection.closed && connection.isOf(this.#severed)) connection.cut();
   }
 
-  /** Lets no bytes through until `mend`, as if the cable was out: both ends keep their sockets. */
+  /** Lets no bytes through until `restore`, as if the cable was out: both ends keep their sockets. */
   unplug(dialer = EVERYONE): void {
     this.#unplugged.add(dialer);
   }
 
   /** Ends `sever` and `unplug` of this dialer, or of all. */
-  mend(dialer?: string): void {
+  restore(dialer?: string): void {
     for (const dialers of [this.#severed, this.#unplugged])
       if (dialer === undefined) dialers.clear();
       else dialers.delete(dialer);

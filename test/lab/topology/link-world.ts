@@ -69,13 +69,13 @@ export class LinkWorld {
     return this.regions.member(region);
   }
 
-  /** Resets all connections, and new ones as soon as they open, until `mend`. */
+  /** Resets all connections, and new ones as soon as they open, until `restore`. */
   sever(): void {
     for (const name of REGIONS) this.regions.tap(name).sever();
   }
 
-  mend(): void {
-    for (const name of REGIONS) this.regions.tap(name).mend();
+  restore(): void {
+    for (const name of REGIONS) this.regions.tap(name).restore();
   }
 
   async stop(): Promise<void> {

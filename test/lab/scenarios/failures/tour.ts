@@ -55,7 +55,7 @@ async function visit(world: TourWorld, failure: Failure, surfaces: readonly Surf
   const seen = new Map<Surface["name"], Seen | null>(surfaces.map(({ name }) => [name, null]));
   const from = world.isthmus.log.length;
   const start = performance.now();
-  const mend = await failure.make(world);
+  const restore = await failure.make(world);
   const isEverywhere = async (): Promise<boolean> => {
     const missing = surfaces.filter(({ name }) => seen.get(name)?.code !== failure.code);
     await Promise.all(missing.map((surface) => look(surface, failure, from, seen)));
@@ -63,7 +63,7 @@ async function visit(world: TourWorld, failure: Failure, surfaces: readonly Surf
   };
   await until("the failure is seen everywhere", isEverywhere, SEEN_MILLIS).catch(() => {});
   const found = performance.now();
-  await mend();
+  await restore();
   await world.well();
   const seenAfter = (found - start) / 1_000;
   return { failure, seen, seenAfter, healedAfter: (performance.now() - found) / 1_000 };

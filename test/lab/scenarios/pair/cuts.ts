@@ -155,7 +155,7 @@ export async function cut(
   try {
     await time;
   } finally {
-    for (const [tap, dialer] of cables) tap.mend(dialer);
+    for (const [tap, dialer] of cables) tap.restore(dialer);
   }
 }
 

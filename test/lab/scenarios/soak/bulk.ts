@@ -13,7 +13,7 @@ export class BulkOutcome {
     readonly counted: number,
     readonly duplicated: number,
     readonly reordered: number,
-    /** When the link was mended. */
+    /** When the link was restored. */
     readonly overAt: number,
   ) {}
 }
@@ -24,7 +24,7 @@ const LAST_MILLIS = 500;
 const WITHIN_MILLIS = 30_000;
 const DROPPED = /^isthmus_(?:gateway|leaf)_lane_dropped_messages_total\{.*lane="bulk".*\} (\d+)$/gm;
 
-/** `disturb` does something to the link, and mends it. Its `send` offers twice the rate of a full link. */
+/** `disturb` does something to the link, and restores it. Its `send` offers twice the rate of a full link. */
 export async function withBulk(
   topology: Topology,
   from: Place,

@@ -11,8 +11,8 @@ import type { Run } from "./soak.ts";
 type Cells = readonly (string | number)[];
 
 export function roundLine(seed: number, round: Round): string {
-  const { faults, longestGapMillis, lost, wholeMillis, machineMillis, broken, explained } = round;
-  const times = `gap ${timeText(longestGapMillis)}, whole after ${timeText(wholeMillis)}, machine ${timeText(machineMillis)}`;
+  const { faults, longestGapMillis, lost, recoveryMillis, machineMillis, broken, explained } = round;
+  const times = `gap ${timeText(longestGapMillis)}, recovered after ${timeText(recoveryMillis)}, machine ${timeText(machineMillis)}`;
   return [
     `seed ${seed}: ${faults.join(" + ")}: ${lost} lost, ${times}`,
     ...broken.map((text) => `  BROKEN ${text}`),
@@ -85,7 +85,7 @@ function faultsTable(rounds: readonly Round[]): string {
       lost,
       duplicated,
       late,
-      timeText(Math.max(...some.map(({ wholeMillis }) => wholeMillis))),
+      timeText(Math.max(...some.map(({ recoveryMillis }) => recoveryMillis))),
     ];
   };
   const names = [...new Set(FAULTS.map(({ name }) => name))];
@@ -108,7 +108,7 @@ function faultsTable(rounds: readonly Round[]): string {
       "lost",
       "duplicated",
       "reordered",
-      "whole after",
+      "recovered after",
     ],
     rows,
   );

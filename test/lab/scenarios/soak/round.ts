@@ -16,7 +16,7 @@ import type { Traffic } from "./traffic.ts";
 export interface Round extends Delivery {
   readonly faults: readonly string[];
   /** From the end of the last fault until no server missed anything. */
-  readonly wholeMillis: number;
+  readonly recoveryMillis: number;
   readonly machineMillis: number;
   /** Messages of bulk.ts that were lost, and that the servers counted as dropped. */
   readonly bulk: { readonly lost: number; readonly counted: number };
@@ -34,7 +34,7 @@ interface Acted extends Event {
 }
 
 const GIVE_UP_MILLIS = 60_000;
-/** Traffic goes on for this time when all is whole. */
+/** Traffic goes on for this time when all has recovered. */
 const AFTER_MILLIS = 1_000;
 const LAST_MILLIS = 3_000;
 const COPIES_MILLIS = 200;
@@ -53,7 +53,7 @@ export async function runRound(
   using delay = new MachineDelay(members);
   traffic.start();
   const events = await actAll(topology, planned);
-  const [wholeMillis, stuck] = await recover(topology, traffic, Math.max(...events.map(({ to }) => to)));
+  const [recoveryMillis, stuck] = await recover(topology, traffic, Math.max(...events.map(({ to }) => to)));
   const machineMillis = delay.millis;
   const log = logs.flatMap(({ name, read }) => read().replace(/^(?=.)/gm, `${name} `)).join("");
   const changed = PAIRS.filter((region) => carriesIn(region, log) > 0);
@@ -79,11 +79,11 @@ export async function runRound(
     ...[LOOP, INTERNAL_ERROR].flatMap((pattern) => log.match(pattern) ?? []),
   ];
   const explained = verdicts.flatMap(({ broken, isExplained }) => (isExplained ? broken : []));
-  const lateMillis = wholeMillis - RECOVERY_MILLIS - machineMillis;
+  const lateMillis = recoveryMillis - RECOVERY_MILLIS - machineMillis;
   // A long delay of the machine is one more fault, with its own time to recover.
   if (lateMillis > 0)
     (isBusy && lateMillis <= RECOVERY_MILLIS ? explained : broken).push(
-      `all was whole late, after ${wholeMillis} ms`,
+      `recovered late, after ${recoveryMillis} ms`,
     );
   for (const region of changed.filter((part) => disturbing(part, events).length === 0))
     (isBusy ? explained : broken).push(`the active server of ${region} changed without a fault`);
@@ -93,7 +93,7 @@ export async function runRound(
   const round: Round = {
     ...totalOf(verdicts.map(({ delivery }) => delivery)),
     faults: planned.map(({ fault }) => fault.name),
-    wholeMillis,
+    recoveryMillis,
     machineMillis,
     bulk: { lost, counted },
     broken,
@@ -129,18 +129,19 @@ function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[
   return Promise.all(planned.map(act));
 }
 
-/** Waits until all is whole and all flows deliver, and stops the traffic. `stuck`: why it has given up. */
+/** Waits until all has recovered and all flows deliver, and stops the traffic. `stuck`: why it has given
+ *  up. */
 export async function recover(
   topology: Topology,
   traffic: Traffic,
   overAt = performance.now(),
-): Promise<[wholeMillis: number, stuck: string[]]> {
+): Promise<[recoveryMillis: number, stuck: string[]]> {
   const flows = traffic.flows.map(([, flow]) => flow);
   const stuck: string[] = [];
   const giveUp = (error: Error): void => void stuck.push(error.message);
   await topology.whole(GIVE_UP_MILLIS).catch(giveUp);
-  const wholeAt = performance.now();
-  const areFlowing = (): boolean => flows.every((flow) => flow.hasFlowedSince(wholeAt));
+  const recoveredAt = performance.now();
+  const areFlowing = (): boolean => flows.every((flow) => flow.hasFlowedSince(recoveredAt));
   await until("all flows deliver", areFlowing, GIVE_UP_MILLIS).catch(giveUp);
   await Bun.sleep(AFTER_MILLIS);
   traffic.stop();
@@ -151,5 +152,5 @@ export async function recover(
   await Bun.sleep(COPIES_MILLIS);
   // The next round needs to know which servers are active, and its promises hold only outside a pause.
   await topology.whole(GIVE_UP_MILLIS + DAMPING_MILLIS_MAX, true).catch(giveUp);
-  return [Math.round(wholeAt - overAt), stuck];
+  return [Math.round(recoveredAt - overAt), stuck];
 }

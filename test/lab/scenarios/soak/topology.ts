@@ -64,7 +64,7 @@ export class Topology {
     this.#authority = hasTls ? new Authority(world.dir, "soak") : null;
   }
 
-  /** Starts all servers, Isthmus by this command, and waits until all is whole. */
+  /** Starts all servers, Isthmus by this command, and waits until all has recovered. */
   static async start(command: readonly string[], hasTls: boolean): Promise<Topology> {
     const topology = new Topology(await LeafWorld.start(description(hasTls)), hasTls);
     try {
@@ -121,7 +121,7 @@ export class Topology {
   async whole(withinMillis: number, isUndamped = false): Promise<void> {
     // A link is listed as too slow for ten seconds after its last loss.
     const ignored = isUndamped ? ["link too slow"] : ["link too slow", "switchovers damped"];
-    const isWhole = async (): Promise<boolean> => {
+    const isRecovered = async (): Promise<boolean> => {
       for (const server of this.isthmuses) {
         const problems = await problemsAt(server);
         if (problems.some(({ kind }) => !ignored.includes(kind)))
@@ -130,7 +130,7 @@ export class Topology {
       await this.east.settled();
       return true;
     };
-    await until("all is whole", isWhole, withinMillis);
+    await until("all has recovered", isRecovered, withinMillis);
   }
 
   /** Writes a new certificate into the files of a server, and returns its tls block. */
