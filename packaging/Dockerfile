@@ -2,7 +2,7 @@
 #
 #   bun run build
 #   docker build -f packaging/Dockerfile -t isthmus .
-#   docker run --read-only --cap-drop ALL -v ./east.yaml:/etc/isthmus/appliance.yaml:ro -p 7222:7222 isthmus
+#   docker run --read-only --tmpfs /tmp:exec --cap-drop ALL -v ./east.yaml:/etc/isthmus/appliance.yaml:ro -p 7222:7222 isthmus
 #
 # Without a file of your own it listens on the loopback address of the container only. TERM stops it at once; if clients
 # have a second server, send USR2 instead (docker stop --signal USR2 --timeout 150), which closes them one by one.

@@ -24,6 +24,8 @@ x-isthmus: &isthmus
   # The active server hands over before it stops, which can take longer than Docker's 10 seconds.
   stop_grace_period: 30s
   read_only: true
+  # The executable loads its S2 compressor from here.
+  tmpfs: ["/tmp:exec,size=8m"]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 

@@ -1,8 +1,14 @@
-// Compiles Isthmus and its dashboard into one executable.
+// Compiles Isthmus, its dashboard and its native module into one executable.
 
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BuildConfig, BunPlugin, CompileBuildOptions } from "bun";
+import manifest from "../package.json";
 import { buildDashboard } from "../src/monitoring/ui-build.ts";
+
+const ROOT = join(import.meta.dir, "..");
+const SNAPPY = "@napi-rs/snappy";
 
 /** The settings of bunfig.toml for `bun src/main.ts`: an executable reads neither that file nor a .env file
  *  in the working directory. */
@@ -20,18 +26,48 @@ const dashboard: BunPlugin = {
   },
 };
 
+/** Embeds the native module of snappy for this platform. Its package looks for the module at run time, which
+ *  the bundler cannot follow. */
+function snappy(system: string, cpu: string, scratch: string): BunPlugin {
+  const platform = system === "linux" ? `linux-${cpu}-gnu` : `${system}-${cpu}`;
+  const module = `node_modules/${SNAPPY}-${platform}/snappy.${platform}.node`;
+  const folder = existsSync(join(ROOT, module)) ? ROOT : installSnappy(system, cpu, scratch);
+  return {
+    name: "snappy",
+    setup: (build) =>
+      void build.onResolve({ filter: /^@napi-rs\/snappy$/ }, () => ({ path: join(folder, module) })),
+  };
+}
+
+/** Installs the packages for another platform into `folder`, with the checksums of the lock file. */
+function installSnappy(system: string, cpu: string, folder: string): string {
+  const dependencies = { [SNAPPY]: manifest.dependencies[SNAPPY] };
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ dependencies }));
+  cpSync(join(ROOT, "bun.lock"), join(folder, "bun.lock"));
+  const install = [process.execPath, "install", "--ignore-scripts", `--os=${system}`, `--cpu=${cpu}`];
+  const { success, stderr } = Bun.spawnSync(install, { cwd: folder });
+  if (!success) throw new Error(`cannot install ${SNAPPY} for ${cpu}: ${stderr}`);
+  return folder;
+}
+
 /** Without a `target`, the executable is for this machine. Throws the compiler's errors. */
 export async function compileExecutable(
   output: Pick<CompileBuildOptions, "outfile" | "target">,
   { bytecode = false, plugins = [] }: Pick<BuildConfig, "bytecode" | "plugins"> = {},
 ): Promise<void> {
-  const built = await Bun.build({
-    entrypoints: [join(import.meta.dir, "../src/main.ts")],
-    compile: { ...output, execArgv: EXEC_ARGV, autoloadBunfig: false, autoloadDotenv: false },
-    format: "esm",
-    bytecode,
-    plugins: [dashboard, ...plugins],
-    throw: false,
-  });
-  if (!built.success) throw new Error(`${output.outfile}: ${built.logs.map(String).join("\n")}`);
+  const [, system = process.platform, cpu = process.arch] = output.target?.split("-") ?? [];
+  const scratch = mkdtempSync(join(tmpdir(), "isthmus-build-"));
+  try {
+    const built = await Bun.build({
+      entrypoints: [join(ROOT, "src/main.ts")],
+      compile: { ...output, execArgv: EXEC_ARGV, autoloadBunfig: false, autoloadDotenv: false },
+      format: "esm",
+      bytecode,
+      plugins: [dashboard, snappy(system, cpu, scratch), ...plugins],
+      throw: false,
+    });
+    if (!built.success) throw new Error(`${output.outfile}: ${built.logs.map(String).join("\n")}`);
+  } finally {
+    rmSync(scratch, { recursive: true });
+  }
 }

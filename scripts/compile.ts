@@ -38,14 +38,6 @@ export const MODULES: readonly Module[] = [
     simd: true,
   },
   {
-    folder: "src/protocol/s2/compiled",
-    source: "s2.as",
-    target: "s2-code.ts",
-    constant: "S2_CODE",
-    purpose: "S2",
-    simd: true,
-  },
-  {
     folder: "src/interest/wasm",
     source: "interest.as",
     target: "interest-code.ts",

@@ -10,7 +10,6 @@ import {
   CHUNK_UNCOMPRESSED,
 } from "../../src/protocol/s2/s2-frame.ts";
 import type { Encode } from "./batch.ts";
-import { CODEC } from "./s2-encode.ts";
 
 const BLOCK_BYTES_MAX = 4 << 20;
 /** Of the length at the start of a compressed block. */
@@ -23,7 +22,7 @@ export class S2Link {
 
   readonly #encode: Encode;
   readonly #onPlain: (bytes: Uint8Array) => void;
-  readonly #decoder = new S2Decoder(BLOCK_BYTES_MAX, CODEC);
+  readonly #decoder = new S2Decoder(BLOCK_BYTES_MAX);
   #counting = false;
   /** While counting: the first bytes of a chunk, the number of its missing bytes, and its decoded size. */
   readonly #head = new Uint8Array(CHUNK_HEAD_BYTES + CHECKSUM_BYTES + VARINT_BYTES_MAX);

@@ -1,27 +1,26 @@
-// Measures S2 in memory: encoding and decoding of traffic in flushes of 64 KiB, and checksums, per kilobyte.
+// Measures S2 in memory: encoding and decoding of traffic, and checksums, per kilobyte.
 
 import { S2_BLOCK_BYTES_MAX } from "../../src/lib/limits.ts";
-import type { S2Level } from "../../src/protocol/s2/s2-codec.ts";
+import { maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
-import { CODEC, encoderOf } from "../lib/s2-encode.ts";
-import { write } from "../wire/s2.ts";
+import type { S2Level } from "../../src/protocol/s2/s2-encoder.ts";
+import { encoderOf } from "../lib/s2-encode.ts";
 import { trafficOf } from "../wire/s2-traffic.ts";
 import type { Work } from "./measure.ts";
 
 const PLAIN_BYTES = 1 << 20;
-const FLUSH_BYTES = 64 << 10;
-const LEVELS: readonly S2Level[] = ["s2_uncompressed", "s2_fast", "s2_better"];
+const LEVELS: readonly S2Level[] = ["s2_uncompressed", "s2_fast"];
 
 /** One operation is a kilobyte of uncompressed data. */
 export function s2(): Work[] {
   const plain = trafficOf("orders", PLAIN_BYTES);
   const per = PLAIN_BYTES / 1_000;
   return [
-    { name: "CRC-32C of 1 kB", per, run: () => CODEC.checksum(plain, 0, plain.length) },
+    { name: "CRC-32C of 1 kB", per, run: () => maskedCrc32c(plain, 0, plain.length) },
     ...LEVELS.map((level) => ({
       name: `encode 1 kB, ${level}`,
       per,
-      run: () => write({ level, codec: CODEC }, plain, FLUSH_BYTES),
+      run: () => encoderOf(level)(plain).length,
     })),
     ...LEVELS.slice(1).map((level) => decoding(level, plain, per)),
   ];
@@ -35,7 +34,7 @@ function decoding(level: S2Level, plain: Uint8Array, per: number): Work {
     per,
     run() {
       let bytes = 0;
-      const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX, CODEC);
+      const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX);
       const reason = decoder.feed(stream, (chunk) => {
         bytes += chunk.length;
       });

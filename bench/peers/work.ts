@@ -215,9 +215,9 @@ export const WORK: readonly PeerWork[] = [
     prepare: megabytesTo(4, (peers) => peers.webSocket("SUB big 1\r\n")),
   },
   {
-    name: "compressing with s2_best",
+    name: "compressing with S2",
     amount: [8, "MB"],
-    bound: `${OUTPUT}, in chunks of 128 KiB`,
+    bound: `${OUTPUT}, in chunks of 1 MiB`,
     prepare: megabytesTo(4, (peers) => peers.s2Leaf("LS+ big\r\n"), S2),
   },
   {

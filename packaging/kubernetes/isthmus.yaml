@@ -303,6 +303,8 @@ spec:
           readOnly: true
         - mountPath: /run/isthmus
           name: run
+        - mountPath: /tmp
+          name: tmp
       securityContext:
         fsGroup: 10001
         runAsGroup: 10001
@@ -326,6 +328,10 @@ spec:
           medium: Memory
           sizeLimit: 1Mi
         name: run
+      - emptyDir:
+          medium: Memory
+          sizeLimit: 8Mi
+        name: tmp
 ---
 # Source: isthmus/templates/certificate.yaml
 apiVersion: cert-manager.io/v1

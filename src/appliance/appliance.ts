@@ -37,6 +37,7 @@ import { DescriptorWatch } from "./descriptor-watch.ts";
 import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
 import { ServerLog } from "./log/output.ts";
+import { logMachineWarnings } from "./machine-warnings.ts";
 import { connectionTls, logMonitoringListeners, monitorOptions } from "./monitoring.ts";
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
@@ -141,6 +142,7 @@ export class IsthmusServer {
       }),
     });
     this.#driver.core = core;
+    logMachineWarnings(log, core);
     const source = this.#monitorSource(core);
     const monitor = new MonitorServer(source, {
       now: () => this.#clock.now(),

@@ -14,7 +14,7 @@ import type { Random } from "../lib/random.ts";
 import { namesServer, regionOf } from "../lib/region-name.ts";
 import { Ring } from "../lib/ring.ts";
 import { Frame } from "../protocol/frame.ts";
-import { S2Shared } from "../protocol/s2/s2-shared.ts";
+import { S2Buffers } from "../protocol/s2/s2-buffers.ts";
 import { FastPathMemory } from "../routing/fast-path/memory.ts";
 import { Forwarder } from "../routing/forward.ts";
 import { ImportTable } from "../routing/imports/import-table.ts";
@@ -74,7 +74,7 @@ export class Core implements SessionCore, RoutingHost {
   readonly handOverGroups = new Map<number, HandOverGroup>();
   readonly random: Random;
   readonly replyKeys = new ReplyKeys(() => this.sidecar.key);
-  readonly s2 = new S2Shared();
+  readonly s2Buffers = new S2Buffers();
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */
   readonly operator: Operator | null;

@@ -5,7 +5,6 @@ import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/endpoints/leafz.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
-import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
 import { expectShape, LEAFZ } from "./shape.ts";
 import { dialing, leafConnectLine, listening, MonitoredInstance, OPTIONS } from "./support.ts";
 
@@ -51,7 +50,7 @@ function compressed(instance: MonitoredInstance): {
 } {
   const link = instance.rawLeaf();
   instance.feed(link, `INFO ${JSON.stringify({ compression: "s2_fast" })}\r\n`);
-  const encoder = new S2Encoder("s2_fast", new S2Fallback());
+  const encoder = new S2Encoder("s2_fast");
   instance.feed(link, encoded(encoder, leafConnectLine("edge", "ann")));
   return { link, encoder };
 }
@@ -271,7 +270,7 @@ describe("compression", () => {
   test("that increases the size has negative saved bytes", () => {
     const instance = new MonitoredInstance();
     const { link } = compressed(instance);
-    instance.feed(link, encoded(new S2Encoder("s2_uncompressed", new S2Fallback()), "PING\r\n"));
+    instance.feed(link, encoded(new S2Encoder("s2_uncompressed"), "PING\r\n"));
     const { in_saved_bytes, in_compression_ratio } = ask(instance).leafs[0]!;
     expect(in_saved_bytes).toBe(link.decoder!.outBytes - link.decoder!.inBytes);
     expect(in_saved_bytes!).toBeLessThan(0);

@@ -17,7 +17,6 @@ import { TlsContext } from "../../src/net/tls/context.ts";
 import type { TlsSettings } from "../../src/net/tls/settings.ts";
 import type { WebSocketOptions } from "../../src/net/websocket-listener.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
-import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import { until } from "../lab/wait.ts";
 import { connectOf, infoOf, leafInfoOf, TestServer } from "../support/test-server.ts";
@@ -67,7 +66,7 @@ function frames(isCompressed: boolean): Code {
 }
 
 function blocks(): Code {
-  const encoder = new S2Encoder("s2_fast", new S2Fallback());
+  const encoder = new S2Encoder("s2_fast");
   return (texts) =>
     Buffer.concat(
       texts.map((text) => {

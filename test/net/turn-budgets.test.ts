@@ -79,20 +79,20 @@ test("so do resumable links", () => {
   expect(leaf.session.egress.pendingBytes).toBe(0);
 });
 
-test("s2_best compresses a large message in parts, and nothing gets between them", () => {
+test("S2 compresses a large message in parts, and nothing gets between them", () => {
   const hub = new SlowServer();
   const [publisher, leaf] = [hub.client(), hub.leaf()];
   leaf.send(`${connectOf("S")}\r\nLS+ big\r\n`);
   hub.settle();
-  const { codec, buffers } = hub.server.core.s2;
-  hub.slowWrites(leaf).session.egress.encodeWith(new S2Encoder("s2_best", codec));
+  const encoder = Object.assign(new S2Encoder("s2_fast"), { chunkBytes: 128 * 1024 });
+  hub.slowWrites(leaf).session.egress.encodeWith(encoder);
   publisher.send(PUBLISH, PUBLISH);
   expect(leaf.written.length).toBe(2);
   hub.server.now += 100;
   leaf.send("PING\r\n");
   hub.settle();
   let text = "";
-  new S2Decoder(2 ** 20, codec, buffers).feed(Buffer.concat(leaf.written), (plain) => {
+  new S2Decoder(2 ** 20).feed(Buffer.concat(leaf.written), (plain) => {
     text += Buffer.from(plain);
   });
   expect(text.replaceAll(PAYLOAD, "…")).toBe("LMSG big 1000000\r\n…\r\nPONG\r\nLMSG big 1000000\r\n…\r\n");

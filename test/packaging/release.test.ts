@@ -42,19 +42,22 @@ afterAll(() => {
   for (const folder of [dir, elsewhere]) rmSync(folder, { recursive: true, force: true });
 });
 
-/** A command as a container runs it: in a file system that is read-only, and with the user of the image. */
-function contained(...command: string[]): string[] {
+/** A command as a container runs it: in a file system that is read-only, and with the user of the image.
+ *  `tmp`: a folder that becomes its temporary folder, in memory as in the chart. */
+function contained(command: readonly string[], tmp?: string): string[] {
   const readOnly = ["/", "/tmp", "/dev/shm"]
     .map((path) => `mount --bind ${path} ${path} && mount -o remount,bind,ro ${path}`)
     .join(" && ");
   const user = "setpriv --reuid 10001 --regid 10001 --clear-groups --no-new-privs --bounding-set=-all";
-  const script = `mount --make-rprivate / && ${readOnly} && cd / && exec ${user} "$@"`;
+  const volume =
+    tmp === undefined ? "unset TMPDIR" : `mount -t tmpfs -o size=8m tmp ${tmp} && export TMPDIR=${tmp}`;
+  const script = `mount --make-rprivate / && ${readOnly} && ${volume} && cd / && exec ${user} "$@"`;
   return ["unshare", "--mount", "sh", "-c", script, "sh", ...command];
 }
 
 function whyNoContainer(): string | undefined {
   if (Bun.which("unshare") === null || Bun.which("setpriv") === null) return "there is no unshare or setpriv";
-  const tried = Bun.spawnSync(contained("sh", "-c", "! touch /tmp/x"), { stderr: "pipe" });
+  const tried = Bun.spawnSync(contained(["sh", "-c", "! touch /tmp/x"]), { stderr: "pipe" });
   return tried.success ? undefined : `${tried.stderr}`.trim();
 }
 
@@ -84,8 +87,10 @@ if (whyNot !== undefined) console.error(`SKIPPED the release: ${whyNot}`);
 describe.skipIf(whyNot !== undefined)("the release", () => {
   test("has an executable for each platform, and the checksums of all files", () => {
     for (const [name, machine] of Object.entries(MACHINES)) {
-      const head = readFileSync(join(dir, name)).subarray(0, 20);
-      expect([name, head.readUInt16LE(18)]).toEqual([name, machine]);
+      const file = readFileSync(join(dir, name));
+      expect([name, file.readUInt16LE(18)]).toEqual([name, machine]);
+      const embeds = (cpu: string): boolean => file.includes(`snappy.linux-${cpu}-gnu-`);
+      expect(["x64", "arm64"].filter(embeds)).toEqual([name.endsWith("arm64") ? "arm64" : "x64"]);
     }
     const sums = readFileSync(join(dir, "SHA256SUMS"), "utf8").trim().split("\n");
     const files = sums.map((line) => line.split("  ")[1]!);
@@ -158,6 +163,41 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
   );
 });
 
+interface MachineCase {
+  readonly title: string;
+  readonly isContained: boolean;
+  command(isthmus: readonly string[]): string[];
+  readonly compresses: boolean;
+  /** The beginnings of its warnings about the machine. */
+  readonly warnings: readonly string[];
+}
+
+const [NO_FAST_PATH, NO_SNAPPY] = ["The fast path is off", "S2 blocks are sent uncompressed"];
+
+const MACHINE_CASES: readonly MachineCase[] = [
+  {
+    title: "without WebAssembly SIMD",
+    isContained: false,
+    command: (isthmus) => ["env", "BUN_JSC_useWasmSIMD=0", ...isthmus],
+    compresses: true,
+    warnings: [NO_FAST_PATH],
+  },
+  {
+    title: "as in the chart: no capability, a user without a name, and a read-only root",
+    isContained: true,
+    command: (isthmus) => contained(isthmus, mkdtempSync(join(elsewhere, "tmp-"))),
+    compresses: true,
+    warnings: [],
+  },
+  {
+    title: "with nothing that it can write to",
+    isContained: true,
+    command: (isthmus) => contained(isthmus),
+    compresses: false,
+    warnings: [NO_SNAPPY],
+  },
+];
+
 describe.skipIf(whyNot !== undefined)("the executable", () => {
   test("prints its version and checks a configuration", () => {
     const run = (...args: string[]) =>
@@ -169,32 +209,15 @@ describe.skipIf(whyNot !== undefined)("the executable", () => {
   });
 
   const noContainer = whyNoContainer();
-  if (noContainer !== undefined) console.error(`SKIPPED the executable in a container: ${noContainer}`);
-  test.skipIf(noContainer !== undefined)(
-    "runs as in the image: no capability, a user without a name, and nothing that it can write to",
-    async () => {
-      const port = freePort();
-      const server = await ServerProcess.start({
-        name: "contained",
-        command: contained(binary, "-p", `${port}`, "--http_port", `${freePort()}`),
-        cwd: "/",
-        ready: /Server is ready/,
-      });
-      const client = await connect({ servers: `127.0.0.1:${port}` });
-      await client.close();
-      expect(await server.stop()).toBe(0);
-    },
-  );
-
-  const why = whyMissing("2.15");
-  if (why !== undefined) console.error(`SKIPPED the binary with a leaf: ${why}`);
-  describe.skipIf(why !== undefined)(
-    why === undefined ? "with a leaf" : `with a leaf (${why})`,
-    leafOfBinary,
-  );
+  const noServer = whyMissing("2.15");
+  for (const machine of MACHINE_CASES) {
+    const why = noServer ?? (machine.isContained ? noContainer : undefined);
+    if (why !== undefined) console.error(`SKIPPED the executable ${machine.title}: ${why}`);
+    describe.skipIf(why !== undefined)(`${machine.title}, with a leaf node`, () => leafOfBinary(machine));
+  }
 });
 
-function leafOfBinary(): void {
+function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
   const ports = { client: freePort(), gateway: freePort(), leaf: freePort(), monitor: freePort() };
   const leafPort = freePort();
   let isthmus: ServerProcess;
@@ -207,10 +230,10 @@ function leafOfBinary(): void {
       listen: `127.0.0.1:${ports.client}`,
       http: `127.0.0.1:${ports.monitor}`,
       gateway: { name: "binary", listen: `127.0.0.1:${ports.gateway}` },
-      leafnodes: { listen: `127.0.0.1:${ports.leaf}`, compression: "s2_fast" },
+      leafnodes: { listen: `127.0.0.1:${ports.leaf}`, compression: "s2_best" },
     };
     writeFileSync(join(elsewhere, "isthmus.yaml"), JSON.stringify(configuration));
-    const remote = `{ url: "nats-leaf://127.0.0.1:${ports.leaf}", compression: s2_fast }`;
+    const remote = `{ url: "nats-leaf://127.0.0.1:${ports.leaf}", compression: s2_best }`;
     writeFileSync(
       join(elsewhere, "leaf.conf"),
       `server_name: leaf\nlisten: "127.0.0.1:${leafPort}"\nleafnodes { remotes: [${remote}] }\n`,
@@ -218,7 +241,7 @@ function leafOfBinary(): void {
     const ready = /Server is ready/;
     const start = (name: string, command: string[]) =>
       ServerProcess.start({ name, command, cwd: elsewhere, ready });
-    isthmus = await start("binary", [binary, "-c", "isthmus.yaml"]);
+    isthmus = await start("binary", command([binary, "-c", join(elsewhere, "isthmus.yaml")]));
     leaf = await start("leaf", [findNatsServer("2.15")!.path, "-c", "leaf.conf"]);
   });
   afterAll(async () => {
@@ -235,7 +258,7 @@ function leafOfBinary(): void {
       const { leafs } = (await (await ask("leafz")).json()) as { leafs?: { compression?: string }[] };
       return leafs?.[0];
     });
-    expect(linked.compression).toBe("s2_fast");
+    expect(linked.compression).toBe("s2_best");
   });
 
   test("contains the same dashboard as the sources", async () => {
@@ -263,17 +286,24 @@ function leafOfBinary(): void {
       for (const client of clients) await client.close();
     }
     const metrics = await (await ask("metrics?only=isthmus")).text();
-    const bytesOf = (side: string): number => {
+    const bytesOf = (direction: string, side: string): number => {
       const lines = metrics
         .split("\n")
         .filter((line) => line.startsWith("isthmus_leaf_compression_bytes_total"));
       const chosen = lines.filter(
-        (line) => line.includes(`side="${side}"`) && line.includes('direction="out"'),
+        (line) => line.includes(`side="${side}"`) && line.includes(`direction="${direction}"`),
       );
       return Number(chosen[0]?.split(" ").at(-1));
     };
-    expect(bytesOf("plain")).toBeGreaterThan(MESSAGES * PAYLOAD.length);
-    expect(bytesOf("wire")).toBeLessThan(bytesOf("plain") / 4);
+    const isCompressed = (direction: string): boolean => {
+      expect(bytesOf(direction, "plain")).toBeGreaterThan(MESSAGES * PAYLOAD.length);
+      return bytesOf(direction, "wire") < bytesOf(direction, "plain") / 4;
+    };
+    expect([isCompressed("in"), isCompressed("out")]).toEqual([true, compresses]);
+  });
+
+  test("warns about what the machine is missing", () => {
+    expect([NO_FAST_PATH, NO_SNAPPY].filter((text) => isthmus.log.includes(text))).toEqual([...warnings]);
   });
 
   test("stops cleanly", async () => {

@@ -3,7 +3,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { crc32c, maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
-import { CODEC } from "./s2-support.ts";
 
 const POLYNOMIAL = 0x82f63b78;
 
@@ -42,15 +41,4 @@ test("any part of a buffer has the same checksum as calculated bit by bit", () =
 test("the masked checksum is rotated by 15 bits and shifted", () => {
   // The PING of a leaf node connection, and its checksum as sent by nats-server.
   expect(maskedCrc32c(Buffer.from("PING\r\n"), 0, 6)).toBe(0x24cc90ab);
-});
-
-test("WebAssembly gives the same checksum for any part of a buffer", () => {
-  const bytes = Uint8Array.from({ length: 40_000 }, (_, i) => Math.imul(i ^ (i >>> 5), 0x9e3779b1) >>> 24);
-  fc.assert(
-    fc.property(fc.nat(100), fc.oneof(fc.nat(300), fc.nat(bytes.length - 100)), (from, size) => {
-      const to = from + size;
-      expect(CODEC.checksum(bytes, from, to)).toBe(maskedCrc32c(bytes, from, to));
-    }),
-    { numRuns: 2_000 },
-  );
 });

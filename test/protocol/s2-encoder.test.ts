@@ -2,16 +2,14 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { LARGE_BLOCK_BYTES, S2_BLOCK_BYTES } from "../../src/lib/limits.ts";
-import type { S2Codec, S2Level } from "../../src/protocol/s2/s2-codec.ts";
+import { S2_BLOCK_BYTES } from "../../src/lib/limits.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
+import type { S2Level } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { joined } from "../support/bytes.ts";
-import { CODEC, CODECS, chunksOf, decodeAll, naiveBlock, vector } from "./s2-support.ts";
+import { chunksOf, decodeAll, naiveBlock, vector } from "./s2-support.ts";
 
 const LEVELS: readonly S2Level[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
-/** Independent of the code under test. */
-const READER = CODECS.get("fallback")!;
 const MARGIN = 16;
 const UNTOUCHED = 0xa5;
 
@@ -28,13 +26,13 @@ function encoded(encoder: S2Encoder, plain: Uint8Array): Uint8Array {
 }
 
 function decoded(...streams: Uint8Array[]): Uint8Array {
-  const { plain, reason } = decodeAll(new S2Decoder(S2_BLOCK_BYTES, READER), [joined(streams)]);
+  const { plain, reason } = decodeAll(new S2Decoder(S2_BLOCK_BYTES), [joined(streams)]);
   expect(reason).toBeNull();
   return plain;
 }
 
 function plainOf(name: string): Uint8Array {
-  return decodeAll(new S2Decoder(1 << 22, READER), [vector(name).stream]).plain;
+  return decodeAll(new S2Decoder(1 << 22), [vector(name).stream]).plain;
 }
 
 /** Bytes with repetitions at any distance and of any length. */
@@ -51,17 +49,12 @@ const repetitive = fc
     return Uint8Array.from(out);
   });
 
-/** Each codec at each level. */
-const WRITERS: [string, S2Codec, S2Level][] = [...CODECS].flatMap(([name, codec]) =>
-  LEVELS.map((level): [string, S2Codec, S2Level] => [name, codec, level]),
-);
-
-for (const [name, codec, level] of WRITERS) {
-  test(`${name}: at ${level} flushes of any size are decoded to the original`, () => {
+for (const level of LEVELS) {
+  test(`at ${level} flushes of any size are decoded to the original`, () => {
     const flush = fc.oneof(repetitive, fc.uint8Array({ maxLength: 300 }));
     fc.assert(
       fc.property(fc.array(flush, { maxLength: 4 }), (flushes) => {
-        const encoder = new S2Encoder(level, codec);
+        const encoder = new S2Encoder(level);
         const streams = flushes.map((plain) => encoded(encoder, plain));
         expect(Buffer.compare(decoded(...streams), joined(flushes))).toBe(0);
         const inBytes = joined(flushes).length;
@@ -71,29 +64,29 @@ for (const [name, codec, level] of WRITERS) {
     );
   });
 
-  test(`${name}: at ${level} large flushes are decoded to the original`, () => {
+  test(`at ${level} large flushes are decoded to the original`, () => {
     for (const plain of [
       plainOf("best-4m"),
       plainOf("random"),
       plainOf("fast-repeats"),
       plainOf("best-1m"),
     ]) {
-      expect(Buffer.compare(decoded(encoded(new S2Encoder(level, codec), plain)), plain)).toBe(0);
+      expect(Buffer.compare(decoded(encoded(new S2Encoder(level), plain)), plain)).toBe(0);
     }
   });
 }
 
-test("the naive decoder decodes blocks of our own encoder", () => {
+test("the naive decoder decodes the blocks of each level", () => {
   const plain = plainOf("flushes");
-  for (const level of ["s2_better", "s2_best"] as const) {
-    const chunks = [...chunksOf(encoded(new S2Encoder(level, CODEC), plain))];
+  for (const level of LEVELS.slice(1)) {
+    const chunks = [...chunksOf(encoded(new S2Encoder(level), plain))];
     expect(chunks.map(({ type }) => type)).toEqual([0xff, 0x00]);
     expect(Buffer.compare(naiveBlock(chunks[1]!.body.subarray(4))!, plain)).toBe(0);
   }
 });
 
 test("the stream identifier is written once at the start, also before an empty flush", () => {
-  const encoder = new S2Encoder("s2_fast", CODEC);
+  const encoder = new S2Encoder("s2_fast");
   expect(Buffer.from(encoded(encoder, new Uint8Array(0))).toString("latin1")).toBe("\xff\x06\0\0S2sTwO");
   for (const text of ["PING\r\n", "PONG\r\n"]) {
     const types = [...chunksOf(encoded(encoder, Buffer.from(text)))].map(({ type }) => type);
@@ -105,7 +98,7 @@ test("the stream identifier is written once at the start, also before an empty f
 test("blocks contain at most 1 MiB", () => {
   const plain = plainOf("fast-repeats").subarray(0, 2.5 * S2_BLOCK_BYTES);
   for (const level of LEVELS) {
-    const chunks = [...chunksOf(encoded(new S2Encoder(level, CODEC), plain))];
+    const chunks = [...chunksOf(encoded(new S2Encoder(level), plain))];
     expect(chunks.length).toBe(4);
     const sizes = chunks.slice(1).map((one) => decoded(streamOf(one)).length);
     expect(sizes).toEqual([S2_BLOCK_BYTES, S2_BLOCK_BYTES, S2_BLOCK_BYTES / 2]);
@@ -127,7 +120,7 @@ test("incompressible data is stored, and s2_uncompressed stores everything", () 
     ["s2_better", random],
     ["s2_best", random],
   ] as const) {
-    const chunks = [...chunksOf(encoded(new S2Encoder(level, CODEC), plain))];
+    const chunks = [...chunksOf(encoded(new S2Encoder(level), plain))];
     expect(chunks.map(({ type, body }) => [type, body.length])).toEqual([
       [0xff, 6],
       [0x01, 4 + plain.length],
@@ -135,37 +128,8 @@ test("incompressible data is stored, and s2_uncompressed stores everything", () 
   }
 });
 
-/** Size of the stream in bytes if each flush is as large as a block of the output buffer. */
-function flushedBytes(level: S2Level, plain: Uint8Array): number {
-  const encoder = new S2Encoder(level, CODEC);
-  for (let at = 0; at < plain.length; at += LARGE_BLOCK_BYTES) {
-    encoded(encoder, plain.subarray(at, at + LARGE_BLOCK_BYTES));
-  }
-  return encoder.outBytes;
-}
-
-test("each level compresses NATS traffic better than the level before", () => {
-  for (const name of ["fast-64k", "best-1m", "best-4m"]) {
-    const plain = plainOf(name);
-    const sizes = LEVELS.map((level) => flushedBytes(level, plain));
-    expect(sizes.toSorted((a, b) => b - a)).toEqual(sizes);
-    expect(new Set(sizes).size).toBe(LEVELS.length);
-  }
-});
-
-test("blocks of our own levels are at most 0.5% larger than those of the reference encoder", () => {
-  for (const [level, name] of [
-    ["s2_better", "better-64k"],
-    ["s2_best", "best-64k"],
-  ] as const) {
-    const [, reference] = [...chunksOf(vector(name).stream)];
-    const [, ours] = [...chunksOf(encoded(new S2Encoder(level, CODEC), plainOf(name).subarray(0, 65_536)))];
-    expect(ours!.body.length).toBeLessThanOrEqual(reference!.body.length * 1.005);
-  }
-});
-
 test("the level may change between two flushes", () => {
-  const encoder = new S2Encoder("s2_uncompressed", CODEC);
+  const encoder = new S2Encoder("s2_uncompressed");
   const plain = plainOf("flushes").subarray(0, 5_000);
   const streams = LEVELS.map((level) => {
     encoder.level = level;
@@ -173,17 +137,4 @@ test("the level may change between two flushes", () => {
   });
   expect(Buffer.compare(decoded(...streams), joined(LEVELS.map(() => plain)))).toBe(0);
   expect(streams[3]!.length).toBeLessThan(streams[0]!.length / 2);
-});
-
-test("positions of earlier blocks are never used for the current one, even after they wrap around", () => {
-  const plain = plainOf("flushes").subarray(0, 3_000);
-  const large = new Uint8Array(S2_BLOCK_BYTES);
-  const target = new Uint8Array(2 * S2_BLOCK_BYTES);
-  const levels = ["s2_fast", "s2_better", "s2_best"] as const;
-  const first = levels.map((level) => encoded(new S2Encoder(level, CODEC), plain));
-  for (let blocks = 0; blocks < 4_200; blocks++) {
-    CODEC.encode("s2_fast", large, 0, large.length, target, 0);
-    if (blocks % 100 > 0 && (blocks < 3_060 || blocks > 3_080)) continue;
-    expect(levels.map((level) => encoded(new S2Encoder(level, CODEC), plain))).toEqual(first);
-  }
 });

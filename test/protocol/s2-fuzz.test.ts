@@ -1,12 +1,12 @@
 // Damaged S2 streams: the decoder always returns a result, and never wrong data.
 
-import { describe, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { S2_BLOCK_BYTES_MAX } from "../../src/lib/limits.ts";
-import { decodedLength } from "../../src/protocol/s2/s2-block.ts";
+import { decodeBlock, decodedLength } from "../../src/protocol/s2/s2-block.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
 import { anyCuts, cutAt } from "../support/bytes.ts";
-import { CODECS, chunksOf, decodeAll, vector } from "./s2-support.ts";
+import { chunksOf, decodeAll, naiveBlock, vector } from "./s2-support.ts";
 
 const NAMES = [
   "fast-4k",
@@ -21,7 +21,7 @@ const NAMES = [
 /** The uncompressed data, split at the ends of its blocks. */
 function partsOf(stream: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  new S2Decoder(S2_BLOCK_BYTES_MAX, CODECS.get("fallback")!).feed(stream, (part) => parts.push(part.slice()));
+  new S2Decoder(S2_BLOCK_BYTES_MAX).feed(stream, (part) => parts.push(part.slice()));
   return parts;
 }
 
@@ -45,67 +45,61 @@ function flipped(stream: Uint8Array, bits: readonly (readonly [number, number, b
   return out;
 }
 
-describe.each([...CODECS])("%s", (_name, codec) => {
-  test("a stream with flipped bits gives only blocks that it contained", () => {
-    let broken = 0;
-    fc.assert(
-      fc.property(fc.constantFrom(...originals), flips, anyCuts(20_000), ({ stream, parts }, bits, cuts) => {
-        const known = new Set(parts.map((part) => Bun.hash(part)));
-        const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX, codec);
-        for (const chunk of cutAt(flipped(stream, bits), cuts)) {
-          const reason = decoder.feed(chunk, (part) => expect(known.has(Bun.hash(part))).toBe(true));
-          if (reason === null) continue;
-          broken++;
-          break;
-        }
-        expect(decoder.heldBytes).toBeLessThan(2 * (S2_BLOCK_BYTES_MAX + S2_BLOCK_BYTES_MAX / 6 + 64));
-      }),
-      { numRuns: 3_000 },
-    );
-    expect(broken).toBeGreaterThan(1_000);
-  });
-
-  test("a flipped bit in a block or checksum is detected, and earlier blocks are correct", () => {
-    for (const { stream, parts } of originals.filter(({ name }) => name.endsWith("-4k"))) {
-      let at = 0;
-      let block = 0;
-      for (const { type, body } of chunksOf(stream)) {
-        if (type <= 0x01) {
-          for (let i = 0; i < body.length; i += 1 + Math.floor(body.length / 200)) {
-            const damaged = stream.slice();
-            damaged[at + 4 + i]! ^= 1 << (i % 8);
-            const { plain, reason } = decodeAll(new S2Decoder(S2_BLOCK_BYTES_MAX, codec), [damaged]);
-            expect(reason).not.toBeNull();
-            expect(Buffer.compare(plain, Buffer.concat(parts.slice(0, block)))).toBe(0);
-          }
-          block++;
-        }
-        at += 4 + body.length;
+test("a stream with flipped bits gives only blocks that it contained", () => {
+  let broken = 0;
+  fc.assert(
+    fc.property(fc.constantFrom(...originals), flips, anyCuts(20_000), ({ stream, parts }, bits, cuts) => {
+      const known = new Set(parts.map((part) => Bun.hash(part)));
+      const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX);
+      for (const chunk of cutAt(flipped(stream, bits), cuts)) {
+        const reason = decoder.feed(chunk, (part) => expect(known.has(Bun.hash(part))).toBe(true));
+        if (reason === null) continue;
+        broken++;
+        break;
       }
-      expect(block).toBe(parts.length);
-    }
-  });
-
-  test("random input after an identifier never throws", () => {
-    const identifier = Buffer.from("\xff\x06\0\0S2sTwO", "latin1");
-    const body = fc.uint8Array({ maxLength: 60 });
-    const chunk = fc.tuple(fc.constantFrom(0x00, 0x00, 0x01, 0xfe, 0xff, 0x40), fc.nat(70), body);
-    fc.assert(
-      fc.property(fc.array(chunk, { maxLength: 5 }), anyCuts(300), (chunks, cuts) => {
-        const parts = chunks.map(([type, size, bytes]) => Buffer.from([type, size, 0, 0, ...bytes]));
-        const { plain } = decodeAll(
-          new S2Decoder(1_000, codec),
-          cutAt(Buffer.concat([identifier, ...parts]), cuts),
-        );
-        expect(plain.length).toBeLessThanOrEqual(5_000);
-      }),
-      { numRuns: 3_000 },
-    );
-  });
+      expect(decoder.heldBytes).toBeLessThan(2 * (S2_BLOCK_BYTES_MAX + S2_BLOCK_BYTES_MAX / 6 + 64));
+    }),
+    { numRuns: 3_000 },
+  );
+  expect(broken).toBeGreaterThan(1_000);
 });
 
-test("WebAssembly and the fallback accept the same blocks and give the same output", () => {
-  const [compiled, fallback] = [CODECS.get("compiled")!, CODECS.get("fallback")!];
+test("a flipped bit in a block or checksum is detected, and earlier blocks are correct", () => {
+  for (const { stream, parts } of originals.filter(({ name }) => name.endsWith("-4k"))) {
+    let at = 0;
+    let block = 0;
+    for (const { type, body } of chunksOf(stream)) {
+      if (type <= 0x01) {
+        for (let i = 0; i < body.length; i += 1 + Math.floor(body.length / 200)) {
+          const damaged = stream.slice();
+          damaged[at + 4 + i]! ^= 1 << (i % 8);
+          const { plain, reason } = decodeAll(new S2Decoder(S2_BLOCK_BYTES_MAX), [damaged]);
+          expect(reason).not.toBeNull();
+          expect(Buffer.compare(plain, Buffer.concat(parts.slice(0, block)))).toBe(0);
+        }
+        block++;
+      }
+      at += 4 + body.length;
+    }
+    expect(block).toBe(parts.length);
+  }
+});
+
+test("random input after an identifier never throws", () => {
+  const identifier = Buffer.from("\xff\x06\0\0S2sTwO", "latin1");
+  const body = fc.uint8Array({ maxLength: 60 });
+  const chunk = fc.tuple(fc.constantFrom(0x00, 0x00, 0x01, 0xfe, 0xff, 0x40), fc.nat(70), body);
+  fc.assert(
+    fc.property(fc.array(chunk, { maxLength: 5 }), anyCuts(300), (chunks, cuts) => {
+      const parts = chunks.map(([type, size, bytes]) => Buffer.from([type, size, 0, 0, ...bytes]));
+      const { plain } = decodeAll(new S2Decoder(1_000), cutAt(Buffer.concat([identifier, ...parts]), cuts));
+      expect(plain.length).toBeLessThanOrEqual(5_000);
+    }),
+    { numRuns: 3_000 },
+  );
+});
+
+test("the decoder and a naive one accept the same blocks and give the same output", () => {
   const blocks = originals.flatMap(({ stream }) =>
     [...chunksOf(stream)].filter(({ type }) => type === 0).map(({ body }) => body.subarray(4)),
   );
@@ -123,8 +117,9 @@ test("WebAssembly and the fallback accept the same blocks and give the same outp
         const from = Math.min(ahead, to);
         const length = decodedLength(damaged, from, to);
         if (length < 0 || length > S2_BLOCK_BYTES_MAX) return;
-        const expected = fallback.decode(damaged, from, to, length);
-        const plain = compiled.decode(damaged, from, to, length);
+        const expected = naiveBlock(damaged.subarray(from, to));
+        const out = new Uint8Array(length);
+        const plain = decodeBlock(damaged, from, to, out, length) ? out : null;
         expect(plain === null).toBe(expected === null);
         if (plain !== null) expect(Buffer.compare(plain, expected!)).toBe(0);
         else refused++;

@@ -2,19 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { S2Kernel } from "../../src/protocol/s2/compiled/s2.ts";
-import type { S2Codec } from "../../src/protocol/s2/s2-codec.ts";
 import type { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
-import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
-
-/** Every S2 test runs with each of these codecs. */
-export const CODECS: ReadonlyMap<string, S2Codec> = new Map<string, S2Codec>([
-  ["compiled", S2Kernel.load()!],
-  ["fallback", new S2Fallback()],
-]);
-
-/** The codec that connections use. */
-export const CODEC = CODECS.get("compiled")!;
 
 const CORPUS = join(import.meta.dir, "../corpus/s2");
 

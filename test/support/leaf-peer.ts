@@ -1,10 +1,9 @@
 // Functions and a peer for tests of leaf nodes and routes that send and read S2 themselves.
 
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
-import type { S2Level } from "../../src/protocol/s2/s2-codec.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
+import type { S2Level } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
-import { S2Fallback } from "../../src/protocol/s2/s2-fallback.ts";
 import type { CompressibleSession } from "../../src/sessions/common/compressible-session.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import type { Peer } from "./peer.ts";
@@ -23,7 +22,7 @@ export function documentOf(line: string | undefined): Record<string, unknown> {
 /** A peer that doesn't read by itself, for tests that look at the exact bytes. */
 export class BytePeer<S extends CompressibleSession = LeafSession> {
   readonly #encoder: S2Encoder;
-  readonly #decoder = new S2Decoder(4 * 1024 * 1024, new S2Fallback());
+  readonly #decoder = new S2Decoder(4 * 1024 * 1024);
   /** Types of the received chunks, without stream identifiers. */
   readonly chunkTypes: number[] = [];
 
@@ -32,7 +31,7 @@ export class BytePeer<S extends CompressibleSession = LeafSession> {
     level: S2Level = "s2_fast",
   ) {
     peer.readableBytes = 0;
-    this.#encoder = new S2Encoder(level, new S2Fallback());
+    this.#encoder = new S2Encoder(level);
   }
 
   /** Reads the pending output as bytes. */

@@ -1,5 +1,5 @@
-// Pool of buffers for S2 chunks that have not arrived completely. Any number of connections can share one
-// pool, because each holds a buffer only while it is inside a chunk.
+// Buffers of S2 decoders: a pool for chunks that have not arrived completely, and one for the decoded block.
+// Any number of connections can share them, because each holds a buffer only while it is inside a chunk.
 
 import { S2_STOCK_BYTES } from "../../lib/limits.ts";
 
@@ -15,6 +15,7 @@ export class S2Buffers {
   readonly #asked = new Uint8Array(SIZE_COUNT);
   #returns = 0;
   #waiting = 0;
+  #output = new Uint8Array(0);
 
   /** The pool keeps at most `stockBytes` bytes; further buffers are left to the garbage collector. */
   constructor(private readonly stockBytes: number = S2_STOCK_BYTES) {}
@@ -22,6 +23,13 @@ export class S2Buffers {
   /** Bytes of the buffers in the pool. */
   get waitingBytes(): number {
     return this.#waiting;
+  }
+
+  /** Returns the buffer for a decoded block of `bytes` bytes, valid until the next call. It grows to the
+   *  largest block, rounded up to a power of two. */
+  output(bytes: number): Uint8Array {
+    if (this.#output.length < bytes) this.#output = new Uint8Array(1 << (sizeOf(bytes) + SMALLEST_SHIFT));
+    return this.#output;
   }
 
   /** Returns a buffer of at least `bytes` bytes with undefined contents. */

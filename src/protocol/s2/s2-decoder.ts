@@ -4,9 +4,9 @@
 
 import { rangeEquals } from "../../lib/bytes.ts";
 import { S2_FEED_BYTES_MAX, SNAPPY_BLOCK_BYTES_MAX } from "../../lib/limits.ts";
-import { decodedLength } from "./s2-block.ts";
+import { maskedCrc32c } from "./crc32c.ts";
+import { decodeBlock, decodedLength } from "./s2-block.ts";
 import { S2Buffers } from "./s2-buffers.ts";
-import type { S2Codec } from "./s2-codec.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,
@@ -53,7 +53,6 @@ export class S2Decoder {
    */
   constructor(
     public blockMax: number,
-    private readonly codec: S2Codec,
     private readonly buffers: S2Buffers = new S2Buffers(OWN_STOCK_BYTES),
   ) {}
 
@@ -178,8 +177,9 @@ export class S2Decoder {
     const length = decodedLength(buf, at, to);
     if (length < 0) return "block without a length";
     if (length > this.#blockMax()) return this.#tooLarge();
-    const plain = this.codec.decode(buf, at, to, length);
-    return plain === null ? "invalid block" : this.#give(plain, 0, length, checksum, sink);
+    const plain = this.buffers.output(length);
+    if (!decodeBlock(buf, at, to, plain, length)) return "invalid block";
+    return this.#give(plain, 0, length, checksum, sink);
   }
 
   #identify(buf: Uint8Array, from: number, to: number): string | null {
@@ -190,7 +190,7 @@ export class S2Decoder {
   }
 
   #give(plain: Uint8Array, from: number, to: number, checksum: number, sink: Sink): string | null {
-    if (this.codec.checksum(plain, from, to) !== checksum) return "wrong checksum";
+    if (maskedCrc32c(plain, from, to) !== checksum) return "wrong checksum";
     if (from === to) return null;
     this.outBytes += to - from;
     if (this.outBytes > this.#outMax) return `more than ${S2_FEED_BYTES_MAX} bytes after decompression`;

@@ -3,18 +3,24 @@
 
 import { copyBytes } from "../../lib/bytes.ts";
 import { S2_BLOCK_BYTES } from "../../lib/limits.ts";
-import type { S2Codec, S2Level } from "./s2-codec.ts";
+import { maskedCrc32c } from "./crc32c.ts";
 import {
   CHECKSUM_BYTES,
+  CHUNK_COMPRESSED,
   CHUNK_HEAD_BYTES,
   CHUNK_IDENTIFIER,
+  CHUNK_UNCOMPRESSED,
   IDENTIFIER_BYTES,
   S2_IDENTIFIER,
   writeHead,
 } from "./s2-frame.ts";
+import { snappy } from "./snappy.ts";
 
-/** s2_best takes up to 0.1 µs a byte. In these chunks, JSON stays 3 % larger than in those of 512 KiB. */
-const BEST_CHUNK_BYTES = 128 * 1024;
+/** All levels above s2_uncompressed compress alike. */
+export type S2Level = "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
+
+/** Shorter blocks are not compressed: a copy and its checksum rarely save anything. */
+const COMPRESSED_BYTES_MIN = 32;
 
 export class S2Encoder {
   /** Plain bytes received. */
@@ -22,17 +28,11 @@ export class S2Encoder {
   /** Encoded bytes written. */
   outBytes = 0;
   #identified = false;
+  /** Bytes that take a few milliseconds at most. */
+  readonly chunkBytes = S2_BLOCK_BYTES;
 
   /** `level` may be changed between two calls. */
-  constructor(
-    public level: S2Level,
-    private readonly codec: S2Codec,
-  ) {}
-
-  /** Bytes that take about ten milliseconds at most. */
-  get chunkBytes(): number {
-    return this.level === "s2_best" ? BEST_CHUNK_BYTES : S2_BLOCK_BYTES;
-  }
+  constructor(public level: S2Level) {}
 
   /** Returns the maximum encoded size of `length` bytes. */
   maxBytes(length: number): number {
@@ -40,7 +40,7 @@ export class S2Encoder {
     return CHUNK_HEAD_BYTES + IDENTIFIER_BYTES + blocks * (CHUNK_HEAD_BYTES + CHECKSUM_BYTES) + length;
   }
 
-  /** @hot Writes buf[from, to) as chunks at `at` of target, which must have room for maxBytes. Returns the
+  /** Writes buf[from, to) as chunks at `at` of target, which must have room for maxBytes. Returns the
    *  new end. The receiver can decode all of it at once. */
   encode(buf: Uint8Array, from: number, to: number, target: Uint8Array, at: number): number {
     let d = at;
@@ -51,11 +51,31 @@ export class S2Encoder {
     }
     for (let s = from; s < to; ) {
       const end = Math.min(s + S2_BLOCK_BYTES, to);
-      d = this.codec.encode(this.level, buf, s, end, target, d);
+      d = this.#writeChunk(buf.subarray(s, end), target, d);
       s = end;
     }
     this.inBytes += to - from;
     this.outBytes += d - at;
     return d;
   }
+
+  /** The chunk is never longer than an uncompressed one. Returns its end. */
+  #writeChunk(plain: Uint8Array, target: Uint8Array, at: number): number {
+    const block = this.level === "s2_uncompressed" ? plain : compressed(plain);
+    const type = block === plain ? CHUNK_UNCOMPRESSED : CHUNK_COMPRESSED;
+    let d = writeHead(target, at, type, CHECKSUM_BYTES + block.length);
+    const checksum = maskedCrc32c(plain, 0, plain.length);
+    for (let i = 0; i < CHECKSUM_BYTES; i++) target[d++] = checksum >>> (8 * i);
+    target.set(block, d);
+    return d + block.length;
+  }
+}
+
+/** Returns `plain` itself without a compressor, or if the block saves too little to be worth the receiver's
+ *  time. The reference encoder uses the same limit. */
+function compressed(plain: Uint8Array): Uint8Array {
+  const compress = snappy();
+  if (plain.length < COMPRESSED_BYTES_MIN || compress instanceof Error) return plain;
+  const block = compress(plain);
+  return block.length <= plain.length - (plain.length >>> 5) ? block : plain;
 }

@@ -43,11 +43,10 @@ export abstract class CompressibleSession extends ProtocolSession {
 
   /** From the next byte on, both directions are S2. Source: leafnode.md §9.2. */
   compress(options: CompressionOptions, mode: Exclude<AgreedMode, "off">, now: Millis): void {
-    const { codec, buffers } = this.core.s2;
     this.#levels = mode === "s2_auto" ? options : null;
     const level = mode === "s2_auto" ? levelFor(options, now - this.startedAt) : mode;
-    this.decoder = new S2Decoder(S2_UNKNOWN_BLOCK_BYTES_MAX, codec, buffers);
-    this.encoder = new S2Encoder(level, codec);
+    this.decoder = new S2Decoder(S2_UNKNOWN_BLOCK_BYTES_MAX, this.core.s2Buffers);
+    this.encoder = new S2Encoder(level);
     this.egress.encodeWith(this.encoder);
     this.readsPlain = false;
     this.compression = level;

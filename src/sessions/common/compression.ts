@@ -1,7 +1,7 @@
 // Chooses the S2 compression of a connection. Source: leafnode.md §9.1.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { S2Level } from "../../protocol/s2/s2-codec.ts";
+import type { S2Level } from "../../protocol/s2/s2-encoder.ts";
 
 /** As configured and announced. */
 export type CompressionMode = "off" | "accept" | "not supported" | "s2_auto" | S2Level;

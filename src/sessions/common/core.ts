@@ -10,7 +10,7 @@ import type { NameTable } from "../../lib/intern.ts";
 import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
-import type { S2Shared } from "../../protocol/s2/s2-shared.ts";
+import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { InterestKind } from "./kind.ts";
 import type { ReplyKeys } from "./reply-keys.ts";
 import type { Session } from "./session.ts";
@@ -22,7 +22,7 @@ export interface SessionCore {
   readonly frame: Frame;
   readonly random: Random;
   readonly replyKeys: ReplyKeys;
-  readonly s2: S2Shared;
+  readonly s2Buffers: S2Buffers;
   /** Seed of the subject hashes. */
   readonly seed: number;
   readonly accounts: NameTable;

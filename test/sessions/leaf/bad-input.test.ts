@@ -5,7 +5,6 @@ import { describe, expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
-import { S2Fallback } from "../../../src/protocol/s2/s2-fallback.ts";
 import { ONE_LANE } from "../../../src/sessions/common/lanes/options.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
@@ -205,7 +204,7 @@ describe("S2 input", () => {
   /** Blocks of `size` bytes that repeat `line`. */
   const blocks = (line: string, size: number, count: number): Uint8Array => {
     const plain = bytesOf(line.repeat(Math.ceil(size / line.length)));
-    const encoder = new S2Encoder("s2_best", new S2Fallback());
+    const encoder = new S2Encoder("s2_best");
     const out = new Uint8Array(encoder.maxBytes(plain.length));
     const parts = Array.from({ length: count }, () =>
       out.slice(0, encoder.encode(plain, 0, plain.length, out, 0)),

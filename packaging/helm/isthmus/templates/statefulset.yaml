@@ -41,6 +41,7 @@ volumeMounts:
   - { name: secret-{{ . }}, mountPath: /run/secrets/{{ . }}, readOnly: true }
   {{- end }}
   - { name: run, mountPath: /run/isthmus }
+  - { name: tmp, mountPath: /tmp }
 {{- end }}
 
 {{- define "isthmus.podTemplate" -}}
@@ -100,6 +101,9 @@ spec:
     {{- end }}
     - name: run
       emptyDir: { medium: Memory, sizeLimit: 1Mi }
+    # The executable loads its S2 compressor from here.
+    - name: tmp
+      emptyDir: { medium: Memory, sizeLimit: 8Mi }
 {{- end }}
 
 {{- define "isthmus.statefulSet" -}}

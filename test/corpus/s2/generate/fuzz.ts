@@ -6,9 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { seeded, TRAFFIC, trafficOf } from "../../../../bench/wire/s2-traffic.ts";
 import { S2_BLOCK_BYTES_MAX } from "../../../../src/lib/limits.ts";
-import { S2Kernel } from "../../../../src/protocol/s2/compiled/s2.ts";
-import type { S2Level } from "../../../../src/protocol/s2/s2-codec.ts";
 import { S2Decoder } from "../../../../src/protocol/s2/s2-decoder.ts";
+import type { S2Level } from "../../../../src/protocol/s2/s2-encoder.ts";
 import { S2Encoder } from "../../../../src/protocol/s2/s2-encoder.ts";
 
 const rounds = Number(process.argv[2] ?? 100);
@@ -16,7 +15,6 @@ const seed = Number(process.argv[3] ?? 1);
 const next = seeded(seed);
 const path = join(tmpdir(), `isthmus-s2-reference-${process.pid}`);
 
-const codec = S2Kernel.load()!;
 const THEIR_LEVELS = ["uncompressed", "fast", "better", "best", "snappy"];
 const OUR_LEVELS: readonly S2Level[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
 
@@ -48,33 +46,33 @@ function theirsToUs(plain: Uint8Array): string {
   const block = 4_096 * 2 ** (next() % 11);
   const args = ["encode", pick(THEIR_LEVELS), String(block)];
   const stream = run(args, plain);
-  const pieces: Uint8Array[] = [];
-  const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX, codec);
+  const parts: Uint8Array[] = [];
+  const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX);
   for (let at = 0; at < stream.length; ) {
     const size = 1 + (next() % (1 << pick([3, 10, 14, 19])));
-    const reason = decoder.feed(stream.subarray(at, at + size), (piece) => pieces.push(piece.slice()));
+    const reason = decoder.feed(stream.subarray(at, at + size), (part) => parts.push(part.slice()));
     if (reason !== null) throw new Error(`${args.join(" ")}: ${reason}`);
     at += size;
   }
-  if (Buffer.compare(Buffer.concat(pieces), plain) !== 0) throw new Error(`${args.join(" ")}: other bytes`);
+  if (Buffer.compare(Buffer.concat(parts), plain) !== 0) throw new Error(`${args.join(" ")}: other bytes`);
   return args.join(" ");
 }
 
 function oursToThem(plain: Uint8Array): string {
-  const encoder = new S2Encoder(pick(OUR_LEVELS), codec);
-  const pieces: Uint8Array[] = [];
+  const encoder = new S2Encoder(pick(OUR_LEVELS));
+  const parts: Uint8Array[] = [];
   for (let at = 0; at < plain.length; ) {
     encoder.level = pick(OUR_LEVELS);
     const size = 1 + (next() % (1 << pick([8, 12, 16, 21])));
     const end = Math.min(at + size, plain.length);
     const target = new Uint8Array(encoder.maxBytes(end - at));
-    pieces.push(target.subarray(0, encoder.encode(plain, at, end, target, 0)));
+    parts.push(target.subarray(0, encoder.encode(plain, at, end, target, 0)));
     at = end;
   }
-  if (pieces.length === 0) return "nothing";
-  if (Buffer.compare(run(["decode"], Buffer.concat(pieces)), plain) !== 0)
+  if (parts.length === 0) return "nothing";
+  if (Buffer.compare(run(["decode"], Buffer.concat(parts)), plain) !== 0)
     throw new Error("ours: other bytes");
-  return `${pieces.length} flushes`;
+  return `${parts.length} flushes`;
 }
 
 const built = Bun.spawnSync(["go", "build", "-o", path, "."], { cwd: import.meta.dir });

@@ -1,0 +1,18 @@
+// Warns at the start about what this machine is missing. See docs/operate/production.md.
+
+import type { Log } from "../lib/log.ts";
+import { snappy } from "../protocol/s2/snappy.ts";
+import type { Core } from "../server/core.ts";
+
+export function logMachineWarnings(log: Log, core: Pick<Core, "options" | "fastPathMemory">): void {
+  if (core.options.fastPath === true && core.fastPathMemory === null)
+    log.warn(
+      "The fast path is off, because WebAssembly has no SIMD here: use a processor with AVX, or ARM64",
+    );
+  const compress = snappy();
+  if (compress instanceof Error) {
+    const why = `the compressor cannot be loaded (${compress.message})`;
+    const remedy = "make /tmp or TMPDIR writable, and do not mount it noexec";
+    log.warn(`S2 blocks are sent uncompressed, because ${why}: ${remedy}`);
+  }
+}

@@ -1,0 +1,22 @@
+// The native module that compresses S2 blocks. A Snappy block is an S2 block without repeats that looks back
+// at most 64 KiB. Source: leafnode.md §9.5.
+
+/** Returns one Snappy block in a new buffer. */
+type Compress = (plain: Uint8Array) => Uint8Array;
+
+let loaded: Compress | Error | undefined;
+
+/** Returns the compressor, or why it cannot be loaded: an executable must first write the module to the
+ *  temporary folder. */
+export function snappy(): Compress | Error {
+  loaded ??= load();
+  return loaded;
+}
+
+function load(): Compress | Error {
+  try {
+    return (require("@napi-rs/snappy") as typeof import("@napi-rs/snappy")).compressSync;
+  } catch (error) {
+    return error instanceof Error ? error : new Error(String(error));
+  }
+}
