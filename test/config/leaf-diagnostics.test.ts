@@ -522,10 +522,3 @@ test("request_isolation gives a warning to any server with gateways", () => {
   expect(isolationOf("", "request_isolation: true")).toEqual([]);
   expect(isolationOf("gateway: {name: a}\n", "request_isolation: true, disabled: true")).toEqual([]);
 });
-
-test("gateway.pair is refused with what to do instead", () => {
-  expect(diagnostics("gateway: {name: a, host: localhost, pair: east}")).toEqual([
-    "isthmus.yaml:1:37 gateway.pair: no longer supported: accounts spread over a pair; remove this key, " +
-      "and rename the servers as in docs/guide/high-availability.md#from-03",
-  ]);
-});

@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ServerProcess } from "./process.ts";
-import { LAST_RELEASE, whyNoLastRelease } from "./tools/last-release.ts";
+import { executableOf, LAST_RELEASE, whyNoLastRelease } from "./tools/last-release.ts";
 import { findNatsServer, type NatsLine, REPO_ROOT, versionOf, whyMissing } from "./tools/nats-server.ts";
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json };
@@ -140,13 +140,13 @@ export function whyAbsent(kind: Kind): string | undefined {
 
 /** The name of a kind in test results, such as "nats-server 2.15.2". */
 export function describeKind(kind: Kind): string {
-  if (kind === "release") return `isthmus ${LAST_RELEASE.version}`;
+  if (kind === "release") return `isthmus ${LAST_RELEASE?.version ?? "in place of a release"}`;
   if (kind !== "isthmus") return `nats-server ${findNatsServer(kind)?.version ?? kind}`;
   return STAND_IN === undefined ? "isthmus" : `stand-in ${versionOf(STAND_IN)}`;
 }
 
 export function commandFor(kind: Kind): string[] {
-  if (kind === "release") return [LAST_RELEASE.path];
+  if (kind === "release") return LAST_RELEASE === null ? commandFor("isthmus") : [executableOf(LAST_RELEASE)];
   if (kind === "isthmus") {
     return STAND_IN === undefined ? [...ISTHMUS_COMMAND] : [STAND_IN];
   }

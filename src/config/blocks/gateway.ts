@@ -98,14 +98,7 @@ export const GATEWAY = block(
       { entries: { added: "connects to the region", removed: "closes the connections to the region" } },
     ),
   },
-  {
-    write_timeout: SLOW_WRITES,
-    pair: {
-      what: "accounts spread over a pair",
-      advice: "remove this key, and rename the servers as in docs/guide/high-availability.md#from-03",
-      isRemoved: true,
-    },
-  },
+  { write_timeout: SLOW_WRITES },
 );
 
 export type GatewaySettings = NonNullable<Settings["gateway"]>;

@@ -64,8 +64,11 @@ export function reportOtherKey(
     );
     return false;
   }
-  const verdict = unsupported.isRemoved ? "no longer supported" : "not supported yet";
-  locations.at(entry.location, here, `${verdict}: ${what}${advice === undefined ? "" : `; ${advice}`}`);
+  locations.at(
+    entry.location,
+    here,
+    `not supported yet: ${what}${advice === undefined ? "" : `; ${advice}`}`,
+  );
   return true;
 }
 

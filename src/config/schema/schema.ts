@@ -125,8 +125,6 @@ export interface Unsupported {
   readonly what: string;
   /** What to do instead. */
   readonly advice?: string;
-  /** It is a key of an earlier version of Isthmus, not of nats-server. */
-  readonly isRemoved?: true;
   readonly off?: readonly unknown[];
   /** The key gets a warning instead of an error, see `ignored`. */
   readonly isIgnored?: true;

@@ -9,7 +9,7 @@ import { basename, dirname, join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 import { CHROMIUM_DIR, CHROMIUM_PACKAGE, findChromium } from "./browser.ts";
 import { CACHED_HELM, findHelm, HELM_PACKAGE } from "./helm.ts";
-import { LAST_RELEASE } from "./last-release.ts";
+import { executableOf, LAST_RELEASE } from "./last-release.ts";
 import { CACHED_NATS_CLI, findNatsCli, NATS_CLI_VERSION } from "./nats-cli.ts";
 import {
   CACHE_DIR,
@@ -117,7 +117,9 @@ async function provideNsc(): Promise<void> {
 }
 
 async function provideLastRelease(): Promise<void> {
-  const { version, commit, path } = LAST_RELEASE;
+  if (LAST_RELEASE === null) return;
+  const { version, commit } = LAST_RELEASE;
+  const path = executableOf(LAST_RELEASE);
   if (existsSync(path)) return console.log(`isthmus ${version}: ${path}`);
   const problem = await inScratch(async (scratch) => {
     if (Bun.which("git") === null) return "there is no git on this machine";

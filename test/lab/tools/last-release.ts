@@ -5,13 +5,21 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { CACHE_DIR } from "./nats-server.ts";
 
-const version = "0.3.0";
-const commit = "59ce8e78";
+interface Release {
+  readonly version: string;
+  readonly commit: string;
+}
 
-export const LAST_RELEASE = { version, commit, path: join(CACHE_DIR, "isthmus", commit, "isthmus") };
+/** null: there is no release yet, and this version stands in for it. */
+export const LAST_RELEASE = null as Release | null;
+
+export function executableOf({ commit }: Release): string {
+  return join(CACHE_DIR, "isthmus", commit, "isthmus");
+}
 
 /** Why tests with the last release are skipped; undefined if they can run. */
 export function whyNoLastRelease(): string | undefined {
-  if (existsSync(LAST_RELEASE.path)) return undefined;
-  return `no Isthmus ${version} in .cache; in a clone with commit ${commit}, run: bun test/lab/tools/fetch.ts release`;
+  if (LAST_RELEASE === null || existsSync(executableOf(LAST_RELEASE))) return undefined;
+  const { version, commit } = LAST_RELEASE;
+  return `no Isthmus ${version} in .cache; in a clone with commit ${commit}, run: bun test/support/fetch.ts release`;
 }

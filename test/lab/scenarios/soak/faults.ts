@@ -3,8 +3,8 @@
 
 import { regionOf } from "../../../../src/lib/region-name.ts";
 import type { LinkTap } from "../../faults/link-tap.ts";
-import type { Member } from "../../member.ts";
-import { LAST_RELEASE, whyNoLastRelease } from "../../tools/last-release.ts";
+import { commandFor, type Member } from "../../member.ts";
+import { whyNoLastRelease } from "../../tools/last-release.ts";
 import { until } from "../../wait.ts";
 import { between, type Cable, cut, toCluster } from "../pair/cuts.ts";
 import { withGateways } from "../pair/layout.ts";
@@ -310,7 +310,7 @@ const withOtherRule = withGateways((entries) =>
 
 const downAndUp: Act = async (server, { millis }) => {
   const { command } = server;
-  server.command = [LAST_RELEASE.path];
+  server.command = commandFor("release");
   await restart(server).finally(() => {
     server.command = command;
   });
