@@ -956,6 +956,9 @@ http: 127.0.0.1:8222
   # File permissions of the socket.
   #mode: "0600"
 
+# Forward usual messages in WebAssembly. Turn it off only to rule out a fault in it.
+#fast_path: true
+
 # File for the process id. Also: pidfile. Example:
 #pid_file: isthmus.pid
 

@@ -57,7 +57,7 @@ export function coreOptions(
     leaf: leafOptions(configuration, self, credentials),
     route: routeOptions(configuration, self),
     cacheSlots: CACHE_SLOTS,
-    fastPath: true,
+    fastPath: configuration.fastPath,
   };
 }
 

@@ -62,6 +62,7 @@ test("an empty file opens only a client listener on loopback", () => {
       sizeLimit: null,
       filesMax: null,
     },
+    fastPath: true,
     pidFile: null,
     admin: null,
     portsFileDir: null,

@@ -328,6 +328,7 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["pid_file", "c.pid"],
   ["log_size_limit", 7_777_777],
   ["log_max_num", 7],
+  ["fast_path", false],
   ["ports_file_dir", "."],
   ["admin.socket", "two.sock"],
   ["admin.mode", "0660"],

@@ -2,7 +2,7 @@
 
 import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
-import { duration, HOUR_MILLIS, text } from "../schema/kinds.ts";
+import { duration, flag, HOUR_MILLIS, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
 
@@ -50,6 +50,14 @@ export const PROCESS = {
   admin: key(ADMIN, "Unix socket for commands such as reload, stop and tap (default: none).", {
     restart: true,
   }),
+  fast_path: key(
+    flag(),
+    "Forward usual messages in WebAssembly. Turn it off only to rule out a fault in it.",
+    {
+      default: true,
+      restart: true,
+    },
+  ),
   pid_file: key(text("a file name", "isthmus.pid"), "File for the process id.", { aliases: ["pidfile"] }),
   ports_file_dir: key(
     text("a folder", "/run/isthmus"),
@@ -77,6 +85,7 @@ export function checkProcess(settings: Settings, locations: Locations): void {
 
 export function buildProcess(settings: Settings) {
   return {
+    fastPath: settings.fast_path,
     pidFile: settings.pid_file ?? null,
     /** Null: no admin socket. */
     admin: buildAdmin(settings),

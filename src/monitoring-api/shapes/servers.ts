@@ -19,6 +19,8 @@ export interface Varz extends ResponseHead, TrafficFields {
   readonly remotes: number;
   readonly leafnodes: number;
   readonly subscriptions: number;
+  /** The part of `in_msgs` that took the fast path; nats-server has no such field. */
+  readonly in_fast_path_msgs: number;
   readonly in_client_msgs: number;
   readonly in_client_bytes: number;
   readonly out_client_msgs: number;

@@ -228,6 +228,7 @@ function traffic(core: Core, { all, clients }: Totals) {
   const { slowConsumers, staleConnections } = core;
   return {
     in_msgs: all[Count.InMessages]!,
+    in_fast_path_msgs: core.fastPath?.messages ?? 0,
     in_bytes: all[Count.InBytes]!,
     out_msgs: all[Count.OutMessages]!,
     out_bytes: all[Count.OutBytes]!,

@@ -62,6 +62,10 @@ const PROCESS = {
   isthmus_subscriptions: gauge("", "Subscriptions of clients and leaf nodes."),
   isthmus_messages_total: counter("direction", "Messages received and sent on all connections."),
   isthmus_payload_bytes_total: counter("direction", "Payload bytes of these messages, including headers."),
+  isthmus_routed_messages_total: counter(
+    "path",
+    "Received messages by the path that routed them: fast, or slow, which takes several times the CPU.",
+  ),
   isthmus_dropped_messages_total: counter(
     "kind cause",
     "Dropped messages: buffer full (egress_full), too large (payload_too_large) or not permitted (permission).",

@@ -91,6 +91,9 @@ function scrapeConnections(scrape: OwnMetricsWriter, core: Core, past: PastTraff
   scrape.add("isthmus_messages_total", outgoing, all[Count.OutMessages]!);
   scrape.add("isthmus_payload_bytes_total", incoming, all[Count.InBytes]!);
   scrape.add("isthmus_payload_bytes_total", outgoing, all[Count.OutBytes]!);
+  const fast = core.fastPath?.messages ?? 0;
+  scrape.add("isthmus_routed_messages_total", labelsOf({ path: "fast" }), fast);
+  scrape.add("isthmus_routed_messages_total", labelsOf({ path: "slow" }), all[Count.InMessages]! - fast);
   scrape.add("isthmus_lost_bytes_total", NO_LABELS, core.lostBytes);
   for (const [kind, plural] of KINDS) {
     for (const [cause, messages] of dropsOf(totals[plural])) {
