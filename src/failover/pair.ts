@@ -313,11 +313,11 @@ export class Region {
   /** How late to answer a PING. A region sends a message for a queue group to the gateway that answered
    *  fastest, and goes on for up to 46 seconds when that one freezes. The delay makes the standby the nearer
    *  one, so that it gets these messages as soon as it takes over. */
-  pongDelayOf({ heartbeat, login }: GatewayInbound, now: Millis): Millis {
+  pongDelayOf({ keepalive, login }: GatewayInbound, now: Millis): Millis {
     const { role, replaced, since } = this.election;
     // It must stay nearer than a server that is still silent.
     const hasReplaced = replaced !== null && now - since < SILENT_CLOSED_MILLIS;
-    if (role !== "active" || hasReplaced || heartbeat.owesPong || !this.election.hasCompany(now)) return 0;
+    if (role !== "active" || hasReplaced || keepalive.owesPong || !this.election.hasCompany(now)) return 0;
     // The sender of a resumable link notices the silence itself.
     return login !== null && login.asked.resumableVersion > 0 ? 0 : LATE_PONG_MILLIS;
   }

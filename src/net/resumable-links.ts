@@ -157,7 +157,7 @@ export class ResumableLinks {
         driver.planTurn();
       },
       overdue: (isOverdue) => session.linkOverdue(isOverdue),
-      rttMillis: () => session.heartbeat.distanceMillis || clock.now() - session.startedAt,
+      rttMillis: () => session.keepalive.distanceMillis || clock.now() - session.startedAt,
       over: (reason, why) => {
         this.#entries.delete(id);
         if (why !== "") {

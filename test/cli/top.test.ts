@@ -8,10 +8,10 @@ import { MonitoredInstance } from "../monitoring/support.ts";
 test("round trips of regions, leaf nodes and clients have three digits, and a link that is down has none", async () => {
   const server = new MonitoredInstance();
   server.core.start(server.now);
-  Object.defineProperty(server.dialed("EAST").heartbeat, "rttMillis", { value: 13.097_168 });
+  Object.defineProperty(server.dialed("EAST").keepalive, "rttMillis", { value: 13.097_168 });
   server.accepted("EAST");
-  Object.defineProperty(server.spoke("edge").heartbeat, "rttMillis", { value: 1.579_402 });
-  Object.defineProperty(server.client("ann", "worker").heartbeat, "rttMillis", { value: 148.6 });
+  Object.defineProperty(server.spoke("edge").keepalive, "rttMillis", { value: 1.579_402 });
+  Object.defineProperty(server.client("ann", "worker").keepalive, "rttMillis", { value: 148.6 });
   const monitor = new MonitorServer(server.source);
   monitor.open({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath: "" });
   try {

@@ -73,7 +73,7 @@ for (const express of [true, false]) {
     await sink.write(Buffer.from("SUB flood.* 1\r\nPING\r\n"));
     await until("the sink is subscribed", () => Buffer.concat(heard).includes("PONG"));
     // On a busy machine the first PING would be among the messages.
-    for (const { heartbeat } of server.core.sessions.values()) heartbeat.stop();
+    for (const { keepalive } of server.core.sessions.values()) keepalive.stop();
     heard = [];
     const source = await client(port, () => {});
     // In chunks that end at any position.

@@ -35,7 +35,7 @@ export function connectionFields(
     port: remote.port,
     start: timeText(clock, session.startedAt),
     last_activity: timeText(clock, session.lastActivity),
-    rtt: rttText(session.heartbeat.rttMillis),
+    rtt: rttText(session.keepalive.rttMillis),
     uptime: uptimeText(now - session.startedAt),
     idle: uptimeText(now - session.lastActivity),
     pending_bytes: session.egress.pendingBytes,

@@ -244,5 +244,5 @@ const ORDERS = {
   uptime: ({ session, stop }, now) => session.startedAt - (stop ?? now),
   stop: ({ stop }) => stop ?? 0,
   reason: ({ reason }) => reason,
-  rtt: ({ session }) => session.heartbeat.rttMillis,
+  rtt: ({ session }) => session.keepalive.rttMillis,
 } as const satisfies Record<string, Figure>;

@@ -34,7 +34,7 @@ const REMOTES_SHOWN = 100;
 const ORDERS = {
   name: ({ link }) => link.remoteName,
   account: ({ account }) => account,
-  rtt: ({ link }) => link.heartbeat.rttMillis,
+  rtt: ({ link }) => link.keepalive.rttMillis,
   subs: ({ link }) => link.rows.count,
   pending: ({ link }) => link.egress.pendingBytes,
   msgs_to: ({ link }) => link.counters[Count.OutMessages]!,
@@ -139,7 +139,7 @@ function leafRow(
     account: nameOf(core, link),
     ip: remote.ip,
     port: remote.port,
-    rtt: rttText(link.heartbeat.rttMillis),
+    rtt: rttText(link.keepalive.rttMillis),
     ...trafficFields(counters),
     subscriptions: rows.count,
     ...subjects?.fields(rows.count, "list"),

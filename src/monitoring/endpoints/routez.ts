@@ -38,7 +38,7 @@ export function* routez(source: MonitorSource, { subs }: OptionValue<typeof ROUT
 
 function routeFields(source: MonitorSource, session: RouteSession, now: Millis): RouteConnection {
   const { clock } = source.core.world;
-  const { counters, egress, heartbeat, remote, solicited, share } = session;
+  const { counters, egress, keepalive, remote, solicited, share } = session;
   return {
     rid: session.id,
     remote_id: session.serverId,
@@ -49,7 +49,7 @@ function routeFields(source: MonitorSource, session: RouteSession, now: Millis):
     port: remote.port,
     start: timeText(clock, session.startedAt),
     last_activity: timeText(clock, session.lastActivity),
-    rtt: rttText(heartbeat.rttMillis),
+    rtt: rttText(keepalive.rttMillis),
     uptime: uptimeText(now - session.startedAt),
     idle: uptimeText(now - session.lastActivity),
     pending_size: egress.pendingBytes,

@@ -173,7 +173,7 @@ export class ExporterScrape {
       const labels = withLabels(this.#server, peer);
       const figures = {
         info: 1,
-        conn_rtt: link.heartbeat.rttMillis / 1_000,
+        conn_rtt: link.keepalive.rttMillis / 1_000,
         conn_in_msgs: link.counters[Count.InMessages]!,
         conn_out_msgs: link.counters[Count.OutMessages]!,
         conn_in_bytes: link.counters[Count.InBytes]!,
@@ -227,7 +227,7 @@ function gatewayFigures(
     conn_last_activity_seconds: session === null ? 0 : Math.floor(dateOf(clock, last) / 1_000),
     conn_uptime_seconds: Math.floor((now - start) / 1_000),
     conn_idle_seconds: Math.floor((now - last) / 1_000),
-    conn_rtt: (session?.heartbeat.rttMillis ?? 0) / 1_000,
+    conn_rtt: (session?.keepalive.rttMillis ?? 0) / 1_000,
     conn_pending_bytes: session?.egress.pendingBytes ?? 0,
     conn_in_msgs: session?.counters[Count.InMessages] ?? 0,
     conn_out_msgs: session?.counters[Count.OutMessages] ?? 0,

@@ -160,7 +160,7 @@ export function stillOpen<S extends Session>({ sessions }: Core, listed: readonl
 /** The longest round-trip time of these connections. */
 export function rttSeconds(sessions: readonly Session[]): number {
   let millis = 0;
-  for (const { heartbeat } of sessions) millis = Math.max(millis, heartbeat.rttMillis);
+  for (const { keepalive } of sessions) millis = Math.max(millis, keepalive.rttMillis);
   return millis / 1_000;
 }
 

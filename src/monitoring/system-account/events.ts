@@ -204,7 +204,7 @@ export class ConnectionEvents {
       ...omitEmpty(userFields(session)),
       ...(end === null
         ? {}
-        : omitEmpty({ rtt: nanosOf(session.heartbeat.rttMillis), stop: timeText(core.world.clock, end.at) })),
+        : omitEmpty({ rtt: nanosOf(session.keepalive.rttMillis), stop: timeText(core.world.clock, end.at) })),
       name_tag: nameTag(core, account),
       ...kindOf(session),
     };

@@ -31,7 +31,7 @@ export function withRequestInfo(
   share: ServerLocation | null,
 ): Uint8Array {
   // A Go server parses whole nanoseconds only, and rejects the whole request otherwise.
-  const rtt = Math.round(asker.heartbeat.rttMillis * NANOS);
+  const rtt = Math.round(asker.keepalive.rttMillis * NANOS);
   const info = { ...(share === null ? {} : detailsOf(asker, share)), acc: account, rtt };
   const { buf, payloadFrom, headerBytes } = frame;
   const end = payloadFrom + Math.max(0, headerBytes);

@@ -297,7 +297,7 @@ export class Gateways implements GatewayHost {
     const { region, world } = this.core;
     const delay = region?.pongDelayOf(session, now) ?? 0;
     if (delay === 0) return session.egress.text("PONG\r\n");
-    session.heartbeat.answerAt(now + delay);
+    session.keepalive.answerAt(now + delay);
     world.wakeIn?.(delay);
   }
 
@@ -349,6 +349,6 @@ export class Gateways implements GatewayHost {
 }
 
 /** Queue groups are served by the nearest cluster, and by a silent one only if there is no other. */
-function distanceOf({ heartbeat, isUnreachable, isOverdue, isDoubted }: GatewayOutbound): Millis {
-  return isUnreachable || isOverdue || isDoubted ? UNREACHABLE_DISTANCE : heartbeat.distanceMillis;
+function distanceOf({ keepalive, isUnreachable, isOverdue, isDoubted }: GatewayOutbound): Millis {
+  return isUnreachable || isOverdue || isDoubted ? UNREACHABLE_DISTANCE : keepalive.distanceMillis;
 }

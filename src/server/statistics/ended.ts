@@ -28,7 +28,7 @@ export class EndedSession {
   readonly startedAt: Millis;
   readonly lastActivity: Millis;
   readonly counters: readonly number[];
-  readonly heartbeat: { readonly rttMillis: Millis };
+  readonly keepalive: { readonly rttMillis: Millis };
   readonly egress = NOTHING_WAITS;
   readonly lastError: string;
   /** 0: it never logged in, or was a gateway. */
@@ -45,7 +45,7 @@ export class EndedSession {
   readonly identity: ShownIdentity | null = null;
 
   constructor(session: Session) {
-    const { id, kind, name, fields, remote, startedAt, lastActivity, counters, heartbeat } = session;
+    const { id, kind, name, fields, remote, startedAt, lastActivity, counters, keepalive } = session;
     this.id = id;
     this.kind = kind;
     this.name = name;
@@ -54,7 +54,7 @@ export class EndedSession {
     this.startedAt = startedAt;
     this.lastActivity = lastActivity;
     this.counters = [...counters];
-    this.heartbeat = { rttMillis: heartbeat.rttMillis };
+    this.keepalive = { rttMillis: keepalive.rttMillis };
     this.lastError = keptText(session.lastError);
     if (session instanceof ClientSession) {
       this.account = session.account;

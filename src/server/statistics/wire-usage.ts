@@ -22,7 +22,7 @@ export interface Usage {
 }
 
 export interface ClusterUsage {
-  /** Includes interest, heartbeats and other protocol lines. */
+  /** Includes interest, keepalives and other protocol lines. */
   readonly all: Usage;
   /** Messages with their protocol lines, by account name. */
   readonly accounts: Map<string, Usage>;

@@ -208,7 +208,7 @@ export class ClientSession extends ProtocolSession {
       case Op.Ping:
         return this.#ping();
       case Op.Pong:
-        return void this.heartbeat.pong(now);
+        return void this.keepalive.pong(now);
       case Op.Ok:
         return;
     }
@@ -291,7 +291,7 @@ export class ClientSession extends ProtocolSession {
     this.#connected = true;
     this.reader.messageFault = null;
     this.reader.lineMax = this.options.maxControlLine;
-    this.heartbeat.start(now, FIRST_CLIENT_PING_MILLIS);
+    this.keepalive.start(now, FIRST_CLIENT_PING_MILLIS);
   }
 
   /** Applies new limits and timeouts. Clients that support later INFOs receive a changed max_payload. */

@@ -59,8 +59,8 @@ export abstract class CompressibleSession extends ProtocolSession {
 
   /** Handles PONG. With s2_auto, its round-trip time selects the level. */
   protected pong(now: Millis): void {
-    if (!this.heartbeat.pong(now) || this.encoder === null || this.#levels === null) return;
-    this.encoder.level = levelFor(this.#levels, this.heartbeat.rttMillis);
+    if (!this.keepalive.pong(now) || this.encoder === null || this.#levels === null) return;
+    this.encoder.level = levelFor(this.#levels, this.keepalive.rttMillis);
     this.compression = this.encoder.level;
   }
 

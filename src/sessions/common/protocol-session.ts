@@ -171,7 +171,7 @@ export abstract class ProtocolSession extends Session {
 
   /** Plans the first PING. Up to a fifth of the delay is added, to spread the PINGs of many peers. */
   startPings(now: Millis, delayMillis = FIRST_PING_MILLIS): void {
-    this.heartbeat.start(now, delayMillis * (1 + (this.id % 20) / 100));
+    this.keepalive.start(now, delayMillis * (1 + (this.id % 20) / 100));
   }
 
   /** Handles a protocol violation: logs the location and the fault, sends an -ERR and closes the

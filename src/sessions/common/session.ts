@@ -10,8 +10,8 @@ import type { LineReader } from "../../protocol/line-reader.ts";
 import type { Op } from "../../protocol/op.ts";
 import type { CloseReason } from "./close.ts";
 import type { Egress } from "./egress.ts";
-import { Heartbeat } from "./heartbeat.ts";
 import type { HeldInput } from "./held-input.ts";
+import { Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, type Kind } from "./kind.ts";
 import { PendingAge } from "./pending-age.ts";
 import type { ResumableState } from "./resumable.ts";
@@ -62,7 +62,7 @@ export abstract class Session {
   readonly transport: SessionTransport;
   readonly log: Log;
   readonly counters = makeCounters();
-  readonly heartbeat: Heartbeat;
+  readonly keepalive: Keepalive;
   /** Routed replies that a client or our hub received without their prefix; spokes return the prefix. */
   readonly prefixed = new RoutedReplies();
   startedAt: Millis = 0;
@@ -120,7 +120,7 @@ export abstract class Session {
     this.transport = connection.transport;
     this.log = connection.log;
     this.startedAt = this.lastActivity = connection.now;
-    this.heartbeat = new Heartbeat(pingMillis, pingMax);
+    this.keepalive = new Keepalive(pingMillis, pingMax);
     if (egress.lanes !== null) egress.lanes.counters = this.counters;
   }
 
@@ -156,19 +156,19 @@ export abstract class Session {
   /** When to call tick next. */
   get deadline(): Millis {
     if (this.closing !== null) return NEVER;
-    const heartbeat = this.disconnectedAt === NEVER ? this.heartbeat.deadline : NEVER;
-    return Math.min(heartbeat, this.prefixed.deadline);
+    const keepalive = this.disconnectedAt === NEVER ? this.keepalive.deadline : NEVER;
+    return Math.min(keepalive, this.prefixed.deadline);
   }
 
   /** The transport took bytes. */
   flushed(now: Millis): void {
-    if (this.egress.areLinesSent) this.heartbeat.flushed(now);
+    if (this.egress.areLinesSent) this.keepalive.flushed(now);
   }
 
   /** Applies new limits to the connected peer. Source of the two times: the configuration. */
   setLimits(pendingMax: number, pingMillis: Millis, pingMax: number, now: Millis): void {
     this.egress.pendingMax = pendingMax;
-    this.heartbeat.changeInterval(pingMillis, pingMax, now);
+    this.keepalive.changeInterval(pingMillis, pingMax, now);
   }
 
   /** TLS is established. The certificate's names are null if the peer has no certificate. */
@@ -221,7 +221,7 @@ export abstract class Session {
       this.closing = reason;
       this.onClosing();
     }
-    this.heartbeat.stop();
+    this.keepalive.stop();
     this.held = null;
     // Cached results may refer to the session for a while, so its buffers are released now.
     this.reader?.drop();
@@ -303,27 +303,27 @@ export abstract class Session {
   protected checkHeartbeat(now: Millis): void {
     this.prefixed.expire(now);
     if (this.disconnectedAt !== NEVER) return;
-    const beat = this.heartbeat.due(now, this.lastActivity);
-    if (beat === "stale") this.close("Stale Connection", "Stale Connection");
-    if (beat === "pong") this.egress.text("PONG\r\n");
-    if (beat !== "ping") return;
+    const action = this.keepalive.due(now, this.lastActivity);
+    if (action === "stale") this.close("Stale Connection", "Stale Connection");
+    if (action === "pong") this.egress.text("PONG\r\n");
+    if (action !== "ping") return;
     this.ping();
-    this.heartbeat.sent();
+    this.keepalive.sent();
   }
 
   ping(): void {
     this.egress.text("PING\r\n");
-    this.heartbeat.asked();
+    this.keepalive.asked();
   }
 
   /** Asks the peer to answer when it has read everything that was written; then `isSynced` is true again. */
   sync(): void {
     this.egress.text("PING\r\n");
-    this.heartbeat.asked(true);
+    this.keepalive.asked(true);
   }
 
   get isSynced(): boolean {
-    return this.closing !== null || this.heartbeat.isSynced;
+    return this.closing !== null || this.keepalive.isSynced;
   }
 
   /** Whether all our interest is written, as far as the peer gets any. */

@@ -322,7 +322,7 @@ export class GatewayInbound extends ProtocolSession {
     // Also before CONNECT: our INFO may show the other end that it dialed the wrong address.
     if (op === Op.Err) return this.#refusedByPeer();
     if (op === Op.Ping) return this.host.inboundPinged(this, now);
-    if (op === Op.Pong) return void this.heartbeat.pong(now);
+    if (op === Op.Pong) return void this.keepalive.pong(now);
     if (op === Op.Ok) return;
     // Only the accepting side sends RS+, RS-, A+ and A- (gateway.md §0.6).
     this.log.warn(

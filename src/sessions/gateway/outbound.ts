@@ -252,7 +252,7 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   #pong(now: Millis): void {
-    const isNews = this.heartbeat.pong(now) || this.isDoubted;
+    const isNews = this.keepalive.pong(now) || this.isDoubted;
     this.isDoubted &&= !this.isSynced;
     if (isNews) this.host.distanceMeasured();
   }

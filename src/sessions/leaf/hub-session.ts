@@ -195,7 +195,7 @@ export abstract class HubSession extends LeafSession {
   /** Sends a PING, whose answer the host learns by probed(). */
   probe(): void {
     this.ping();
-    this.#probe = this.heartbeat.pings;
+    this.#probe = this.keepalive.pings;
   }
 
   get isProbing(): boolean {
@@ -204,14 +204,14 @@ export abstract class HubSession extends LeafSession {
 
   protected override pong(now: Millis): void {
     super.pong(now);
-    if (this.#probe === 0 || this.heartbeat.pongs < this.#probe) return;
+    if (this.#probe === 0 || this.keepalive.pongs < this.#probe) return;
     this.#probe = 0;
     this.listedAt = Math.min(this.listedAt, now);
     this.host.sidecar.probed(this, now);
   }
 
   protected get handshakeDeadline(): Millis {
-    return this.isStandby ? this.heartbeat.deadline : this.lastActivity + HUB_LIST_MILLIS;
+    return this.isStandby ? this.keepalive.deadline : this.lastActivity + HUB_LIST_MILLIS;
   }
 
   protected override onClosing(): void {

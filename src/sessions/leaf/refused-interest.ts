@@ -64,7 +64,7 @@ export class RefusedInterest {
     if (end > this.#open.length) this.#open = grown(this.#open, end);
     this.#open.set(line, this.#openBytes);
     this.#openBytes = end;
-    this.#openPing = this.session.heartbeat.pings + 1;
+    this.#openPing = this.session.keepalive.pings + 1;
     if (end >= BATCH_BYTES) this.#confirm();
   }
 
@@ -83,7 +83,7 @@ export class RefusedInterest {
   /** Call it after each PONG. */
   answered(now: Millis): void {
     this.#sealAfterPing();
-    while ((this.#unconfirmed[0]?.ping ?? Infinity) <= this.session.heartbeat.pongs)
+    while ((this.#unconfirmed[0]?.ping ?? Infinity) <= this.session.keepalive.pongs)
       this.#settle(this.#unconfirmed.shift()!, now);
     this.#errors = 0;
     this.#sendAgain();
@@ -113,7 +113,7 @@ export class RefusedInterest {
 
   /** Any PING of the connection ends a batch. */
   #sealAfterPing(): void {
-    if (this.#openBytes === 0 || this.session.heartbeat.pings < this.#openPing) return;
+    if (this.#openBytes === 0 || this.session.keepalive.pings < this.#openPing) return;
     const lines = this.#open.slice(0, this.#openBytes);
     this.#openBytes = 0;
     this.#await({ lines, ping: this.#openPing });
@@ -166,7 +166,7 @@ export class RefusedInterest {
     const additions = Buffer.from(lines.map((line) => `${line}\r\n`).join(""), "latin1");
     session.egress.bytes(Buffer.concat([Buffer.from(removals.join(""), "latin1"), additions]));
     session.ping();
-    this.#retry = { lines: additions, ping: session.heartbeat.pings };
+    this.#retry = { lines: additions, ping: session.keepalive.pings };
     this.#await(this.#retry);
   }
 

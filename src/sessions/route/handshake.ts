@@ -170,7 +170,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     session.ready = true;
     session.reader.messageFault = null;
     session.useServerLimits();
-    if (session.solicited !== null) session.heartbeat.start(now, 0);
+    if (session.solicited !== null) session.keepalive.start(now, 0);
     session.interestSender.list(session.core.ownAccounts);
   }
 

@@ -105,14 +105,14 @@ test("a session releases its blocks when its transport is lost", () => {
 
 test("PING is sent when due, measured from its own last byte, and closes the session if unanswered", () => {
   const session = new Plain();
-  session.heartbeat.start(0, 10);
+  session.keepalive.start(0, 10);
   session.tick(9);
   expect(flush(session, 9)).toBe("");
   session.egress.text("x".repeat(50_000));
   session.tick(10);
   expect(flush(session, 40)).toEndWith("xPING\r\n");
-  session.heartbeat.pong(43);
-  expect(session.heartbeat.rttMillis).toBe(3);
+  session.keepalive.pong(43);
+  expect(session.keepalive.rttMillis).toBe(3);
   for (const now of [110, 210]) session.tick(now);
   expect(flush(session, 210)).toBe("PING\r\nPING\r\n");
   session.tick(309);

@@ -2,12 +2,12 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 
-export type HeartbeatAction = "none" | "ping" | "pong" | "stale";
+export type KeepaliveAction = "none" | "ping" | "pong" | "stale";
 
 /** The distance is the shortest of this many round trips. */
 const SAMPLES = 4;
 
-export class Heartbeat {
+export class Keepalive {
   /** When the next PING is due. */
   #pingAt: Millis = NEVER;
   /** When to answer the peer's PING; NEVER: there is nothing to answer. */
@@ -60,7 +60,7 @@ export class Heartbeat {
 
   /** Returns what to do at or after the deadline. After "ping", the caller sends PING and calls `sent`. A
    *  peer that sent anything within the interval is not stale: its PONG is queued behind other data. */
-  due(now: Millis, lastActivity: Millis = Number.NEGATIVE_INFINITY): HeartbeatAction {
+  due(now: Millis, lastActivity: Millis = Number.NEGATIVE_INFINITY): KeepaliveAction {
     if (now >= this.#pongAt) {
       this.#pongAt = NEVER;
       return "pong";
@@ -74,7 +74,7 @@ export class Heartbeat {
     return "ping";
   }
 
-  /** A PING was written, which may not be that of the heartbeat. `syncs`: everything that was written before
+  /** A PING was written, which may not be that of the keepalive. `syncs`: everything that was written before
    *  it is to be read by the peer. */
   asked(syncs = false): void {
     this.pings++;

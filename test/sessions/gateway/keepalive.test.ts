@@ -67,8 +67,8 @@ test("the round-trip time does not include output queued before the PING", () =>
   remote.resumeReading();
   server.wait(20);
   remote.send("PONG");
-  expect(remote.session.heartbeat.rttMillis).toBe(20);
-  expect(remote.session.heartbeat.distanceMillis).toBe(20);
+  expect(remote.session.keepalive.rttMillis).toBe(20);
+  expect(remote.session.keepalive.distanceMillis).toBe(20);
 });
 
 test("a PONG without a PING is not measured", () => {
@@ -76,7 +76,7 @@ test("a PONG without a PING is not measured", () => {
   const remote = server.outbound("B");
   server.wait(500);
   remote.send("PONG");
-  expect(remote.session.heartbeat.rttMillis).toBe(0);
+  expect(remote.session.keepalive.rttMillis).toBe(0);
 });
 
 test("outbound connections are ordered by round-trip time; one without a measurement comes first", () => {
@@ -93,7 +93,7 @@ test("outbound connections are ordered by round-trip time; one without a measure
   const far = answer("FAR", 900);
   const near = answer("NEAR", 100);
   const names = () => server.core.outbounds.map(({ gateway }) => gateway);
-  expect(far.session.heartbeat.distanceMillis).toBeGreaterThan(near.session.heartbeat.distanceMillis);
+  expect(far.session.keepalive.distanceMillis).toBeGreaterThan(near.session.keepalive.distanceMillis);
   expect(names()).toEqual(["NEAR", "FAR"]);
   server.outbound("NEW");
   expect(names()).toEqual(["NEW", "NEAR", "FAR"]);
