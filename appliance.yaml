@@ -259,7 +259,7 @@ gateway:
   # cluster_advertise.
   #advertise: isthmus-1.region-a.example.com
 
-  # Does not tell clients the addresses of the other servers.
+  # Does not advertise the addresses of the other servers to clients.
   #no_advertise: false
 
   # Login of the cluster's servers at each other.

@@ -25,7 +25,7 @@
 static struct peer {
   int rest_bytes;
   char rest[REST_MAX];
-  /** An inbound gateway connection: the bytes of the interest list sent to it so far. */
+  /** An inbound gateway connection: the bytes of the interest snapshot sent to it so far. */
   int is_gateway;
   size_t list_sent;
 } peers[SOCKETS_MAX];
@@ -79,7 +79,7 @@ static void watch(int socket, int events, int how) {
   epoll_ctl(polls, how, socket, &event);
 }
 
-/** Sends as much of the interest list as the socket accepts. */
+/** Sends as much of the interest snapshot as the socket accepts. */
 static void send_list(int socket) {
   struct peer *peer = &peers[socket];
   while (peer->list_sent < list_bytes) {

@@ -182,7 +182,7 @@ export function gatewayInfo(listenPort: number, old = false): string {
   return `INFO ${JSON.stringify(info)}\r\n`;
 }
 
-/** 2 starts the interest list of an account; 3 completes it. */
+/** 2 starts the interest snapshot of an account; 3 completes it. */
 export function gatewayCommand(command: 2 | 3, account = ACCOUNT): string {
   const info = { gateway: LOAD_GATEWAY, gateway_cmd: command, gateway_cmd_payload: btoa(account) };
   return `INFO ${JSON.stringify(info)}\r\n`;

@@ -7,7 +7,7 @@ import type { Turns } from "../lib/turns.ts";
 import type { ChurnSample } from "./churn.ts";
 import {
   type LiveSample,
-  type ReceivedList,
+  type ReceivedSnapshot,
   type ReceivingSample,
   SINGLE_SUBJECTS_MAX,
 } from "./receiving.ts";
@@ -209,11 +209,11 @@ function intervalsOf({ spec, turns }: CaseResult, name: "nats" | "isthmus"): Int
   return lives.flatMap(({ before, during, after }) => [before, during, after]);
 }
 
-function secondsOf({ seconds }: ReceivedList): number {
+function secondsOf({ seconds }: ReceivedSnapshot): number {
   return seconds;
 }
 
-function cpuOf({ cpuMicros }: ReceivedList): number {
+function cpuOf({ cpuMicros }: ReceivedSnapshot): number {
   return cpuMicros;
 }
 

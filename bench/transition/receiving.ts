@@ -21,7 +21,7 @@ export interface ReceivingSample {
   /** In each list. */
   readonly lines: number;
   /** One after the other, each for other accounts. */
-  readonly lists: readonly ReceivedList[];
+  readonly lists: readonly ReceivedSnapshot[];
   /** Growth of resident memory with all lists, per entry. */
   readonly entryBytes: number;
   /** One account at a time, in microseconds. */
@@ -29,7 +29,7 @@ export interface ReceivingSample {
   readonly live: LiveSample | null;
 }
 
-export interface ReceivedList {
+export interface ReceivedSnapshot {
   readonly seconds: number;
   readonly cpuMicros: number;
 }
@@ -123,7 +123,7 @@ async function timed(
   link: WireEnd,
   { pid }: TestedSystem,
   chunks: readonly Uint8Array[],
-): Promise<ReceivedList> {
+): Promise<ReceivedSnapshot> {
   const cpu = cpuNanos(pid);
   const from = Bun.nanoseconds();
   await sendChunks(link, chunks);

@@ -129,7 +129,9 @@ export class Strangers {
     if (claims.length > 0 && now - session.marks!.askedAt >= BEAT_MILLIS) session.marks!.ask(now);
     // To a user with permissions a hub lists no marks, but it passes on answers.
     const isOpen = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
-    if (now < Math.max(session.listedAt + (isOpen ? ANSWER_MILLIS : 0), waiting.strangerAt + WITHDRAW_MILLIS))
+    if (
+      now < Math.max(session.snapshotAt + (isOpen ? ANSWER_MILLIS : 0), waiting.strangerAt + WITHDRAW_MILLIS)
+    )
       return;
     this.#upgraded.add(session.account);
     if (this.sidecar.cleared(session, now)) this.#waiting.delete(session);

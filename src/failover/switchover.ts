@@ -44,8 +44,8 @@ const SPREAD_MILLIS_MAX = 1_000;
  *  More would slow down nats-server 2.10, which copies a member for each unit of its weight. */
 const WEIGHT = 100;
 
-/** Long lists of interest extend the time limits of a step by this much at most. */
-const LISTS_MILLIS_MAX = 30_000;
+/** Long snapshots of interest extend the time limits of a step by this much at most. */
+const SNAPSHOTS_MILLIS_MAX = 30_000;
 
 type LeavingStep = "shares" | "clears" | "opens" | "leaves" | "lingers" | "uncovers" | "offers";
 type JoiningStep = "learns" | "joins" | "waits" | "reads" | "announces" | "serves";
@@ -166,24 +166,24 @@ export class HandOver {
     if (this.step === "ended") return;
     // A region that has connected since would not name the group.
     for (const region of this.core.inbounds)
-      if (this.#members?.has(region) === false) this.#tellRegion(region, "add");
+      if (this.#members?.has(region) === false) this.#advertiseToRegion(region, "add");
     const isListing = (peer: Session): boolean =>
-      !peer.isListed && this.#waitsFor(peer) && now - peer.blockedSince < BEAT_MILLIS;
+      !peer.isSnapshotSent && this.#waitsFor(peer) && now - peer.blockedSince < BEAT_MILLIS;
     const heir = other?.role === "joining" ? other : null;
     // The beat of a server in another role has a step of an earlier hand-over.
     const step = heir !== null || other?.role === "leaving" ? other!.step : "";
     const isWaiting = step === "waits" || step === "serves";
     const isHeirListing = heir !== null && !isWaiting && heir.accountsUp >= this.#hubs.length;
     if (isHeirListing || this.#hubs.some(isListing) || this.core.inbounds.values().some(isListing))
-      this.#movedAt = Math.min(now, this.#enteredAt + LISTS_MILLIS_MAX);
+      this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
-    if (this.#hubs.every((hub) => hub.closing !== null || hub.isListed)) this.#on("stored", now);
+    if (this.#hubs.every((hub) => hub.closing !== null || hub.isSnapshotSent)) this.#on("stored", now);
     if (now >= this.#answeredAt) this.#on("answered", now);
     this.#haveBothCarried ||= step !== "";
     if (heir !== null) this.#dropCutRegions(now);
     if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
     const isOnlyMember = this.step === "waits" && (step === "lingers" || step === "offers");
-    if (isOnlyMember && this.#lines === Lines.Group) this.#tellHubs(Lines.Group | Lines.Queues);
+    if (isOnlyMember && this.#lines === Lines.Group) this.#advertiseToHubs(Lines.Group | Lines.Queues);
     if (isWaiting || step === "offers") this.#on(step, now);
   }
 
@@ -210,12 +210,12 @@ export class HandOver {
       this.core.handOverGroups.delete(account);
       this.core.stale(account);
     }
-    this.#tellRegions("remove");
+    this.#advertiseToRegions("remove");
     this.step = "ended";
     this.#hubs = [];
   }
 
-  /** Frees the names of the groups. Lists of interest need them for a while after the end. */
+  /** Frees the names of the groups. Snapshots of interest need them for a while after the end. */
   release(): void {
     for (const { id } of this.#groups.values()) this.core.queues.release(id);
   }
@@ -234,14 +234,14 @@ export class HandOver {
     this.#asks = { hubs: false, regions: false };
     switch (this.step) {
       case "shares":
-        this.#tellRegions("add");
-        return this.#tellHubs(Lines.Normal | Lines.Cover | Lines.Group);
+        this.#advertiseToRegions("add");
+        return this.#advertiseToHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
         this.#phase.isExclusive = true;
         // The heir would take the regions' groups for those of the cluster, and send their jobs to no region.
-        return this.#tellHubs(Lines.Cover | Lines.Group);
+        return this.#advertiseToHubs(Lines.Cover | Lines.Group);
       case "leaves":
-        return this.#tellHubs(Lines.Cover | Lines.Replies);
+        return this.#advertiseToHubs(Lines.Cover | Lines.Replies);
       case "lingers":
         this.#answeredAt = this.core.forwarder.replyRouter.responsesDueUntil;
         return this.#withholdGroups();
@@ -249,12 +249,12 @@ export class HandOver {
         return this.#withholdGroups();
       case "uncovers":
         // It still carries requests of regions, whose interest in the reply the heir may not have yet.
-        return this.#tellHubs(Lines.Replies);
+        return this.#advertiseToHubs(Lines.Replies);
       case "withdraws":
-        return this.#tellRegions("withdraw");
+        return this.#advertiseToRegions("withdraw");
       case "drains":
         this.#asks.regions = true;
-        return this.#tellHubs(0);
+        return this.#advertiseToHubs(0);
       case "learns":
         // It draws no message yet: a job for a group that it has not stored would go to a region as well.
         for (const hub of this.#hubs) {
@@ -264,7 +264,7 @@ export class HandOver {
         }
         return;
       case "joins":
-        return this.#tellHubs(Lines.Group);
+        return this.#advertiseToHubs(Lines.Group);
       case "reads":
         this.#asks.hubs = true;
         return;
@@ -274,13 +274,13 @@ export class HandOver {
       case "replaces":
         this.#announce();
         this.#asks.regions = true;
-        return this.#tellHubs(this.#lines | Lines.Normal | Lines.Group);
+        return this.#advertiseToHubs(this.#lines | Lines.Normal | Lines.Group);
       case "ends":
         // Not before: the input may still have messages that the other server has carried. So may a cut link.
         if (this.#haveBothCarried) this.#dropCutRegions(now);
         this.#phase.isExclusive = false;
-        this.#tellHubs(Lines.Normal);
-        return this.#tellRegions("remove");
+        this.#advertiseToHubs(Lines.Normal);
+        return this.#advertiseToRegions("remove");
       case "ended":
         return this.end();
     }
@@ -292,7 +292,7 @@ export class HandOver {
   }
 
   #announce(): void {
-    if (this.#phase.isSilent) this.#tellRegions("announce");
+    if (this.#phase.isSilent) this.#advertiseToRegions("announce");
     this.#phase.isSilent = false;
   }
 
@@ -307,7 +307,8 @@ export class HandOver {
     );
     const hasAsked = this.#askedAt !== NEVER;
     // A PING would pass the messages that wait in lanes.
-    const isWritten = (peer: Session) => (drains ? (peer.egress.lanes?.bytes ?? 0) === 0 : peer.isListed);
+    const isWritten = (peer: Session) =>
+      drains ? (peer.egress.lanes?.bytes ?? 0) === 0 : peer.isSnapshotSent;
     const isDone = (peer: Session): boolean => (hasAsked ? peer.isSynced : isWritten(peer));
     const isOverdue = now - (hasAsked ? this.#askedAt : this.#movedAt) >= PATIENCE_MILLIS;
     const slowHubs = hubs.filter((each) => !isDone(each));
@@ -348,21 +349,21 @@ export class HandOver {
     return region.disconnectedAt === NEVER && !this.#late.has(region);
   }
 
-  #tellHubs(lines: number): void {
+  #advertiseToHubs(lines: number): void {
     this.#lines = lines;
     this.#asks.hubs = true;
-    for (const hub of this.#hubs) if (hub.closing === null) hub.interestSender.tellAs(lines);
+    for (const hub of this.#hubs) if (hub.closing === null) hub.interestSender.advertiseAs(lines);
   }
 
-  #tellRegions(what: GroupChange): void {
+  #advertiseToRegions(what: GroupChange): void {
     this.#asks.regions = true;
     this.#members = what === "add" || what === "announce" ? new WeakSet() : null;
-    for (const region of this.core.inbounds) this.#tellRegion(region, what);
+    for (const region of this.core.inbounds) this.#advertiseToRegion(region, what);
   }
 
-  #tellRegion(region: GatewayInbound, what: GroupChange): void {
+  #advertiseToRegion(region: GatewayInbound, what: GroupChange): void {
     if (!region.ready) return;
     this.#members?.add(region);
-    for (const { account } of this.#hubs) region.tellAs(account, this.#groups.get(account)!.id, what);
+    for (const { account } of this.#hubs) region.advertiseAs(account, this.#groups.get(account)!.id, what);
   }
 }

@@ -1,5 +1,5 @@
-// Reads the interest lists of gateways in batches, with WebAssembly. Each list has a start, interest lines
-// and a complete; the next account follows.
+// Reads the interest snapshots of gateways in batches, with WebAssembly. Each snapshot has a start, interest
+// lines and a complete; the next account follows.
 
 import { SP } from "../lib/ascii.ts";
 import { copyBytes } from "../lib/bytes.ts";

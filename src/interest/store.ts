@@ -65,7 +65,7 @@ export interface InterestRow extends InterestKey {
 export class InterestStore extends InterestRecords {
   /** After `remove`: true if the row was the last one of its group, which is removed too. */
   last = false;
-  /** Reads the interest lists of gateways in batches. */
+  /** Reads the interest snapshots of gateways in batches. */
   readonly batchReader: InterestBatchReader;
 
   #into = new MatchList();
@@ -108,7 +108,7 @@ export class InterestStore extends InterestRecords {
    *  Only nodes with interest without a queue count, in classes whose bits are set. The result has about
    *  `room` bytes; it is shorter if the cursor is done or had to skip very many nodes. It is valid until the
    *  next call of the store. */
-  writeList(cursor: Cursor, name: Uint8Array, classMask: number, room: number): Uint8Array {
+  writeSnapshot(cursor: Cursor, name: Uint8Array, classMask: number, room: number): Uint8Array {
     const { code, bytes } = this.memory;
     const size = code.writeLines(
       cursor.address,

@@ -139,11 +139,11 @@ export const CONTROL_SLACK_BYTES = 256 * KIB;
 
 /** Maximum bytes of interest lines added to an output buffer before the socket accepts more: two thousand
  *  lines, which delay messages by about 0.2 ms. */
-export const LISTING_SLICE_BYTES = 64 * KIB;
+export const SNAPSHOT_SLICE_BYTES = 64 * KIB;
 
 /** Maximum subjects that are searched for such lines in one turn. It takes a few milliseconds, also if the
  *  peer gets none of them. */
-export const LISTING_SLICE_SUBJECTS = 1_024;
+export const SNAPSHOT_SLICE_SUBJECTS = 1_024;
 
 /** Number of events (transitions, closes) of one remote kept for monitoring. */
 export const HISTORY_MAX = 64;
@@ -205,8 +205,8 @@ export const WAITING_LOGINS_MAX = 4_096;
 /** Timeout in milliseconds for fetching an account. */
 export const FETCH_MILLIS_MAX = 5_000;
 
-/** Maximum pause in milliseconds while a hub makes and sends its list of interest after CONNECT. */
-export const HUB_LIST_MILLIS = 10_000;
+/** Maximum pause in milliseconds while a hub makes and sends its snapshot of interest after CONNECT. */
+export const HUB_SNAPSHOT_MILLIS = 10_000;
 
 /** Maximum bytes of one hub's interest that a standby keeps. Further interest is refused. */
 export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;

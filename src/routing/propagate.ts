@@ -149,13 +149,13 @@ export class Propagator implements SharedInterest {
     return this.#subscribers.sumForLeaf(this.#holdersForLeaf(session), session.originKey);
   }
 
-  /** Calls `tell` for each line that a route gets for a pattern and queue group. `origin` is a cluster of
-   *  leaf nodes, null for clients. */
-  tellRoute(
+  /** Calls `advertise` for each line that a route gets for a pattern and queue group. `origin` is a cluster
+   *  of leaf nodes, null for clients. */
+  advertiseToRoute(
     session: RouteSession,
     node: number,
     queue: number,
-    tell: (origin: string | null, weight: number) => void,
+    advertise: (origin: string | null, weight: number) => void,
   ): void {
     this.#copy(node);
     if (this.#isRoutedReply()) return;
@@ -163,7 +163,7 @@ export class Propagator implements SharedInterest {
     this.#subscribers.count(node, queue, this.#isLoopSubject);
     for (const cluster of this.#subscribers.clustersFor(holders, session)) {
       const weight = this.#subscribers.sumForRoute(holders, session, cluster);
-      if (weight > 0) tell(cluster, weight);
+      if (weight > 0) advertise(cluster, weight);
     }
   }
 

@@ -24,7 +24,7 @@ function naivelyPasses({ allow, deny }: Permission, subject: string): boolean {
   return allowed && !deny.some((entry) => naiveMatches(entry, subject));
 }
 
-function naivelyTells({ allow, deny }: Permission, subject: string): boolean {
+function naivelyAdvertises({ allow, deny }: Permission, subject: string): boolean {
   if (!isPattern(subject)) return naivelyPasses({ allow, deny }, subject);
   const allowed = allow === null || allow.some((entry) => naiveCollides(entry, subject));
   return allowed && !deny.some((entry) => naiveCovers(entry, subject));
@@ -50,7 +50,7 @@ describe("compared with a simple implementation", () => {
     fc.assert(
       fc.property(PERMISSION, PATTERN, (permission, subject) => {
         const tells = asked(new SubjectFilter(permission), "allowsInterest", subject);
-        expect(tells).toBe(naivelyTells(permission, subject));
+        expect(tells).toBe(naivelyAdvertises(permission, subject));
       }),
       { numRuns: 5_000 },
     );

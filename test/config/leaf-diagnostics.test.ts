@@ -18,7 +18,7 @@ function told(before: string, keys: string, after: string): string[] {
 }
 
 /** Diagnostics for keys beside a listener that has none itself. */
-function toldOfLeafs(keys: string): string[] {
+function advertisedToLeafs(keys: string): string[] {
   return told("leafnodes: {listen: '127.0.0.1:7422', ", keys, "}");
 }
 
@@ -116,7 +116,7 @@ describe("keys of leaf nodes", () => {
           "leafnodes.tls)",
       ],
     ],
-  ])("%p", (keys, expected) => expect(toldOfLeafs(keys)).toEqual(expected));
+  ])("%p", (keys, expected) => expect(advertisedToLeafs(keys)).toEqual(expected));
 });
 
 describe("values of leaf nodes", () => {
@@ -186,7 +186,7 @@ describe("values of leaf nodes", () => {
           'text "maybe"; write auto',
       ],
     ],
-  ])("%p", (keys, expected) => expect(toldOfLeafs(keys)).toEqual(expected));
+  ])("%p", (keys, expected) => expect(advertisedToLeafs(keys)).toEqual(expected));
 });
 
 describe("TLS of leaf nodes", () => {
@@ -214,7 +214,7 @@ describe("TLS of leaf nodes", () => {
       ],
     ],
     ["remotes: [{url: tls://h}, {url: nats://g, tls: {}}]", []],
-  ])("%p", (keys, expected) => expect(toldOfLeafs(keys)).toEqual(expected));
+  ])("%p", (keys, expected) => expect(advertisedToLeafs(keys)).toEqual(expected));
 });
 
 describe("authorization of leaf nodes", () => {
@@ -279,7 +279,7 @@ describe("authorization of leaf nodes", () => {
 
   test("a user that is mapped from a certificate needs no password", () => {
     const tls = "tls: {cert_file: c, key_file: k, verify_and_map: true}";
-    expect(toldOfLeafs(`${tls}, authorization: {users: [{user: CN=a}]}`)).toEqual([]);
+    expect(advertisedToLeafs(`${tls}, authorization: {users: [{user: CN=a}]}`)).toEqual([]);
   });
 });
 

@@ -165,7 +165,7 @@ test("a list contains all plain interest, except subjects reserved for servers",
       const cursor = store.cursor(account);
       const lines: string[] = [];
       while (!cursor.isDone) {
-        const chunk = textOf(store.writeList(cursor, bytesOf(NAME), TOLD, room));
+        const chunk = textOf(store.writeSnapshot(cursor, bytesOf(NAME), TOLD, room));
         expect(chunk.length).toBeLessThan(room + "RS+ ACC a.eightbyt.c\r\n".length);
         lines.push(...chunk.split(/(?<=\n)/).filter((line) => line !== ""));
       }
@@ -184,6 +184,6 @@ test("a list of a large account with few matching entries is written in several 
   const cursor = store.cursor(1);
   let calls = 0;
   for (; !cursor.isDone; calls++)
-    expect(store.writeList(cursor, bytesOf(NAME), TOLD, 65_536)).toHaveLength(0);
+    expect(store.writeSnapshot(cursor, bytesOf(NAME), TOLD, 65_536)).toHaveLength(0);
   expect(calls).toBeGreaterThan(10);
 });

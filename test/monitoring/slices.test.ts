@@ -225,7 +225,7 @@ test("connections that open and close between two slices break no response", asy
     expect(answer).not.toHaveProperty("error");
   }
   expect(pauses).toBeGreaterThan(1_000);
-  // The new leaf nodes get their lists of interest in slices, too.
+  // The new leaf nodes get their snapshots of interest in slices, too.
   for (let i = 0; i < 20; i++) for (const session of instance.core.sessions.values()) instance.flush(session);
   expect(instance.core.store.isWalked).toBe(false);
 });

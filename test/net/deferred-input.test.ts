@@ -7,8 +7,8 @@ import { BytePeer } from "../support/leaf-peer.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, connectOf, start, TestServer } from "../support/test-server.ts";
 
-/** A connection to a remote that sends interest lists, or to another peer; each reading of the clock takes a
- *  tenth of a millisecond. */
+/** A connection to a remote that sends interest snapshots, or to another peer; each reading of the clock
+ *  takes a tenth of a millisecond. */
 function reading(
   peerOf = (server: TestServer): Peer<Session> => server.outbound("B", { gateway_iom: true }),
   express = false,

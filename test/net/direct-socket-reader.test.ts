@@ -133,7 +133,7 @@ test("other sockets on the event loop are served during a flood", async () => {
   await web.stop(true);
 });
 
-test("a remote's long interest list is read completely, and a client gets answers meanwhile", async () => {
+test("a remote's long interest snapshot is read completely, and a client gets answers meanwhile", async () => {
   const { driver, port, server } = listening(false);
   const lines = Array.from({ length: 300_000 }, (_, at) => `RS+ ACC orders.${at}`);
   const list = Buffer.from([start("B", "ACC"), ...lines, complete("B", "ACC"), ""].join("\r\n"));

@@ -72,9 +72,9 @@ for (const by of ["hub", "route"] as const) {
     outbound.send(...Array.from({ length: 20_000 }, (_, i) => `RS+ ACC subject.${i}`));
     const peer = connect(10_000);
     outbound.send("RS+ ACC new", "RS+ ACC back", "RS- ACC back", "RS+ ACC back");
-    expect(peer.session.isListed).toBe(false);
+    expect(peer.session.isSnapshotSent).toBe(false);
     peer.resumeReading();
-    expect(peer.session.isListed).toBe(true);
+    expect(peer.session.isSnapshotSent).toBe(true);
     const lines = peer.received().filter((line) => / (new|back)$/.test(line));
     expect(lines.map((line) => line[2] + line.split(" ").at(-1)!)).toEqual([
       "+new",

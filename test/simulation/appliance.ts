@@ -1,6 +1,6 @@
 // An Isthmus server of a plan, with checks of its output buffers at each turn.
 
-import { LARGE_BLOCK_BYTES, LISTING_SLICE_BYTES } from "../../src/lib/limits.ts";
+import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ResumableOptions } from "../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../src/sessions/gateway/options.ts";
@@ -53,9 +53,9 @@ export class SimulatedAppliance extends SimulatedServer {
   }
 
   /** Checks that each output buffer is within its bound: the configured maximum, the open blocks, and one
-   *  slice of an interest list. */
+   *  slice of an interest snapshot. */
   #checkPendingBytes(): void {
-    const bound = this.options.pendingMax + 2 * LARGE_BLOCK_BYTES + LISTING_SLICE_BYTES;
+    const bound = this.options.pendingMax + 2 * LARGE_BLOCK_BYTES + SNAPSHOT_SLICE_BYTES;
     for (const session of this.core.sessions.values()) {
       const { pendingBytes } = session.egress;
       if (pendingBytes > bound) this.world.fail(`${pendingBytes} bytes wait for ${session.name}`);

@@ -60,7 +60,7 @@ test("leaf nodes, hubs, chains and gateways work together, with clients everywhe
   expect(sum(reports, ({ owed }) => owed.groups)).toBeGreaterThan(100);
 });
 
-test("a list of interest longer than a slice agrees with the changes made while it is written to a leaf", () => {
+test("a snapshot of interest longer than a slice agrees with the changes made while it is written to a leaf", () => {
   const regions = TWO.regions.map((place) => ({ ...place, accounts: ["ONE"] }));
   const links = TWO.links.map((each) => ({ ...each, accounts: ["ONE"] }));
   for (const seed of seeds([21])) {

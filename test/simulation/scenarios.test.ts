@@ -75,7 +75,7 @@ test("the fast path forwards many of the messages, and sockets are read directly
   }
 });
 
-test("a list of interest longer than a slice agrees with the changes made while it is written", () => {
+test("a snapshot of interest longer than a slice agrees with the changes made while it is written", () => {
   const plan = {
     ...QUIET,
     users: 1,

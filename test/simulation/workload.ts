@@ -33,7 +33,7 @@ const LEAVE_MILLIS = 7_000;
 const BULK_CHANGES = 10;
 /** Removed subscriptions are among this many of the oldest. */
 const BULK_SKIP = 200;
-/** Makes subjects long, so that an interest list needs several slices. */
+/** Makes subjects long, so that an interest snapshot needs several slices. */
 const FILLING = `.${"filling.".repeat(60)}end`;
 
 export class Workload {

@@ -99,7 +99,7 @@ export const CLUSTER = block(
       "host or host:port for other servers of the cluster (default: the address that they see).",
       { aliases: ["cluster_advertise"] },
     ),
-    no_advertise: key(flag(), "Does not tell clients the addresses of the other servers.", {
+    no_advertise: key(flag(), "Does not advertise the addresses of the other servers to clients.", {
       default: false,
     }),
     authorization: key(AUTHORIZATION, "Login of the cluster's servers at each other.", CHECKS_AGAIN),

@@ -143,7 +143,7 @@ function transitionFields(core: Core, { transitions, mode }: State): TransitionF
     last_transition: timeText(core.world.clock, startedAt),
     transition_causes: Object.fromEntries(byCause),
   };
-  // While the first interest list is being sent, there is no duration to report.
+  // While the first interest snapshot is being sent, there is no duration to report.
   const isFirst = count === 1 && mode === "Transitioning";
   const took = { last_transition_ms: toMicros(lastMillis), transitions_ms: toMicros(totalMillis) };
   return { transitions: count, ...began, ...(isFirst ? {} : took) };

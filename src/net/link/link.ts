@@ -84,7 +84,7 @@ export class Link extends LinkInput {
     const { egress } = session;
     const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
     const isLarge = egress.pendingBytes > (compresses ? QUICK_COMPRESSED_BYTES : QUICK_BYTES);
-    return isLarge || Boolean(session.resumable?.request) || !session.isListed;
+    return isLarge || Boolean(session.resumable?.request) || !session.isSnapshotSent;
   }
 
   readonly #flushNow = (): void => {

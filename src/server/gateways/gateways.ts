@@ -131,25 +131,26 @@ export class Gateways implements GatewayHost {
 
   // ---- called by routes ----
 
-  /** Tells another server of this cluster all known regions. Source: route.md §5. */
+  /** Advertises all known regions to another server of this cluster. Source: route.md §5. */
   routeJoined(session: RouteSession): void {
-    for (const { serverId, name, urls } of this.gossip(null)) this.#tellRoute(session, serverId, name, urls);
-    this.regions.tell(session);
+    for (const { serverId, name, urls } of this.gossip(null))
+      this.#advertiseToRoute(session, serverId, name, urls);
+    this.regions.advertise(session);
   }
 
   /** The prefix keeps servers from taking the line for one about another server. */
-  #tellRoute({ egress }: RouteSession, serverId: string, name: string, urls: readonly string[]): void {
+  #advertiseToRoute({ egress }: RouteSession, serverId: string, name: string, urls: readonly string[]): void {
     egress.text(gossipLine(`GW${serverId}`, name, urls));
   }
 
   /** Another server of this cluster announced a region. A nats-server passes on what any region has said. */
-  toldByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
+  advertisedByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
     if (isIsthmus) this.remotes.learn(name, urls, now);
     else this.remotes.learnFromRegion(name, urls, now);
     this.remotes.tick(now);
   }
 
-  /** Tells the regions the URLs of this cluster, which have changed. */
+  /** Advertises to the regions the URLs of this cluster, which have changed. */
   announceUrls(): void {
     for (const session of this.inbounds) session.announceUrls();
   }
@@ -251,7 +252,7 @@ export class Gateways implements GatewayHost {
     const { serverId } = this.options.identity;
     // Servers without gateways log an error.
     const routes = this.core.routes.bridge !== null ? [] : this.core.routes.servers;
-    for (const route of routes) this.#tellRoute(route, serverId, session.gateway, urls);
+    for (const route of routes) this.#advertiseToRoute(route, serverId, session.gateway, urls);
     return true;
   }
 

@@ -146,11 +146,11 @@ export class ReachedRegions {
   changed(): void {
     // The other servers have no part in the gateway of a bridge.
     if (this.core.routes.bridge !== null) return;
-    for (const route of this.core.routes.servers) this.tell(route);
+    for (const route of this.core.routes.servers) this.advertise(route);
   }
 
   /** Tells another server of this cluster which gateways are connected here. */
-  tell(route: RouteSession): void {
-    route.tellRegionServers(this.#acceptedHere);
+  advertise(route: RouteSession): void {
+    route.advertiseRegionServers(this.#acceptedHere);
   }
 }

@@ -125,7 +125,7 @@ export class Leafs implements LeafHost {
       : { ...listen, urls: [...new Set([...listen.urls, ...others])] };
   }
 
-  /** Tells accepted leaf nodes the URLs of this cluster, which have changed. */
+  /** Advertises to accepted leaf nodes the URLs of this cluster, which have changed. */
   announceUrls(): void {
     const listen = this.#listen;
     if (listen === null) return;

@@ -59,7 +59,7 @@ export class SystemHubs {
     const account = core.users.system;
     if (core.handOverGroups.has(account)) return false;
     const added = [...core.leafsOf(account)].filter(
-      (each) => !each.isHub && each.isListed && !this.#known.has(each),
+      (each) => !each.isHub && each.isSnapshotSent && !this.#known.has(each),
     );
     for (const each of added) this.#known.add(each);
     return added.length > 0;

@@ -18,7 +18,7 @@ export class ClusterGossip {
     private readonly routes: Routes,
   ) {}
 
-  /** Tells the other servers of a new one, so that they dial it. Source: nats-server 2.15,
+  /** Advertises a new server to the others, so that they dial it. Source: nats-server 2.15,
    *  forwardNewRouteInfoToKnownServers. */
   introduce({ solicited, remote, serverId }: RouteSession, info: RouteInfo): void {
     const isLearned = solicited !== null && !solicited.isExplicit;

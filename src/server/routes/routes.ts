@@ -217,7 +217,7 @@ export class Routes implements RouteHost, RouteTable {
   infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void {
     if (info.moveId !== "") this.#accountMoves(session, info);
     else if (info.gateway !== "")
-      this.core.gateways?.toldByRoute(session, info.gateway, info.gatewayUrls, now);
+      this.core.gateways?.advertisedByRoute(session, info.gateway, info.gatewayUrls, now);
     else if (info.serverId !== session.serverId) this.gossip.learn(info, now);
     else if (info.regionServers !== null) session.regionServers = info.regionServers;
     else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);

@@ -88,12 +88,12 @@ export interface SharedInterest {
 interface VisibleInterest {
   /** Number of members for a subject and queue group of the store, as this leaf node may see it. */
   weightFor(leaf: Session, node: number, queue: number): number;
-  /** Calls `tell` with each part of that interest that this route gets. `origin` is null for clients, else
-   *  the cluster of leaf nodes. */
-  tellRoute(
+  /** Calls `advertise` with each part of that interest that this route gets. `origin` is null for clients,
+   *  else the cluster of leaf nodes. */
+  advertiseToRoute(
     route: Session,
     node: number,
     queue: number,
-    tell: (origin: string | null, weight: number) => void,
+    advertise: (origin: string | null, weight: number) => void,
   ): void;
 }

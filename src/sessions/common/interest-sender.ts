@@ -1,30 +1,30 @@
-// Sends our interest to a region, a leaf node or a route: first lists of whole accounts, then each change.
-// A list goes out in slices, as the socket takes them, so a million lines neither fill memory nor delay
-// messages. Each protocol only says which lines its peer gets.
+// Sends our interest to a region, a leaf node or a route: first snapshots of whole accounts, then each
+// change. A snapshot goes out in slices, as the socket takes them, so a million lines neither fill memory nor
+// delay messages. Each protocol only says which lines its peer gets.
 //
 // A leaf node or route must not get a plain line that it has already: a nats-server would count the interest
 // twice, and keep it in its cluster for ever. Source: leafnode.md §3.
 
 import type { Cursor } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
-import { LISTING_SLICE_BYTES, LISTING_SLICE_SUBJECTS, SERVER_LINE_BYTES } from "../../lib/limits.ts";
+import { SERVER_LINE_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
 import type { SessionCore } from "./core.ts";
 import type { Egress } from "./egress.ts";
 
-/** `List` describes one list: its account, and what the protocol does with each subject. */
-export abstract class InterestSender<List extends { readonly account: number }> {
-  readonly #lists: List[] = [];
-  /** Index of the current list; those before it are written. */
+/** `Snapshot` describes one snapshot: its account, and what the protocol does with each subject. */
+export abstract class InterestSender<Snapshot extends { readonly account: number }> {
+  readonly #snapshots: Snapshot[] = [];
+  /** Index of the current snapshot; those before it are written. */
   #at = 0;
   #cursor: Cursor | null = null;
   /** Holds the result of copySubject(). */
   protected subject = new Uint8Array(256);
   readonly #queues: number[] = [];
-  /** Plain lines that changes have added while lists wait, which may come to the same subjects. */
+  /** Plain lines that changes have added while snapshots wait, which may come to the same subjects. */
   readonly #ahead = new Set<string>();
-  /** The current line is part of a list. */
-  #isInList = false;
+  /** The current line is part of a snapshot. */
+  #isInSnapshot = false;
 
   constructor(
     protected readonly core: SessionCore,
@@ -32,60 +32,60 @@ export abstract class InterestSender<List extends { readonly account: number }> 
   ) {}
 
   /** Writes the lines about one subject, a node of the interest store. */
-  protected abstract listSubject(list: List, node: number): void;
+  protected abstract writeSubject(snapshot: Snapshot, node: number): void;
 
-  /** Writes the next part of a list. Returns false if that was enough work for one slice. */
-  protected listNext(list: List, cursor: Cursor): boolean {
-    this.listSubject(list, cursor.next());
+  /** Writes the next part of a snapshot. Returns false if that was enough work for one slice. */
+  protected writeNext(snapshot: Snapshot, cursor: Cursor): boolean {
+    this.writeSubject(snapshot, cursor.next());
     return true;
   }
 
-  /** The last line of the list is written. */
-  protected listed(_list: List): void {}
+  /** The last line of the snapshot is written. */
+  protected finished(_list: Snapshot): void {}
 
-  /** Whether all lists are written. */
+  /** Whether all snapshots are written. */
   get isIdle(): boolean {
-    return this.#at === this.#lists.length;
+    return this.#at === this.#snapshots.length;
   }
 
-  /** Writes until the slice is full or all lists are written. Call it again when the transport has taken
+  /** Writes until the slice is full or all snapshots are written. Call it again when the transport has taken
    *  bytes. */
   pump(): void {
     const { egress } = this;
-    let subjectsLeft = LISTING_SLICE_SUBJECTS;
-    while (!this.isIdle && egress.bytesBeforeLines < LISTING_SLICE_BYTES) {
+    let subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
+    while (!this.isIdle && egress.bytesBeforeLines < SNAPSHOT_SLICE_BYTES) {
       // mark() causes the next call even if this one has written nothing.
-      if (subjectsLeft-- === 0 || !this.#step(this.#lists[this.#at]!)) return egress.mark();
+      if (subjectsLeft-- === 0 || !this.#step(this.#snapshots[this.#at]!)) return egress.mark();
     }
     if (this.isIdle) this.close();
   }
 
   /** Returns false if the slice ends here. */
-  #step(list: List): boolean {
-    this.#cursor ??= this.core.store.cursor(list.account);
+  #step(snapshot: Snapshot): boolean {
+    this.#cursor ??= this.core.store.cursor(snapshot.account);
     const cursor = this.#cursor;
-    this.#isInList = true;
-    const goesOn = cursor.isDone || this.listNext(list, cursor);
-    this.#isInList = false;
+    this.#isInSnapshot = true;
+    const goesOn = cursor.isDone || this.writeNext(snapshot, cursor);
+    this.#isInSnapshot = false;
     if (!cursor.isDone) return goesOn;
     cursor.close();
     this.#cursor = null;
     this.#at++;
-    this.listed(list);
+    this.finished(snapshot);
     return true;
   }
 
-  /** Drops the rest of all lists. */
+  /** Drops the rest of all snapshots. */
   close(): void {
     this.#cursor?.close();
     this.#cursor = null;
-    this.#lists.length = this.#at = 0;
+    this.#snapshots.length = this.#at = 0;
     this.#ahead.clear();
   }
 
-  /** Adds a list behind the others. pump() writes it. */
-  protected enqueue(list: List): void {
-    this.#lists.push(list);
+  /** Adds a snapshot behind the others. pump() writes it. */
+  protected enqueue(snapshot: Snapshot): void {
+    this.#snapshots.push(snapshot);
   }
 
   /** Writes one line about subject[from, to), unless it is so long that the peer would close the
@@ -103,7 +103,7 @@ export abstract class InterestSender<List extends { readonly account: number }> 
   protected written(_at: number): void {}
 
   /** Call it before each plain line about subject[from, to). Returns true if the line must be left out,
-   *  because a change was ahead of a list. `scope` tells apart lines with the same subject. */
+   *  because a change was ahead of a snapshot. `scope` tells apart lines with the same subject. */
   protected isRepeated(
     scope: string,
     subject: Uint8Array,
@@ -111,11 +111,11 @@ export abstract class InterestSender<List extends { readonly account: number }> 
     to: number,
     weight: number,
   ): boolean {
-    if (this.isIdle || (this.#isInList && this.#ahead.size === 0)) return false;
+    if (this.isIdle || (this.#isInSnapshot && this.#ahead.size === 0)) return false;
     const key = `${scope} ${latin1TextOf(subject, from, to)}`;
     if (weight === 0) this.#ahead.delete(key);
     else if (this.#ahead.has(key)) return true;
-    else if (!this.#isInList) this.#ahead.add(key);
+    else if (!this.#isInSnapshot) this.#ahead.add(key);
     return false;
   }
 

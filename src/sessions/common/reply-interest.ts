@@ -22,10 +22,10 @@ export class ReplyInterest {
 
   constructor(
     private readonly core: SessionCore,
-    /** Number of members that the peer has been told for a subject of the store, without queue groups. */
+    /** Number of members advertised to the peer for a subject of the store, without queue groups. */
     private readonly weightAt: (node: number) => number,
-    /** Tells the peer of interest in the subject; 0: it ended. */
-    private readonly tell: (account: number, subject: Uint8Array, weight: 0 | 1) => void,
+    /** Advertises interest in the subject; 0: it ended. */
+    private readonly advertise: (account: number, subject: Uint8Array, weight: 0 | 1) => void,
   ) {}
 
   /** Sends interest in the reply subject buf[from, to). A client may name any text as its reply, and servers
@@ -37,7 +37,7 @@ export class ReplyInterest {
     if (isNew && !this.#expected.hasRoom(to - from)) return;
     const reply = buf.slice(from, to);
     this.#expected.set(key, { account, reply, until: now + REPLY_MAPPING_MILLIS });
-    if (isNew) this.tell(account, reply, 1);
+    if (isNew) this.advertise(account, reply, 1);
   }
 
   /** Removes expired interest, unless a subscription needs it now. */
@@ -45,7 +45,7 @@ export class ReplyInterest {
     for (const [key, { account, reply, until }] of this.#expected) {
       if (until > now) return;
       this.#expected.delete(key);
-      if (!this.isSubscribed(account, reply)) this.tell(account, reply, 0);
+      if (!this.isSubscribed(account, reply)) this.advertise(account, reply, 0);
     }
   }
 

@@ -327,7 +327,7 @@ export abstract class Session {
   }
 
   /** Whether all our interest is written, as far as the peer gets any. */
-  get isListed(): boolean {
+  get isSnapshotSent(): boolean {
     return true;
   }
 

@@ -44,7 +44,7 @@ export const Lines = {
   Group: 4,
   /** The same only for the replies of requests that we have given to the hub. */
   Replies: 8,
-  /** The queue groups that the hub has no members of, as they are when the list is written. Later groups wait
-   *  for `Normal`: the other server may hear of one from the hub before it does from the region. */
+  /** The queue groups that the hub has no members of, as they are when the snapshot is written. Later groups
+   *  wait for `Normal`: the other server may hear of one from the hub before it does from the region. */
   Queues: 16,
 } as const;

@@ -19,7 +19,7 @@ export interface OwnInfo {
 }
 
 export interface GatewayHost {
-  /** Writers of the commands around an interest list, shared by all connections. */
+  /** Writers of the commands around an interest snapshot, shared by all connections. */
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   readonly info: OwnInfo;
@@ -27,7 +27,7 @@ export interface GatewayHost {
   readonly systemAccount: string;
   /** How the resumable link to this cluster is used now. */
   resumableOptions(cluster: string): ResumableOptions;
-  /** Accounts in which other servers must be told all interest of regions. */
+  /** Accounts in which all interest of regions must be advertised to other servers. */
   accountsToAskFor(): Iterable<number>;
   /** Another server of our region sent an INFO with this value in its beat field. */
   beatReceived(session: GatewayInbound | GatewayOutbound, beat: unknown, now: Millis): void;

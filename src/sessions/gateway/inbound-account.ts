@@ -50,7 +50,7 @@ export function newAccount(rules: SubjectRules): InboundAccount {
 
 /** Unknown: nothing was sent.
  *  Optimistic: the remote sends all subjects without RS-.
- *  Transitioning: the list of all interest is being sent.
+ *  Transitioning: the snapshot of all interest is being sent.
  *  InterestOnly: the remote has all interest and receives every change. */
 export type InboundMode = "Unknown" | "Optimistic" | "Transitioning" | "InterestOnly";
 
@@ -58,18 +58,19 @@ export type InboundMode = "Unknown" | "Optimistic" | "Transitioning" | "Interest
  *  Full: like Missed, but the threshold of RS- subjects is reached.
  *  First/Last: the first plain subscription to a subject was added, or the last one removed.
  *  Switch: the account must become interest-only.
- *  Listed: the last line of the list is written. */
-export type InboundEvent = "Missed" | "Full" | "First" | "Last" | "Switch" | "Listed";
+ *  Written: the last line of the snapshot is written. */
+export type InboundEvent = "Missed" | "Full" | "First" | "Last" | "Switch" | "Written";
 
 /** addNoInterest: send RS- and remember it. removeNoInterest: send RS+ for the RS- subjects that this covers.
- *  add: send RS+. drop: send RS-. list: send start and then every plain subject. finish: send complete. */
+ *  add: send RS+. drop: send RS-. snapshot: send start and then every plain subject. finish: send
+ *  complete. */
 export type InboundAction =
   | "none"
   | "addNoInterest"
   | "removeNoInterest"
   | "add"
   | "drop"
-  | "list"
+  | "snapshot"
   | "finish";
 
 type Row = Partial<Record<InboundEvent, readonly [InboundMode, InboundAction]>>;
@@ -78,19 +79,19 @@ type Row = Partial<Record<InboundEvent, readonly [InboundMode, InboundAction]>>;
 export const INBOUND_TRANSITIONS = {
   Unknown: {
     Missed: ["Optimistic", "addNoInterest"],
-    Full: ["Transitioning", "list"],
-    Switch: ["Transitioning", "list"],
+    Full: ["Transitioning", "snapshot"],
+    Switch: ["Transitioning", "snapshot"],
   },
   Optimistic: {
     Missed: ["Optimistic", "addNoInterest"],
-    Full: ["Transitioning", "list"],
+    Full: ["Transitioning", "snapshot"],
     First: ["Optimistic", "removeNoInterest"],
-    Switch: ["Transitioning", "list"],
+    Switch: ["Transitioning", "snapshot"],
   },
   Transitioning: {
     First: ["Transitioning", "add"],
     Last: ["Transitioning", "drop"],
-    Listed: ["InterestOnly", "finish"],
+    Written: ["InterestOnly", "finish"],
   },
   InterestOnly: {
     First: ["InterestOnly", "add"],

@@ -26,7 +26,7 @@ import {
 } from "./inbound-account.ts";
 import { InboundAccounts } from "./inbound-accounts.ts";
 import { InboundHandshake } from "./inbound-handshake.ts";
-import { GatewayInterestSender, type ListContent } from "./interest-sender.ts";
+import { GatewayInterestSender, type SnapshotContent } from "./interest-sender.ts";
 import { ModeHistory, type TransitionCause } from "./mode-history.ts";
 import { addNoInterest, isShort, NO_SUBJECTS, removeNoInterest } from "./no-interest.ts";
 import type { GatewayOptions } from "./options.ts";
@@ -72,8 +72,8 @@ export class GatewayInbound extends ProtocolSession {
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.rules = rulesOf(options, "", core);
     this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.rules.in(account)));
-    const listed = (account: number, what: ListContent) => this.#listSent(account, what);
-    this.#interestSender = new GatewayInterestSender(core, egress, listed);
+    const finished = (account: number, what: SnapshotContent) => this.#snapshotSent(account, what);
+    this.#interestSender = new GatewayInterestSender(core, egress, finished);
     this.#handshake = new InboundHandshake(this);
   }
 
@@ -174,7 +174,7 @@ export class GatewayInbound extends ProtocolSession {
     this.enforcePendingMax();
   }
 
-  /** Tells the remote the URLs of this cluster, which have changed. */
+  /** Advertises the URLs of this cluster, which have changed. */
   announceUrls(): void {
     if (this.ready && this.closing === null) this.egress.bytes(this.host.info.plain);
   }
@@ -186,19 +186,19 @@ export class GatewayInbound extends ProtocolSession {
     const state = this.accounts.state(account);
     // Not even the names of accounts that may not cross are sent.
     if (state.in.isClosed) return;
-    if (this.#transition(account, state, "Switch") !== "list") return;
+    if (this.#transition(account, state, "Switch") !== "snapshot") return;
     // Other servers of the cluster may have had groups in the account before this connection was there.
     if (cause === "account-added" && this.core.store.queueGroups(account) > 0)
       this.#interestSender.add(account, "queues", state.in);
-    this.#sendList(account, state, cause);
+    this.#sendSnapshot(account, state, cause);
   }
 
-  override get isListed(): boolean {
+  override get isSnapshotSent(): boolean {
     return this.#interestSender.isIdle;
   }
 
   /** Sends the account's interest also as that of a hand-over's queue group, or stops doing so. */
-  tellAs(account: number, group: number, what: GroupChange): void {
+  advertiseAs(account: number, group: number, what: GroupChange): void {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);
     const isAdded = what === "add" || what === "announce";
@@ -242,7 +242,7 @@ export class GatewayInbound extends ProtocolSession {
     if (state.noInterest.has(name)) return;
     const full = state.noInterest.size >= this.options.interestOnlyThreshold;
     const action = this.#transition(account, state, full ? "Full" : "Missed");
-    if (action === "list") this.#sendList(account, state, "threshold");
+    if (action === "snapshot") this.#sendSnapshot(account, state, "threshold");
     if (action !== "addNoInterest") return;
     if (addNoInterest(state, name)) this.#interestSender.write(false, account, buf, from, to, 0);
   }
@@ -283,7 +283,7 @@ export class GatewayInbound extends ProtocolSession {
     return step[1];
   }
 
-  #sendList(account: number, state: InboundAccount, cause: TransitionCause): void {
+  #sendSnapshot(account: number, state: InboundAccount, cause: TransitionCause): void {
     state.noInterest = NO_SUBJECTS;
     state.transitions.began(cause, this.#now);
     this.#interestSender.command(this.host.startWriter, account);
@@ -292,21 +292,21 @@ export class GatewayInbound extends ProtocolSession {
     this.#interestSender.pump();
   }
 
-  /** They are not in the store, so the lists lack them. */
+  /** They are not in the store, so the snapshots lack them. */
   #sendResponsePatterns(added: boolean, account: number, queue: number): void {
     if (added && !this.host.takesResponses(account)) return;
     for (const pattern of this.accounts.state(account).in.responsePatterns)
       this.#interestSender.write(added, account, pattern, 0, pattern.length, queue);
   }
 
-  #listSent(account: number, what: ListContent): void {
+  #snapshotSent(account: number, what: SnapshotContent): void {
     const state = this.accounts.state(account);
     if (what !== "plain") {
       if (state.leavesGroup) state.group = 0;
       state.leavesGroup = false;
       return;
     }
-    this.#transition(account, state, "Listed");
+    this.#transition(account, state, "Written");
     state.transitions.ended(this.#now);
     this.#interestSender.command(this.host.completeWriter, account);
   }
@@ -336,7 +336,8 @@ export class GatewayInbound extends ProtocolSession {
     if (later instanceof GatewayInbound) this.login = later.login;
   }
 
-  /** Sends queue groups first, then gossip, then the lists of accounts that are interest-only from the start.
+  /** Sends queue groups first, then gossip, then the snapshots of accounts that are interest-only from the
+   *  start.
    *  Source: gateway.md §1.2, §3.4, §3.6. */
   announceAll(): void {
     for (const account of this.core.ownAccounts) {

@@ -1,9 +1,9 @@
 // The interest that a region gets: RS+ and RS- by account. Queue groups and plain interest are separate
-// lists, and WebAssembly writes the plain one. Source: gateway.md §3.5.
+// snapshots, and WebAssembly writes the plain one. Source: gateway.md §3.5.
 
 import type { Cursor } from "../../interest/store.ts";
 import { LF } from "../../lib/ascii.ts";
-import { LISTING_SLICE_BYTES } from "../../lib/limits.ts";
+import { SNAPSHOT_SLICE_BYTES } from "../../lib/limits.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
 import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
@@ -16,18 +16,18 @@ import type { SubjectRules } from "./rules.ts";
 
 /** queues: the queue groups, sent when a connection is registered. plain: the lines between the commands
  *  start and complete. The others are steps of a hand-over. */
-export type ListContent = "queues" | "plain" | GroupChange;
+export type SnapshotContent = "queues" | "plain" | GroupChange;
 
-interface GatewayList {
+interface GatewaySnapshot {
   readonly account: number;
-  readonly content: ListContent;
+  readonly content: SnapshotContent;
   /** They decide which interest may be sent. */
   readonly rules: SubjectRules;
   /** The queue group of a hand-over. */
   readonly group: number;
   /** Only the subjects with queue groups, or only the others; null: all. */
   readonly hasQueues: boolean | null;
-  /** Another list with the same content follows. */
+  /** Another snapshot with the same content follows. */
   readonly isPart: boolean;
 }
 
@@ -37,28 +37,28 @@ const HOLDERS = RECEIVERS.region.interest;
 /** Length of `RS+ ` and of the space after the account. */
 const HEAD_BYTES = 5;
 
-export class GatewayInterestSender extends InterestSender<GatewayList> {
+export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** Reused: each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
-  /** The groups of the lists. A stalled region may get them after the next hand-over has begun. */
+  /** The groups of the snapshots. A stalled region may get them after the next hand-over has begun. */
   readonly #heldGroups: number[] = [];
 
   constructor(
     core: SessionCore,
     egress: Egress,
-    /** Called when the last line of a list is written. */
-    private readonly onListed: (account: number, content: ListContent) => void,
+    /** Called when the last line of a snapshot is written. */
+    private readonly onSnapshotSent: (account: number, content: SnapshotContent) => void,
   ) {
     super(core, egress);
   }
 
-  /** Adds a list behind the others. Call pump() afterwards. */
-  add(account: number, content: ListContent, rules: SubjectRules, group = 0): void {
+  /** Adds a snapshot behind the others. Call pump() afterwards. */
+  add(account: number, content: SnapshotContent, rules: SubjectRules, group = 0): void {
     if (group !== 0 && group !== this.#heldGroups.at(-1)) {
       this.core.queues.hold(group);
       this.#heldGroups.push(group);
     }
-    if (content === "plain" && this.#writeWhole(account, rules)) this.onListed(account, content);
+    if (content === "plain" && this.#writeWhole(account, rules)) this.onSnapshotSent(account, content);
     else for (const part of partsOf(content)) this.enqueue({ account, content, rules, group, ...part });
   }
 
@@ -67,11 +67,11 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
     while (this.#heldGroups.length > 0) this.core.queues.release(this.#heldGroups.pop()!);
   }
 
-  /** Writes a small account at once, without a list object and a cursor: a region that connects may get
+  /** Writes a small account at once, without a snapshot object and a cursor: a region that connects may get
    *  thousands of them. Returns false if the account must wait or is too large. */
   #writeWhole(account: number, rules: SubjectRules): boolean {
     const { egress, core } = this;
-    const room = LISTING_SLICE_BYTES - egress.pendingBytes;
+    const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
     if (!this.isIdle || !rules.isOpen || room <= 0) return false;
     const lines = core.store.writeAccounts(account, core.accounts.bytes(account), HOLDERS, room);
     if (lines === null) return false;
@@ -79,18 +79,18 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
     return true;
   }
 
-  protected override listNext(list: GatewayList, cursor: Cursor): boolean {
-    if (list.content !== "plain") return super.listNext(list, cursor);
-    this.#writePlain(list, cursor);
+  protected override writeNext(snapshot: GatewaySnapshot, cursor: Cursor): boolean {
+    if (snapshot.content !== "plain") return super.writeNext(snapshot, cursor);
+    this.#writePlain(snapshot, cursor);
     return false;
   }
 
   /** Searches thousands of subjects, and writes as many plain lines as fit into the slice. */
-  #writePlain({ account, rules }: GatewayList, cursor: Cursor): void {
+  #writePlain({ account, rules }: GatewaySnapshot, cursor: Cursor): void {
     const { egress, core } = this;
     const name = core.accounts.bytes(account);
-    const room = LISTING_SLICE_BYTES - egress.pendingBytes;
-    const lines = core.store.writeList(cursor, name, HOLDERS, room);
+    const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
+    const lines = core.store.writeSnapshot(cursor, name, HOLDERS, room);
     if (rules.isOpen) return egress.bytes(lines);
     for (let from = 0; from < lines.length; ) {
       const end = lines.indexOf(LF, from) + 1;
@@ -100,7 +100,7 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
     }
   }
 
-  protected listSubject({ account, rules, content, group, hasQueues }: GatewayList, node: number): void {
+  protected writeSubject({ account, rules, content, group, hasQueues }: GatewaySnapshot, node: number): void {
     const queues = this.queuesAt(node, HOLDERS);
     if (queues.length === 0 || (hasQueues !== null && hasQueues !== queues.some(Boolean))) return;
     const length = this.copySubject(node);
@@ -115,8 +115,8 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
       this.write(content === "add" || content === "announce", account, subject, 0, length, group);
   }
 
-  protected override listed({ account, content, isPart }: GatewayList): void {
-    if (!isPart) this.onListed(account, content);
+  protected override finished({ account, content, isPart }: GatewaySnapshot): void {
+    if (!isPart) this.onSnapshotSent(account, content);
   }
 
   /** Writes the start or complete command of an account. */
@@ -155,7 +155,7 @@ export class GatewayInterestSender extends InterestSender<GatewayList> {
 /** A region chooses a server for each queue group separately. A message must name a group of the cluster and
  *  that of the hand-over to the same one. So a server has the first whenever it has the second for a matching
  *  subject, such as `jobs.*` beside a group on `jobs.a`. */
-function partsOf(content: ListContent): readonly Pick<GatewayList, "hasQueues" | "isPart">[] {
+function partsOf(content: SnapshotContent): readonly Pick<GatewaySnapshot, "hasQueues" | "isPart">[] {
   if (content !== "announce" && content !== "withdraw") return [{ hasQueues: null, isPart: false }];
   return [
     { hasQueues: content === "announce", isPart: true },

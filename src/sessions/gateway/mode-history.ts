@@ -1,5 +1,5 @@
 // What is recorded about the modes of accounts on a gateway connection, for monitoring and the log: their
-// changes, the complete interest lists, and one log line for many switches.
+// changes, the complete interest snapshots, and one log line for many switches.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
@@ -40,16 +40,16 @@ export class ModeHistory {
     }
   }
 
-  /** Records that the first interest list of an account was received at once. */
-  listed(account: number, at: Millis): void {
-    const change = changeOfList(account, at);
+  /** Records that the first interest snapshot of an account was received at once. */
+  snapshotReceived(account: number, at: Millis): void {
+    const change = changeOfSnapshot(account, at);
     this.recent.pushOver(change.before);
     this.recent.pushOver(change);
   }
 }
 
 /** Returns the last change of such an account, with the one before it. */
-export function changeOfList(account: number, at: Millis): ModeChange & { before: ModeChange } {
+export function changeOfSnapshot(account: number, at: Millis): ModeChange & { before: ModeChange } {
   const before = { account, at, from: "Unknown", mode: "Transitioning", before: null };
   return { account, at, from: before.mode, mode: "InterestOnly", before };
 }
@@ -61,11 +61,11 @@ export function changesOf({ changed }: { readonly changed: ModeChange | null }):
   return changes.reverse();
 }
 
-/** Causes of lists that this server sends (inbound connections):
+/** Causes of snapshots that this server sends (inbound connections):
  *  handshake: the remote expects interest-only from the start. account-added: the account is new.
  *  leaf-joined: the account got its first leaf node. threshold: too many no-interest subjects.
- *  Causes of lists that remotes send (outbound connections), derived from the account's previous mode:
- *  first: nothing was received before. switched: the account was optimistic. again: there was a list
+ *  Causes of snapshots that remotes send (outbound connections), derived from the account's previous mode:
+ *  first: nothing was received before. switched: the account was optimistic. again: there was a snapshot
  *  before. */
 export type TransitionCause =
   | "handshake"
@@ -79,11 +79,11 @@ export type TransitionCause =
 export class Transitions {
   count = 0;
   startedAt: Millis = 0;
-  /** Duration of the last completed list; 0 if there is none. */
+  /** Duration of the last completed snapshot; 0 if there is none. */
   lastMillis: Millis = 0;
-  /** Total duration of all completed lists. */
+  /** Total duration of all completed snapshots. */
   totalMillis: Millis = 0;
-  /** Most accounts have one list, and then no map is needed: thousands of accounts switch at a time. */
+  /** Most accounts have one snapshot, and then no map is needed: thousands of accounts switch at a time. */
   #firstCause: TransitionCause | null = null;
   #others: Map<TransitionCause, number> | null = null;
 
@@ -96,7 +96,7 @@ export class Transitions {
     this.#others.set(cause, (this.#others.get(cause) ?? 0) + 1);
   }
 
-  /** The number of lists by cause. */
+  /** The number of snapshots by cause. */
   get byCause(): Map<TransitionCause, number> {
     const others = [...(this.#others ?? [])];
     const first = others.reduce((left, [, times]) => left - times, this.count);
@@ -119,7 +119,7 @@ export class ModeSwitchLog {
   #millis = 0;
   #last = 0;
 
-  /** Records that an account's list is complete, with its number of subjects and its duration. */
+  /** Records that an account's snapshot is complete, with its number of subjects and its duration. */
   ended(account: number, subjects: number, millis: Millis): void {
     this.#count++;
     this.#subjects += subjects;

@@ -13,7 +13,7 @@ export interface OutboundAccount {
   mode: OutboundMode;
   /** The last change of the mode. */
   changed: ModeChange | null;
-  /** True if the remote gets all subjects without RS- until its list is complete. False with gateway_iom,
+  /** True if the remote gets all subjects without RS- until its snapshot is complete. False with gateway_iom,
    *  unless the remote sent A+. */
   optimistic: boolean;
   noInterest: ReadonlySet<string>;
@@ -67,8 +67,8 @@ export function countDenied(state: OutboundAccount, buf: Uint8Array, from: numbe
 /** Unknown: nothing was received. Send everything to a peer without gateway_iom, and nothing to one with it.
  *  NoInterest: A- was received.
  *  Optimistic: send all subjects without RS-.
- *  Transitioning: the list of all interest is being received.
- *  InterestOnly: send only what the list contains. */
+ *  Transitioning: the snapshot of all interest is being received.
+ *  InterestOnly: send only what the snapshot contains. */
 export type OutboundMode = "Unknown" | "NoInterest" | "Optimistic" | "Transitioning" | "InterestOnly";
 
 /** RS+ and RS- are plain lines. "Queue" is an RS+ with a queue group: its rows are kept in every mode, and
@@ -77,8 +77,8 @@ export type OutboundEvent = "RS+" | "RS-" | "A+" | "A-" | "Queue" | "Start" | "C
 
 /** none: do nothing. addNoInterest/removeNoInterest: change the set of no-interest subjects. add/drop: change
  *  the rows of plain interest. forget: remove no-interest subjects and plain rows. open: the same, and send
- *  optimistically. list: remove plain rows, but keep no-interest subjects until the list is complete. finish:
- *  remove no-interest subjects. */
+ *  optimistically. snapshot: remove plain rows, but keep no-interest subjects until the snapshot is complete.
+ *  finish: remove no-interest subjects. */
 export type OutboundAction =
   | "none"
   | "open"
@@ -87,25 +87,25 @@ export type OutboundAction =
   | "add"
   | "drop"
   | "forget"
-  | "list"
+  | "snapshot"
   | "finish";
 
 type Row = Partial<Record<OutboundEvent, readonly [OutboundMode, OutboundAction]>>;
 
 /** An empty cell: the mode stays, and the event is counted. Complete without Start has no cell: nats-server
- *  would stop sending then, and messages that the peer never listed would be lost. */
+ *  would stop sending then, and messages that the peer never advertised would be lost. */
 export const OUTBOUND_TRANSITIONS = {
   Unknown: {
     "RS-": ["Optimistic", "addNoInterest"],
     "A-": ["NoInterest", "forget"],
     Queue: ["Optimistic", "none"],
-    Start: ["Transitioning", "list"],
+    Start: ["Transitioning", "snapshot"],
   },
   NoInterest: {
     "RS-": ["Optimistic", "addNoInterest"],
     "A+": ["Optimistic", "open"],
     Queue: ["Optimistic", "open"],
-    Start: ["Transitioning", "list"],
+    Start: ["Transitioning", "snapshot"],
   },
   Optimistic: {
     "RS+": ["Optimistic", "removeNoInterest"],
@@ -113,7 +113,7 @@ export const OUTBOUND_TRANSITIONS = {
     "RS-": ["Optimistic", "addNoInterest"],
     "A+": ["Optimistic", "open"],
     "A-": ["NoInterest", "forget"],
-    Start: ["Transitioning", "list"],
+    Start: ["Transitioning", "snapshot"],
   },
   Transitioning: {
     "RS+": ["Transitioning", "add"],
@@ -121,7 +121,7 @@ export const OUTBOUND_TRANSITIONS = {
     "RS-": ["Transitioning", "drop"],
     "A+": ["Optimistic", "open"],
     "A-": ["NoInterest", "forget"],
-    Start: ["Transitioning", "list"],
+    Start: ["Transitioning", "snapshot"],
     Complete: ["InterestOnly", "finish"],
   },
   InterestOnly: {
@@ -130,7 +130,7 @@ export const OUTBOUND_TRANSITIONS = {
     "RS-": ["InterestOnly", "drop"],
     "A+": ["Optimistic", "open"],
     "A-": ["NoInterest", "forget"],
-    Start: ["Transitioning", "list"],
+    Start: ["Transitioning", "snapshot"],
   },
 } as const satisfies Record<OutboundMode, Row>;
 
@@ -143,7 +143,7 @@ export function nextOutbound(
   return row[what] ?? null;
 }
 
-/** Returns why a list begins, derived from the mode in which the start was received. */
+/** Returns why a snapshot begins, derived from the mode in which the start was received. */
 export function causeOfStart(mode: OutboundMode): TransitionCause {
   if (mode === "Transitioning" || mode === "InterestOnly") return "again";
   return mode === "Unknown" ? "first" : "switched";

@@ -3,11 +3,11 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { grown } from "../../lib/grown.ts";
-import { changeOfList } from "./mode-history.ts";
+import { changeOfSnapshot } from "./mode-history.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 
-/** Two numbers for each account, by its id: its row count plus one (0: not stored here), and when its list
- *  was received. */
+/** Two numbers for each account, by its id: its row count plus one (0: not stored here), and when its
+ *  snapshot was received. */
 const NUMBERS = 2;
 
 export class OutboundAccounts {
@@ -46,8 +46,9 @@ export class OutboundAccounts {
     return state;
   }
 
-  /** Stores a new account as interest-only: its complete list was received at once, with `rows` subjects. */
-  listed(account: number, rows: number, at: Millis): void {
+  /** Stores a new account as interest-only: its complete snapshot was received at once, with `rows`
+   *  subjects. */
+  snapshotReceived(account: number, rows: number, at: Millis): void {
     const place = account * NUMBERS;
     if (place >= this.#numbers.length) this.#numbers = grown(this.#numbers, place + NUMBERS);
     if (!this.has(account)) this.added(account);
@@ -84,7 +85,7 @@ export class OutboundAccounts {
     const state = this.blank(account);
     const at = this.#numbers[account * NUMBERS + 1]!;
     state.mode = "InterestOnly";
-    state.changed = changeOfList(account, at);
+    state.changed = changeOfSnapshot(account, at);
     state.plainRows = this.#numbers[account * NUMBERS]! - 1;
     state.transitions.began("first", at);
     state.transitions.ended(at);

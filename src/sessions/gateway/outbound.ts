@@ -94,7 +94,7 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   /** Reports whether the remote wants a message of this account. `rowMatches` says whether its plain rows
-   *  match the subject. Until the list is complete, an optimistic account stays optimistic. Source:
+   *  match the subject. Until the snapshot is complete, an optimistic account stays optimistic. Source:
    *  gateway.md §3.2, §3.5. */
   wants(account: number, subject: () => string, rowMatches: boolean): boolean {
     const state = this.accounts.get(account);
@@ -211,7 +211,7 @@ export class GatewayOutbound extends ProtocolSession {
     this.close("Protocol Violation", "maximum subscriptions exceeded");
   }
 
-  /** Handles the INFO in the frame, which begins or completes the list of an account's interest. */
+  /** Handles the INFO in the frame, which begins or completes the snapshot of an account's interest. */
   command(info: GatewayInfo, now: Millis): void {
     const word = info.command === 2 ? "start" : "complete";
     const name = commandAccount(info.commandPayload);

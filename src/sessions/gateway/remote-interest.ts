@@ -49,7 +49,7 @@ export class RemoteInterest {
   ) {}
 
   /** @hot Reads from the front of the input what WebAssembly can read: interest lines of accounts, and the
-   *  start and complete commands of their lists. */
+   *  start and complete commands of their snapshots. */
   readBatch(reader: LineReader, now: Millis): void {
     const { store, arena } = this.core;
     const { batchReader } = store;
@@ -78,8 +78,8 @@ export class RemoteInterest {
     } while (batchReader.consumed > 0 && reader.near > 0);
   }
 
-  /** @hot Handles the start of an account's list. Returns null if the list is complete already and needs no
-   *  state object, as for thousands of accounts in a row. */
+  /** @hot Handles the start of an account's snapshot. Returns null if the snapshot is complete already and
+   *  needs no state object, as for thousands of accounts in a row. */
   #begin(account: number, now: Millis): OutboundAccount | null {
     const isUsual = account !== 0 && !this.accounts.has(account) && this.rows.hasRoom(account);
     if (!isUsual || !this.rules.out(account).isOpen) {
@@ -91,8 +91,8 @@ export class RemoteInterest {
       state.plainRows += rows;
       return state;
     }
-    this.accounts.listed(account, rows, now);
-    this.modes.listed(account, now);
+    this.accounts.snapshotReceived(account, rows, now);
+    this.modes.snapshotReceived(account, now);
     this.switchLog.ended(account, rows, 0);
     this.core.generations.bump(account);
     return null;
@@ -218,7 +218,7 @@ export class RemoteInterest {
       this.rows.dropPlain(state);
     }
     if (action === "open") state.optimistic = true;
-    if (action === "list") {
+    if (action === "snapshot") {
       this.rows.dropPlain(state);
       state.optimistic = !this.session.peerInterestOnly;
       state.transitions.began(cause, now);

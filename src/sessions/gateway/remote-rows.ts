@@ -8,7 +8,7 @@ import type { Interest, SessionCore } from "../common/core.ts";
 import { InterestKind } from "../common/kind.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 
-/** Up to this many no-interest subjects are invalidated one by one after each batch of a list. */
+/** Up to this many no-interest subjects are invalidated one by one after each batch of a snapshot. */
 const NO_INTEREST_FEW = 32;
 const NOTHING = new Uint8Array(0);
 /** Under an allow list, the tag of a row adds up why it exists: DIRECT if the remote has sent its pattern,
@@ -27,7 +27,7 @@ export class RemoteRows {
   /** Number of rows in all accounts. */
   count = 0;
 
-  /** The interest of the last line. Reused, because a list may have a million lines. */
+  /** The interest of the last line. Reused, because a snapshot may have a million lines. */
   readonly #interest: Interest;
   /** The patterns that are stored in parts, as `queue pattern` by account. Each counts as a row too. */
   readonly #wide = new Map<number, Set<string>>();
@@ -144,7 +144,7 @@ export class RemoteRows {
     return interest;
   }
 
-  /** Removes all plain rows. This is rare: after a second start, or after A- or A+ following a list
+  /** Removes all plain rows. This is rare: after a second start, or after A- or A+ following a snapshot
    *  (gateway.md §3.7). */
   dropPlain(state: OutboundAccount): void {
     if (state.plainRows === 0) return;
@@ -198,8 +198,8 @@ export class RemoteRows {
     return rows;
   }
 
-  /** Invalidates cached results after new interest. Until the list is complete, the remote gets all subjects
-   *  without RS-, so only results for the no-interest subjects change. */
+  /** Invalidates cached results after new interest. Until the snapshot is complete, the remote gets all
+   *  subjects without RS-, so only results for the no-interest subjects change. */
   #invalidate({ account, mode, optimistic, noInterest }: OutboundAccount): void {
     const { generations, seed } = this.core;
     if (mode !== "Transitioning" || !optimistic || noInterest.size > NO_INTEREST_FEW)

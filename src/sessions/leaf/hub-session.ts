@@ -7,7 +7,7 @@ import { OLD_MARK_PREFIX } from "../../failover/old-mark.ts";
 import { MARK_PREFIX } from "../../failover/presence.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { HUB_LIST_MILLIS } from "../../lib/limits.ts";
+import { HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { namesServer } from "../../lib/region-name.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { isLoopSubject, isOtherDomainApi, isServersOwn } from "../../protocol/subject/reserved.ts";
@@ -42,8 +42,8 @@ export abstract class HubSession extends LeafSession {
   marks: HubMarks | null = null;
   /** The hub restricts our login. */
   hasPermissions = false;
-  /** When the hub answered the first probe, behind its list of interest. */
-  listedAt: Millis = NEVER;
+  /** When the hub answered the first probe, behind its snapshot of interest. */
+  snapshotAt: Millis = NEVER;
   /** The number of the PING that probes; 0 when it is answered. */
   #probe = 0;
   readonly #kept = new KeptInterest();
@@ -73,7 +73,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   get isStandby(): boolean {
-    return !this.ready && this.listedAt !== NEVER;
+    return !this.ready && this.snapshotAt !== NEVER;
   }
 
   /** Whether the account has further leaf node connections anywhere in the cluster, standbys apart. */
@@ -140,8 +140,8 @@ export abstract class HubSession extends LeafSession {
     });
   }
 
-  override get isListed(): boolean {
-    return super.isListed && this.#kept.isEmpty;
+  override get isSnapshotSent(): boolean {
+    return super.isSnapshotSent && this.#kept.isEmpty;
   }
 
   override takesInterest(line: LeafInterestLine, isThere: boolean): boolean {
@@ -206,12 +206,12 @@ export abstract class HubSession extends LeafSession {
     super.pong(now);
     if (this.#probe === 0 || this.keepalive.pongs < this.#probe) return;
     this.#probe = 0;
-    this.listedAt = Math.min(this.listedAt, now);
+    this.snapshotAt = Math.min(this.snapshotAt, now);
     this.host.sidecar.probed(this, now);
   }
 
   protected get handshakeDeadline(): Millis {
-    return this.isStandby ? this.keepalive.deadline : this.lastActivity + HUB_LIST_MILLIS;
+    return this.isStandby ? this.keepalive.deadline : this.lastActivity + HUB_SNAPSHOT_MILLIS;
   }
 
   protected override onClosing(): void {

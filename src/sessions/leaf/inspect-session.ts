@@ -31,7 +31,7 @@ export class InspectSession extends LeafSolicited {
 
   override joined(now: Millis): void {
     this.host.remotes.ready(this, now);
-    this.listedAt = now;
+    this.snapshotAt = now;
     this.reader.messageFault = null;
     this.startPings(now, this.limits.pingMillis);
     const inbox = bytesOf(`${this.#inbox}*`);

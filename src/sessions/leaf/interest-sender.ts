@@ -20,11 +20,11 @@ const MAPPED_REPLIES = ["_GR_.>", "$GR.*.>"].map(bytesOf);
 /** Whose interest a leaf node gets depends on the leaf node: `weightFor` decides. */
 const ALL_HOLDERS = -1;
 
-/** Skipping this many subjects takes about as long as listing one. */
+/** Skipping this many subjects takes about as long as writing one. */
 const SKIPPED_MAX = 32;
 
-/** A list changes the peer's lines from one set of `Lines` to another. */
-interface LeafList {
+/** A snapshot changes the peer's lines from one set of `Lines` to another. */
+interface LeafSnapshot {
   readonly account: number;
   readonly before: number;
   readonly after: number;
@@ -34,7 +34,7 @@ interface LeafList {
 
 type SubjectTest = (subject: Uint8Array, from: number, to: number) => boolean;
 
-export class LeafInterestSender extends InterestSender<LeafList> {
+export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   /** The peer may have interest from before its permissions changed. */
   #removesDenied = false;
   #lines: number = Lines.Normal;
@@ -56,26 +56,26 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     const loop = this.host.loopSubject(this.session.account);
     this.write(loop, 0, loop.length, 0, 1);
     if (this.core.hasGateways) {
-      for (const subject of MAPPED_REPLIES) this.tell(subject, 0, subject.length, 0, 1);
+      for (const subject of MAPPED_REPLIES) this.advertise(subject, 0, subject.length, 0, 1);
     }
-    this.#list(0);
+    this.#snapshot(0);
   }
 
   /** Sends all interest once more, and removes what permissions no longer allow. `wasSent`: whether a subject
-   *  was in the earlier lists, if these are complete. */
+   *  was in the earlier snapshots, if these are complete. */
   again(wasSent: SubjectTest): void {
     this.#removesDenied = true;
-    this.#list(0, this.isIdle && this.#group === 0 ? wasSent : null);
+    this.#snapshot(0, this.isIdle && this.#group === 0 ? wasSent : null);
   }
 
-  /** Removes what permissions no longer allow, behind the lists that are under way. */
+  /** Removes what permissions no longer allow, behind the snapshots that are under way. */
   removeDenied(): void {
     this.#removesDenied = true;
     this.enqueue({ account: this.session.account, before: this.#lines, after: this.#lines, wasSent: null });
     this.pump();
   }
 
-  /** Begins a hand-over. Before start(), `lines` may be 0: the peer then gets none until tellAs(). */
+  /** Begins a hand-over. Before start(), `lines` may be 0: the peer then gets none until advertiseAs(). */
   share(group: number, weight: number, lines: number): void {
     this.#group = group;
     this.#groupWeight = weight;
@@ -83,31 +83,31 @@ export class LeafInterestSender extends InterestSender<LeafList> {
   }
 
   /** Sets the `Lines` of the hand-over, and sends the difference. */
-  tellAs(after: number): void {
+  advertiseAs(after: number): void {
     const before = this.#lines;
     this.#lines = after;
     for (const subject of MAPPED_REPLIES) this.#changeShared(subject, subject.length, before, after, true);
     for (const reply of this.session.expectedReplies)
       this.#changeShared(reply, reply.length, forReplies(before), forReplies(after), true);
-    if (has(before ^ after, ~Lines.Replies)) this.#list(before);
+    if (has(before ^ after, ~Lines.Replies)) this.#snapshot(before);
   }
 
-  /** In a hand-over, a list is the difference from the one before it, which must therefore go on. */
-  #list(before: number, wasSent: SubjectTest | null = null): void {
+  /** In a hand-over, a snapshot is the difference from the one before it, which must therefore go on. */
+  #snapshot(before: number, wasSent: SubjectTest | null = null): void {
     if (this.#group === 0) this.close();
     this.enqueue({ account: this.session.account, before, after: this.#lines, wasSent });
     this.pump();
   }
 
   /** Skips subjects whose holders are all hidden from the peer: for an isolated leaf node, nearly all. */
-  protected override listNext(list: LeafList, cursor: Cursor): boolean {
+  protected override writeNext(snapshot: LeafSnapshot, cursor: Cursor): boolean {
     const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
     const node = cursor.nextOf(holders, SKIPPED_MAX);
-    if (node !== 0) this.listSubject(list, node);
+    if (node !== 0) this.writeSubject(snapshot, node);
     return true;
   }
 
-  protected listSubject({ before, after, wasSent }: LeafList, node: number): void {
+  protected writeSubject({ before, after, wasSent }: LeafSnapshot, node: number): void {
     const length = this.copySubject(node);
     const { session, subject } = this;
     const isAllowed = session.maySendInterest(subject, 0, length);
@@ -146,12 +146,20 @@ export class LeafInterestSender extends InterestSender<LeafList> {
     if (isThere && this.#groupWeight > 1) this.write(subject, from, to, this.#group, this.#groupWeight);
   }
 
-  protected override listed({ after }: LeafList): void {
+  protected override finished({ after }: LeafSnapshot): void {
     if (after === Lines.Normal && this.isIdle) this.#group = 0;
   }
 
-  /** Sends a change of our interest. In a hand-over, a removal covers lines that a list has yet to remove. */
-  tell(subject: Uint8Array, from: number, to: number, queue: number, weight: number, lines = this.#lines) {
+  /** Sends a change of our interest. In a hand-over, a removal covers lines that a snapshot has yet to
+   *  remove. */
+  advertise(
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+    weight: number,
+    lines = this.#lines,
+  ) {
     if (this.#group === 0) return this.write(subject, from, to, queue, weight);
     if (weight > 0) {
       const normal = queue === 0 ? Lines.Normal | Lines.Cover : Lines.Normal;
@@ -168,9 +176,9 @@ export class LeafInterestSender extends InterestSender<LeafList> {
 
   /** The same for the reply of a request that we have given to the hub. `isSubscribed`: it has the lines of
    *  a subscription to that subject. */
-  tellReply(reply: Uint8Array, weight: number, isSubscribed: boolean): void {
+  advertiseReply(reply: Uint8Array, weight: number, isSubscribed: boolean): void {
     const lines = forReplies(this.#lines) & (isSubscribed ? ~this.#lines : ~0);
-    if (lines !== 0) this.tell(reply, 0, reply.length, 0, weight, lines);
+    if (lines !== 0) this.advertise(reply, 0, reply.length, 0, weight, lines);
   }
 
   /** Writes one LS+, or LS- if the weight is 0. */

@@ -1,5 +1,5 @@
 // Interest of a hub that is kept outside the interest store, where it draws no messages and reaches no peer.
-// A hub lists its interest only once, so a standby keeps it here until it takes over.
+// A hub advertises its interest only once, so a standby keeps it here until it takes over.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { KEPT_INTEREST_BYTES_MAX } from "../../lib/limits.ts";

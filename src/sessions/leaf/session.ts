@@ -88,7 +88,7 @@ export abstract class LeafSession extends CompressibleSession {
       core,
       (node) => core.interest.weightFor(this, node, 0),
       (account, reply, weight) =>
-        this.interestSender.tellReply(reply, weight, this.#replyInterest.isSubscribed(account, reply)),
+        this.interestSender.advertiseReply(reply, weight, this.#replyInterest.isSubscribed(account, reply)),
     );
     this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
   }
@@ -191,7 +191,7 @@ export abstract class LeafSession extends CompressibleSession {
 
   // ---- called by the server ----
 
-  override get isListed(): boolean {
+  override get isSnapshotSent(): boolean {
     return this.interestSender.isIdle;
   }
 
@@ -203,7 +203,7 @@ export abstract class LeafSession extends CompressibleSession {
   interestChanged(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
     if (!this.ready || this.closing !== null || !this.maySendInterest(subject, from, to)) return;
     if (queue === 0 && !this.#replyInterest.isNews(this.account, subject, from, to, weight > 0)) return;
-    this.interestSender.tell(subject, from, to, queue, weight);
+    this.interestSender.advertise(subject, from, to, queue, weight);
     this.enforcePendingMax();
   }
 

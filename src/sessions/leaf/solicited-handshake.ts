@@ -4,7 +4,7 @@
 import { publicKeyOf, signNonce } from "../../accounts/jwt/nkey.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { FENCE_LOGIN_MILLIS, HUB_LIST_MILLIS } from "../../lib/limits.ts";
+import { FENCE_LOGIN_MILLIS, HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
@@ -153,11 +153,12 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
       }),
     );
     if (beginsResumable) this.#requestResumable(earlier);
-    session.allowLargeBlocks(); // The hub's next lines are a list of all its interest.
+    session.allowLargeBlocks(); // The hub's next lines are a snapshot of all its interest.
     session.permit({ ...info, import: null, export: null });
     this.#discover(info, true);
-    // nats-server answers when it has made that list. Giving up earlier would only make it begin another one.
-    const millis = session.fence === null ? HUB_LIST_MILLIS : FENCE_LOGIN_MILLIS;
+    // nats-server answers when it has made that snapshot. Giving up earlier would only make it begin another
+    // one.
+    const millis = session.fence === null ? HUB_SNAPSHOT_MILLIS : FENCE_LOGIN_MILLIS;
     this.#waitUntil(now + millis, "no INFO from the hub after CONNECT");
     if (!info.infoOnConnect) this.on("Welcomed", now);
   }

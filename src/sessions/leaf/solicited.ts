@@ -53,7 +53,7 @@ export class LeafSolicited extends HubSession {
     this.bind(context.core.accounts.idOf(options.account));
   }
 
-  /** After the handshake, the session may still wait for the hub's list of interest. */
+  /** After the handshake, the session may still wait for the hub's snapshot of interest. */
   protected override get handshakeDeadline(): Millis {
     return this.handshake.isDone ? super.handshakeDeadline : this.handshake.deadline;
   }
@@ -154,7 +154,7 @@ export class LeafSolicited extends HubSession {
   follow(rule: ImportRule): void {
     const { interestSender, rule: old } = this;
     const allowsMore = old.streams.some((subject) => !rule.streams.includes(subject));
-    // Interest can only be added to a complete list: the hub would count a repeated line twice.
+    // Interest can only be added to a complete snapshot: the hub would count a repeated line twice.
     const isBusy = !interestSender.isIdle || this.core.handOverGroups.has(this.account);
     if (allowsMore && isBusy) return;
     this.rule = rule;

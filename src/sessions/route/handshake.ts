@@ -171,7 +171,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     session.reader.messageFault = null;
     session.useServerLimits();
     if (session.solicited !== null) session.keepalive.start(now, 0);
-    session.interestSender.list(session.core.ownAccounts);
+    session.interestSender.snapshot(session.core.ownAccounts);
   }
 
   closeDuplicate(): void {

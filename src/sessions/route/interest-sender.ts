@@ -8,11 +8,11 @@ import { InterestSender } from "../common/interest-sender.ts";
 import { RECEIVERS } from "../common/receivers.ts";
 import type { RouteSession } from "./session.ts";
 
-interface RouteList {
+interface RouteSnapshot {
   readonly account: number;
 }
 
-export class RouteInterestSender extends InterestSender<RouteList> {
+export class RouteInterestSender extends InterestSender<RouteSnapshot> {
   constructor(
     core: SessionCore,
     private readonly session: RouteSession,
@@ -21,18 +21,18 @@ export class RouteInterestSender extends InterestSender<RouteList> {
   }
 
   /** Sends all interest in those of the accounts that this connection carries. */
-  list(accounts: Iterable<number>): void {
+  snapshot(accounts: Iterable<number>): void {
     for (const account of accounts) if (this.session.share.has(account)) this.enqueue({ account });
     this.pump();
   }
 
-  protected listSubject({ account }: RouteList, node: number): void {
+  protected writeSubject({ account }: RouteSnapshot, node: number): void {
     const holders = (this.session.isBridge ? RECEIVERS.routeOfBridge : RECEIVERS.route).interest;
     for (const queue of this.queuesAt(node, holders)) {
       const length = this.copySubject(node);
-      const tell = (origin: string | null, weight: number): void =>
+      const advertise = (origin: string | null, weight: number): void =>
         this.write(account, this.subject, length, queue, origin, weight);
-      this.core.interest.tellRoute(this.session, node, queue, tell);
+      this.core.interest.advertiseToRoute(this.session, node, queue, advertise);
     }
   }
 

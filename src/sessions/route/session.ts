@@ -163,7 +163,7 @@ export class RouteSession extends CompressibleSession {
     }
   }
 
-  override get isListed(): boolean {
+  override get isSnapshotSent(): boolean {
     return this.interestSender.isIdle;
   }
 
@@ -178,20 +178,20 @@ export class RouteSession extends CompressibleSession {
     return this.options.bridge !== null;
   }
 
-  /** Returns the cluster under which a bridge tells the interest of regions; null: as that of clients. Their
-   *  queue groups are sent like those of leaf nodes, so that members in the cluster go first. */
+  /** Returns the cluster under which a bridge advertises the interest of regions; null: as that of clients.
+   *  Their queue groups are sent like those of leaf nodes, so that members in the cluster go first. */
   originOfRegions(queue: number): string | null {
     return queue === 0 || !this.isBridge ? null : this.originFor(this.options.bridge!);
   }
 
   /** A nats-server would take the line for new permissions. */
-  tellRegionServers(gateways: readonly string[]): void {
+  advertiseRegionServers(gateways: readonly string[]): void {
     if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
   }
 
   /** The account is new on this server: sends its interest. */
   accountAdded(account: number): void {
-    if (this.ready && this.closing === null) this.interestSender.list([account]);
+    if (this.ready && this.closing === null) this.interestSender.snapshot([account]);
   }
 
   /** The other server is about to get a request of a region, with the reply buf[from + prefixBytes, to). It
@@ -212,7 +212,7 @@ export class RouteSession extends CompressibleSession {
 
   #weightAt(node: number): number {
     let sum = 0;
-    this.core.interest.tellRoute(this, node, 0, (origin, weight) => {
+    this.core.interest.advertiseToRoute(this, node, 0, (origin, weight) => {
       if (origin === null) sum += weight;
     });
     return sum;

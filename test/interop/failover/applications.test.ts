@@ -122,7 +122,7 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
     },
   );
 
-  test("yield with a long list of interest: each job of a queue group arrives exactly once", async () => {
+  test("yield with a long snapshot of interest: each job of a queue group arrives exactly once", async () => {
     await pair().settled();
     const [home, away] = [await client("EAST"), await client("WEST")];
     const [both, atHome, abroad] = [unique("both"), unique("home"), unique("away")];

@@ -7,7 +7,7 @@ import {
 } from "../../../src/sessions/gateway/inbound-account.ts";
 
 const MODES: InboundMode[] = ["Unknown", "Optimistic", "Transitioning", "InterestOnly"];
-const TELLINGS: InboundEvent[] = ["Missed", "Full", "First", "Last", "Switch", "Listed"];
+const TELLINGS: InboundEvent[] = ["Missed", "Full", "First", "Last", "Switch", "Written"];
 
 /** The transitions of gateway.md §3.4–§3.7, written again as `to/action`; a dash is an empty cell. Columns as
  *  in TELLINGS. */

@@ -1,9 +1,9 @@
-// Long interest lists: gateway.md §3.5. They are sent in slices, and changes in the meantime are included at
-// the end.
+// Long interest snapshots: gateway.md §3.5. They are sent in slices, and changes in the meantime are included
+// at the end.
 
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
-import { LISTING_SLICE_BYTES } from "../../../src/lib/limits.ts";
+import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import type { Peer } from "../../support/peer.ts";
 import { infoOf, readable, TestServer } from "../../support/test-server.ts";
@@ -52,7 +52,7 @@ function readAll(
   const heard: string[] = [];
   let left = 10_000;
   do {
-    expect(remote.session.egress.pendingBytes).toBeLessThan(LISTING_SLICE_BYTES + SLACK_BYTES);
+    expect(remote.session.egress.pendingBytes).toBeLessThan(SNAPSHOT_SLICE_BYTES + SLACK_BYTES);
     between();
     remote.resumeReading(20_000);
     heard.push(remote.receivedRaw());
@@ -63,7 +63,7 @@ function readAll(
 test("a list of 50,000 subjects is sent in slices and contains each subject once", () => {
   const { server } = crowded(SUBJECTS);
   const remote = stuckInbound(server);
-  expect(remote.session.egress.pendingBytes).toBeGreaterThan(LISTING_SLICE_BYTES / 2);
+  expect(remote.session.egress.pendingBytes).toBeGreaterThan(SNAPSHOT_SLICE_BYTES / 2);
   const heard = readAll(remote);
   const list = heard.slice(heard.indexOf("start $G") + 1, heard.indexOf("complete $G"));
   expect(list.filter((line) => line.startsWith("RS+ $G "))).toHaveLength(SUBJECTS);
@@ -104,7 +104,7 @@ test("a message to another connection does not wait for a list", () => {
   const remote = stuckInbound(server);
   client.send("PUB s.7 2\r\nhi");
   expect(client.received()).toEqual(["MSG s.7 7 2", "hi"]);
-  expect(remote.session.egress.pendingBytes).toBeLessThan(LISTING_SLICE_BYTES + SLACK_BYTES);
+  expect(remote.session.egress.pendingBytes).toBeLessThan(SNAPSHOT_SLICE_BYTES + SLACK_BYTES);
 });
 
 test("messages that arrive while the list is sent are delivered", () => {
@@ -151,7 +151,7 @@ test("a list after too many subjects without interest is sent in slices too", ()
 });
 
 test("a remote that does not read interest changes is disconnected, because they cannot be dropped", () => {
-  const server = new TestServer({ gateway: { pendingMax: 2 * LISTING_SLICE_BYTES } });
+  const server = new TestServer({ gateway: { pendingMax: 2 * SNAPSHOT_SLICE_BYTES } });
   const remote = server.inbound("B");
   remote.received();
   remote.readableBytes = 0;

@@ -311,7 +311,7 @@ describe("solicited", () => {
     expect(hub.session.encoder!.level).toBe("s2_better");
   });
 
-  test("after login, one compressed block of a hub may contain a long interest list", () => {
+  test("after login, one compressed block of a hub may contain a long interest snapshot", () => {
     const { end, hub, info } = hubOf("s2_fast", "s2_fast");
     hub.send(info);
     end.takeBytes();

@@ -95,7 +95,7 @@ describe("INFO", () => {
 });
 
 describe("CONNECT", () => {
-  test("is answered by a second INFO, then by the interest list", () => {
+  test("is answered by a second INFO, then by the interest snapshot", () => {
     const server = new TestServer();
     server.client().send("SUB a 1");
     const leaf = server.rawLeaf();

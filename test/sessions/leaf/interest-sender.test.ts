@@ -1,9 +1,9 @@
-// Long interest lists: leafnode.md §3. They are sent in slices, and changes in the meantime are included at
-// the end.
+// Long interest snapshots: leafnode.md §3. They are sent in slices, and changes in the meantime are included
+// at the end.
 
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
-import { LISTING_SLICE_BYTES } from "../../../src/lib/limits.ts";
+import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import { ONE_LANE } from "../../../src/sessions/common/lanes/options.ts";
 import type { LeafSession } from "../../../src/sessions/leaf/session.ts";
@@ -40,7 +40,7 @@ function readAll(leaf: Peer<LeafSession>, between = () => {}): string[] {
   const heard: string[] = [];
   let left = 10_000;
   do {
-    expect(leaf.session.egress.pendingBytes).toBeLessThan(LISTING_SLICE_BYTES + SLACK_BYTES);
+    expect(leaf.session.egress.pendingBytes).toBeLessThan(SNAPSHOT_SLICE_BYTES + SLACK_BYTES);
     between();
     leaf.resumeReading(20_000);
     heard.push(leaf.receivedRaw());
@@ -65,7 +65,7 @@ function known(lines: readonly string[]): Map<string, string> {
 test("a list of 50,000 subjects is sent in slices and contains each subject once", () => {
   const { server } = crowded(SUBJECTS);
   const leaf = stuckLeaf(server);
-  expect(leaf.session.egress.pendingBytes).toBeGreaterThan(LISTING_SLICE_BYTES / 2);
+  expect(leaf.session.egress.pendingBytes).toBeGreaterThan(SNAPSHOT_SLICE_BYTES / 2);
   const lines = readAll(leaf).filter((line) => line.startsWith("LS+ s."));
   expect([lines.length, known(lines).size]).toEqual([SUBJECTS, SUBJECTS]);
   expect(server.core.store.isWalked).toBe(false);
@@ -76,9 +76,9 @@ test("a list of which the leaf node gets nothing does not hold up others either"
   const leaf = server.spoke("one");
   leaf.send(...Array.from({ length: 5_000 }, (_, i) => `LS+ s.${i}`));
   leaf.session.interestSender.again(() => false);
-  expect(leaf.session.isListed).toBeFalse();
+  expect(leaf.session.isSnapshotSent).toBeFalse();
   server.settle();
-  expect(leaf.session.isListed).toBeTrue();
+  expect(leaf.session.isSnapshotSent).toBeTrue();
   expect(leaf.received().filter((line) => line.startsWith("LS+ s."))).toEqual([]);
 });
 
@@ -143,7 +143,7 @@ test("a compressed list is sent in slices too, and compressed bytes count as pen
   leaf.send('INFO {"compression":"s2_fast"}');
   end.received();
   end.send(connectOf("one"));
-  expect(leaf.session.egress.pendingBytes).toBeLessThan(LISTING_SLICE_BYTES + SLACK_BYTES);
+  expect(leaf.session.egress.pendingBytes).toBeLessThan(SNAPSHOT_SLICE_BYTES + SLACK_BYTES);
   const heard: string[] = [];
   for (let lines = end.received(); lines.length > 0; lines = end.received()) heard.push(...lines);
   expect(known(heard).size).toBe(20_000);
@@ -172,7 +172,7 @@ test("a leaf node that does not read interest changes is disconnected; they cann
   const limits = {
     pingMillis: 120_000,
     pingMax: 2,
-    pendingMax: 2 * LISTING_SLICE_BYTES,
+    pendingMax: 2 * SNAPSHOT_SLICE_BYTES,
     link: ONE_LANE,
     maxControlLine: 65_536,
   };
