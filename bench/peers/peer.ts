@@ -158,7 +158,7 @@ export async function loggedIn(peer: Peer, login: object, lines = ""): Promise<P
   return peer;
 }
 
-export function chunkFrame(frame: number, part: Uint8Array): Uint8Array {
+function chunkFrame(frame: number, part: Uint8Array): Uint8Array {
   return Buffer.concat([Uint8Array.of(frame, part.length >> 8, part.length), part]);
 }
 

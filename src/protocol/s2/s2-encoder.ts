@@ -28,6 +28,7 @@ export class S2Encoder {
   /** Encoded bytes written. */
   outBytes = 0;
   #identified = false;
+  readonly #compress = snappy();
   /** Bytes that take a few milliseconds at most. */
   readonly chunkBytes = S2_BLOCK_BYTES;
 
@@ -61,7 +62,7 @@ export class S2Encoder {
 
   /** The chunk is never longer than an uncompressed one. Returns its end. */
   #writeChunk(plain: Uint8Array, target: Uint8Array, at: number): number {
-    const block = this.level === "s2_uncompressed" ? plain : compressed(plain);
+    const block = this.level === "s2_uncompressed" ? plain : this.#compressed(plain);
     const type = block === plain ? CHUNK_UNCOMPRESSED : CHUNK_COMPRESSED;
     let d = writeHead(target, at, type, CHECKSUM_BYTES + block.length);
     const checksum = maskedCrc32c(plain, 0, plain.length);
@@ -69,13 +70,13 @@ export class S2Encoder {
     target.set(block, d);
     return d + block.length;
   }
-}
 
-/** Returns `plain` itself without a compressor, or if the block saves too little to be worth the receiver's
- *  time. The reference encoder uses the same limit. */
-function compressed(plain: Uint8Array): Uint8Array {
-  const compress = snappy();
-  if (plain.length < COMPRESSED_BYTES_MIN || compress instanceof Error) return plain;
-  const block = compress(plain);
-  return block.length <= plain.length - (plain.length >>> 5) ? block : plain;
+  /** Returns `plain` itself without a compressor, or if the block saves too little to be worth the receiver's
+   *  time. The reference encoder uses the same limit. */
+  #compressed(plain: Uint8Array): Uint8Array {
+    const compress = this.#compress;
+    if (plain.length < COMPRESSED_BYTES_MIN || compress instanceof Error) return plain;
+    const block = compress(plain);
+    return block.length <= plain.length - (plain.length >>> 5) ? block : plain;
+  }
 }

@@ -4,16 +4,9 @@
 /** Returns one Snappy block in a new buffer. */
 type Compress = (plain: Uint8Array) => Uint8Array;
 
-let loaded: Compress | Error | undefined;
-
 /** Returns the compressor, or why it cannot be loaded: an executable must first write the module to the
  *  temporary folder. */
 export function snappy(): Compress | Error {
-  loaded ??= load();
-  return loaded;
-}
-
-function load(): Compress | Error {
   try {
     return (require("@napi-rs/snappy") as typeof import("@napi-rs/snappy")).compressSync;
   } catch (error) {
