@@ -1,8 +1,8 @@
-// Generates docs/reference/metrics.md from the list of Isthmus's own metrics. `bun run generate`
+// Generates docs/reference/metrics.md from the list of all metrics. `bun run generate`
 // writes it; a test checks that the file is up to date.
 
 import { writeFileSync } from "node:fs";
-import { OWN_METRICS, type OwnMetric } from "../src/monitoring/metrics/catalogue.ts";
+import { METRICS, type Metric } from "../src/monitoring/metrics/catalogue.ts";
 
 export const METRICS_PAGE = `${import.meta.dir}/../docs/reference/metrics.md`;
 
@@ -18,13 +18,8 @@ const HEAD = `# Metrics
 
 <!-- Written by \`bun run generate\` from src/monitoring/metrics/catalogue.ts. -->
 
-\`/metrics\` on the monitoring port returns metrics in the Prometheus text format:
-
-- the metrics on this page;
-- the metrics of prometheus-nats-exporter with their original names (\`gnatsd_varz_*\`,
-  \`gnatsd_gatewayz_*\`, \`gnatsd_leafz_*\`, …). Existing dashboards work without the exporter.
-
-\`/metrics?only=isthmus\` and \`/metrics?only=gnatsd\` return one of the two.
+\`/metrics\` on the monitoring port returns metrics in the Prometheus text format. For the \`gnatsd_*\` metrics of
+existing dashboards, point prometheus-nats-exporter at that port, as for a nats-server.
 
 - A configured remote has its metrics even while it is down.
 - Counters start at 0 when the process starts, and continue after a reconnection.
@@ -42,7 +37,7 @@ are always answered.
 `;
 
 export function metricsPage(): string {
-  const all: [string, OwnMetric][] = Object.entries(OWN_METRICS);
+  const all: [string, Metric][] = Object.entries(METRICS);
   const tables = GROUPS.map(([title, belongs]) => {
     const rows = all
       .filter(([name]) => belongs(name))

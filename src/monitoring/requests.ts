@@ -27,7 +27,7 @@ import {
   STACKS,
 } from "./endpoints/unsupported.ts";
 import { varz } from "./endpoints/varz.ts";
-import { METRICS_OPTIONS, metrics } from "./metrics/metrics.ts";
+import { metrics } from "./metrics/metrics.ts";
 import { METRICS_TYPE } from "./metrics/text.ts";
 import { DASHBOARD_PATH } from "./ui.ts";
 
@@ -105,8 +105,8 @@ export const REQUESTS: readonly MonitorRequest[] = [
     const { status, body } = healthz(source, options);
     return { ...body, status_code: status };
   }),
-  row({ path: "/metrics", title: "Metrics" }, METRICS_OPTIONS, function* (source, options, { listener }) {
-    return new HttpAnswer(yield* metrics(source, options, listener), METRICS_TYPE);
+  row({ path: "/metrics", title: "Metrics" }, NO_OPTIONS, function* (source, _, { listener }) {
+    return new HttpAnswer(yield* metrics(source, listener), METRICS_TYPE);
   }),
 
   ofAccount("CONNZ", CONNZ_OPTIONS, connz),

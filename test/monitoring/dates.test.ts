@@ -7,8 +7,8 @@ import { HttpAnswer, JSON_TYPE, requestAt } from "../../src/monitoring/requests.
 import { dialing, MonitoredInstance } from "./support.ts";
 
 const DAY = 86_400_000;
-/** A day in the units of the metrics: milliseconds, seconds, nanoseconds. */
-const AHEAD = [DAY, DAY / 1_000, DAY * 1e6];
+/** A day in the unit of the metrics, seconds. */
+const AHEAD = DAY / 1_000;
 const LISTENER = { host: "127.0.0.1", port: 8_222, basePath: "", requests: new Map() };
 
 const ASKED = [
@@ -68,11 +68,11 @@ test("dates follow changes of the wall clock, and durations do not", () => {
   const moved = before.flatMap((line, i) => (line === after[i] ? [] : [[line, after[i]!] as const]));
   for (const [line, now] of moved) {
     if (line.startsWith("/")) expect(now).toBe(line.replace("2026-01-02", "2026-01-03"));
-    else expect([line, AHEAD]).toEqual([line, expect.arrayContaining([numberOf(now) - numberOf(line)])]);
+    else expect([line, numberOf(now) - numberOf(line)]).toEqual([line, AHEAD]);
   }
   const names = moved.map(([line]) => /^\/\w+|^[a-z]+/.exec(line)![0]);
   const responses = ASKED.filter((path) => !path.startsWith("/metrics")).map((path) => path.split("?")[0]!);
-  expect(new Set(names)).toEqual(new Set([...responses, "isthmus", "gnatsd"]));
+  expect(new Set(names)).toEqual(new Set([...responses, "isthmus"]));
 });
 
 function numberOf(metric: string): number {

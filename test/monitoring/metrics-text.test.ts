@@ -6,7 +6,7 @@ import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { labelsOf, MetricsText, NO_LABELS, withLabels } from "../../src/monitoring/metrics/text.ts";
 import { readPrometheus } from "./prometheus.ts";
 
-const textOf = (text: MetricsText): string => new TextDecoder().decode(runAtOnce(text.bytes()));
+const textOf = (text: MetricsText<string>): string => new TextDecoder().decode(runAtOnce(text.bytes()));
 
 /** Texts that may break a line, a label or the parser. */
 const hostile = fc.oneof(
@@ -19,8 +19,7 @@ const hostile = fc.oneof(
 test("labels with any text are read back unchanged", () => {
   fc.assert(
     fc.property(hostile, hostile, hostile, (a, b, help) => {
-      const text = new MetricsText();
-      text.family("m_total", { type: "counter", help });
+      const text = new MetricsText({ m_total: { type: "counter", help } });
       text.add("m_total", withLabels(labelsOf({ a }), { b }), 1);
       const family = readPrometheus(textOf(text)).get("m_total");
       expect(family).toEqual({
@@ -35,8 +34,7 @@ test("labels with any text are read back unchanged", () => {
 test("any number is read back unchanged", () => {
   fc.assert(
     fc.property(fc.double(), (value) => {
-      const text = new MetricsText();
-      text.family("m", { type: "gauge", help: "h" });
+      const text = new MetricsText({ m: { type: "gauge", help: "h" } });
       text.add("m", NO_LABELS, value);
       const read = readPrometheus(textOf(text)).get("m")?.samples[0]?.value;
       expect(read).toBe(value === 0 ? 0 : value); // A scraper reads -0 as 0.
@@ -45,8 +43,7 @@ test("any number is read back unchanged", () => {
 });
 
 test("samples are grouped by family, in whatever order they were added", () => {
-  const text = new MetricsText();
-  for (const name of ["a", "b"]) text.family(name, { type: "gauge", help: name });
+  const text = new MetricsText<string>({ a: { type: "gauge", help: "a" }, b: { type: "gauge", help: "b" } });
   for (const at of ["1", "2"]) for (const name of ["b", "a"]) text.add(name, labelsOf({ at }), Number(at));
   expect(textOf(text)).toBe(
     '# HELP a a\n# TYPE a gauge\na{at="1"} 1\na{at="2"} 2\n' +

@@ -4,12 +4,11 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { METRICS_PAGE, metricsPage } from "../../scripts/metrics-doc.ts";
-import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCOUNT_SERIES_MAX } from "../../src/monitoring/metrics/accounts.ts";
-import { OWN_METRICS } from "../../src/monitoring/metrics/catalogue.ts";
+import { METRICS } from "../../src/monitoring/metrics/catalogue.ts";
 import { LEAF_SERIES_MAX } from "../../src/monitoring/metrics/leafs.ts";
-import { METRICS_OPTIONS, metrics } from "../../src/monitoring/metrics/metrics.ts";
+import { metrics } from "../../src/monitoring/metrics/metrics.ts";
 import { type ReadFamily, readPrometheus } from "./prometheus.ts";
 import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";
 
@@ -21,11 +20,10 @@ class Scraped {
     this.again();
   }
 
-  again(query = ""): this {
+  again(): this {
     const requests = new Map([["/varz", 3]]);
     const listener = { host: "h", port: 1, basePath: "", requests, refused: 2 };
-    const options = METRICS_OPTIONS.read(inUrl(query));
-    this.text = new TextDecoder().decode(runAtOnce(metrics(this.instance.source, options, listener)));
+    this.text = new TextDecoder().decode(runAtOnce(metrics(this.instance.source, listener)));
     this.families = readPrometheus(this.text);
     return this;
   }
@@ -112,7 +110,7 @@ describe("gateways", () => {
     const west = { gateway: "WEST" };
     expect(scraped.one("isthmus_gateway_up", { ...west, configured: "true" })).toBe(0);
     expect(scraped.one("isthmus_gateway_up", { gateway: "EAST" })).toBe(1);
-    for (const name of Object.keys(OWN_METRICS)) {
+    for (const name of Object.keys(METRICS)) {
       const ofLink = /^isthmus_gateway_(?!account_|closed_|down_|lane_dropped_|up|state)/.test(name);
       if (ofLink) for (const value of scraped.all(name, west)) expect([name, value]).toEqual([name, 0]);
       if (ofLink) expect([name, scraped.all(name, west).length > 0]).toEqual([name, true]);
@@ -121,9 +119,6 @@ describe("gateways", () => {
     expect(scraped.one("isthmus_gateway_state", { ...west, state: "connected" })).toBe(0);
     expect(scraped.one("isthmus_gateway_down_info", { ...west, reason: "Not Connected Yet" })).toBe(1);
     expect(scraped.all("isthmus_gateway_down_info", { gateway: "EAST" })).toEqual([]);
-    expect(scraped.one("gnatsd_gatewayz_outbound_gateway_configured", { remote_gateway_name: "WEST" })).toBe(
-      1,
-    );
   });
 
   test("counters continue after a reconnect", () => {
@@ -251,7 +246,6 @@ describe("limits", () => {
     const scraped = new Scraped(instance);
     expect(scraped.all("isthmus_leaf_links")).toHaveLength(LEAF_SERIES_MAX);
     expect(scraped.one("isthmus_metrics_left_out", { what: "leafs" })).toBe(5);
-    expect(scraped.one("gnatsd_leafz_conn_nodes_total")).toBe(LEAF_SERIES_MAX + 5);
     expect(scraped.one("isthmus_connections", { kind: "leaf" })).toBe(LEAF_SERIES_MAX + 5);
   });
 });
@@ -274,8 +268,6 @@ test("the server has metrics for identity, resources and connections", () => {
   expect(scraped.one("isthmus_messages_total", { direction: "in" })).toBe(4);
   instance.notReady = "server is not ready";
   expect(scraped.again().one("isthmus_ready")).toBe(0);
-  expect(scraped.one("gnatsd_healthz_status")).toBe(1);
-  expect(scraped.one("gnatsd_healthz_status_value", { value: "unavailable" })).toBe(0);
 });
 
 test("dropped messages are counted by cause, including those of closed connections", () => {
@@ -295,23 +287,12 @@ test("dropped messages are counted by cause, including those of closed connectio
   }
 });
 
-test("each set of metrics can be requested alone, and others are rejected", () => {
-  const scraped = new Scraped(peopled().instance);
-  const names = (query: string): string[] => [...scraped.again(query).families.keys()];
-  const [own, theirs] = [names("only=isthmus"), names("only=gnatsd")];
-  expect(own.every((name) => name.startsWith("isthmus_"))).toBe(true);
-  expect(theirs.every((name) => name.startsWith("gnatsd_"))).toBe(true);
-  expect([...own, ...theirs]).toEqual(names(""));
-  expect(() => scraped.again("only=x")).toThrow("only can be isthmus or gnatsd");
-  expect(() => scraped.again("only=nats_core")).toThrow("was removed: use only=isthmus or only=gnatsd");
-});
-
 test("each family has the labels in the catalogue, and names of counters end in _total", () => {
   const { instance, outbound, leaf } = peopled();
   for (const session of [outbound, leaf]) session.lost("Read Error", instance.now);
-  const { families } = new Scraped(instance).again("only=isthmus");
-  expect([...families.keys()]).toEqual(Object.keys(OWN_METRICS));
-  for (const [name, { type, labels, help }] of Object.entries(OWN_METRICS)) {
+  const { families } = new Scraped(instance);
+  expect([...families.keys()]).toEqual(Object.keys(METRICS));
+  for (const [name, { type, labels, help }] of Object.entries(METRICS)) {
     expect([name, type === "counter"]).toEqual([name, name.endsWith("_total")]);
     expect(help).toMatch(/^.{15,140}\.$/);
     for (const sample of families.get(name)?.samples ?? [])

@@ -88,7 +88,7 @@ test("/metrics has the content type of Prometheus, and an invalid query is rejec
   const answer = await ask("/metrics");
   expect(answer.headers.get("content-type")).toBe("text/plain; version=0.0.4; charset=utf-8");
   expect(await answer.text()).toContain('isthmus_http_requests_total{path="/metrics"} 1\n');
-  expect((await ask("/metrics?only=%22%0A")).status).toBe(400);
+  expect((await ask("/connz?sort=%22%0A")).status).toBe(400);
   expect((await ask(`/metrics?${"a=b&".repeat(2_000)}`)).status).toBe(200);
 });
 

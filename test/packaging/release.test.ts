@@ -285,7 +285,7 @@ function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
     } finally {
       for (const client of clients) await client.close();
     }
-    const metrics = await (await ask("metrics?only=isthmus")).text();
+    const metrics = await (await ask("metrics")).text();
     const bytesOf = (direction: string, side: string): number => {
       const lines = metrics
         .split("\n")

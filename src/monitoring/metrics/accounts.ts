@@ -19,7 +19,7 @@ import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
 import type { OutboundMode } from "../../sessions/gateway/outbound-account.ts";
 import { pick } from "../common/pick.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
-import type { OwnMetricsWriter } from "./catalogue.ts";
+import type { MetricsWriter } from "./catalogue.ts";
 import { type GatewayLink, gatewayLabels, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
@@ -51,7 +51,7 @@ interface AccountSeries {
 /** Accounts of this server come first, then those that remotes named; each group in order of first
  *  appearance. */
 export function* scrapeAccounts(
-  scrape: OwnMetricsWriter,
+  scrape: MetricsWriter,
   core: Core,
   past: PastTraffic,
   links: readonly GatewayLink[],
@@ -95,12 +95,7 @@ function* seriesOf(past: PastTraffic, links: readonly GatewayLink[]): Sliced<Acc
   return [...crossings.values()];
 }
 
-function scrapeSeries(
-  scrape: OwnMetricsWriter,
-  core: Core,
-  past: PastTraffic,
-  crossing: AccountSeries,
-): void {
+function scrapeSeries(scrape: MetricsWriter, core: Core, past: PastTraffic, crossing: AccountSeries): void {
   const { key, gateway, direction, sessions } = crossing;
   const before = past.accounts.get(key);
   const totals = before === undefined ? emptyAccountTotals() : copyOf(before);
@@ -144,7 +139,7 @@ function scrapeSeries(
 }
 
 function scrapeInterest(
-  scrape: OwnMetricsWriter,
+  scrape: MetricsWriter,
   of: Labels,
   { refusedInterest }: AccountTotals,
   states: readonly GatewayAccount[],

@@ -1,20 +1,20 @@
-// Catalogue of Isthmus's own metrics with type, labels and help text, and their writer. /metrics and
+// Catalogue of all metrics with type, labels and help text. /metrics and
 // docs/reference/metrics.md are made from it.
 
-import type { Family, Labels, MetricsText } from "./text.ts";
+import type { Family, MetricsText } from "./text.ts";
 
 /** `labels` are in the order in which they are written. */
-export interface OwnMetric extends Family {
+export interface Metric extends Family {
   readonly labels: readonly string[];
 }
 
-const metric = (type: OwnMetric["type"], labels: string, help: string): OwnMetric => ({
+const metric = (type: Metric["type"], labels: string, help: string): Metric => ({
   type,
   labels: labels === "" ? [] : labels.split(" "),
   help,
 });
-const counter = (labels: string, help: string): OwnMetric => metric("counter", labels, help);
-const gauge = (labels: string, help: string): OwnMetric => metric("gauge", labels, help);
+const counter = (labels: string, help: string): Metric => metric("counter", labels, help);
+const gauge = (labels: string, help: string): Metric => metric("gauge", labels, help);
 
 const LINK = "gateway region direction";
 const GATEWAY_ACCOUNT = "gateway region account direction";
@@ -295,17 +295,9 @@ const ROUTES = {
   ),
 } as const;
 
-export const OWN_METRICS = { ...PROCESS, ...REGIONS, ...GATEWAYS, ...ACCOUNTS, ...LEAFS, ...ROUTES };
+export const METRICS = { ...PROCESS, ...REGIONS, ...GATEWAYS, ...ACCOUNTS, ...LEAFS, ...ROUTES };
 
-export type OwnName = keyof typeof OWN_METRICS;
+export type MetricName = keyof typeof METRICS;
 
 /** Writes samples of the metrics in the catalogue. */
-export class OwnMetricsWriter {
-  constructor(private readonly to: MetricsText) {
-    for (const [name, family] of Object.entries(OWN_METRICS)) to.family(name, family);
-  }
-
-  add(name: OwnName, labels: Labels, value: number): void {
-    this.to.add(name, labels, value);
-  }
-}
+export type MetricsWriter = MetricsText<MetricName>;

@@ -17,7 +17,7 @@ import { optionsOf } from "../../sessions/gateway/options.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { remoteState } from "../common/remote.ts";
 import type { Sliced } from "../common/slices.ts";
-import type { OwnMetricsWriter } from "./catalogue.ts";
+import type { MetricsWriter } from "./catalogue.ts";
 import { dropsOf, scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, NO_LABELS, withLabels } from "./text.ts";
 
@@ -67,16 +67,8 @@ export function gatewayLabels(gateway: string): Labels {
 }
 
 /** The gateways that get series. */
-export function shownLinks(core: Core, past: PastTraffic): GatewayLink[] {
-  return gatewayLinks(core, past).slice(0, GATEWAYS_MAX);
-}
-
 /** Returns the gateways that have series. */
-export function* scrapeGateways(
-  scrape: OwnMetricsWriter,
-  core: Core,
-  past: PastTraffic,
-): Sliced<GatewayLink[]> {
+export function* scrapeGateways(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<GatewayLink[]> {
   const { bridge } = core.routes;
   if (bridge !== null) scrape.add("isthmus_bridge_active", NO_LABELS, bridge.isActive ? 1 : 0);
   const all = gatewayLinks(core, past);
@@ -92,7 +84,7 @@ export function* scrapeGateways(
   return links;
 }
 
-function scrapeRemote(scrape: OwnMetricsWriter, { name, remote }: GatewayLink, clock: Clock): void {
+function scrapeRemote(scrape: MetricsWriter, { name, remote }: GatewayLink, clock: Clock): void {
   const gateway = gatewayLabels(name);
   if (remote === null) return; // Not a remote any more, so it has no state.
   const configured = String(remote.explicit);
@@ -113,7 +105,7 @@ function scrapeRemote(scrape: OwnMetricsWriter, { name, remote }: GatewayLink, c
 }
 
 function scrapeDirection(
-  scrape: OwnMetricsWriter,
+  scrape: MetricsWriter,
   core: Core,
   { name, sessions }: GatewayLink,
   direction: Direction,

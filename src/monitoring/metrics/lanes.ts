@@ -6,7 +6,7 @@ import type { LinkTotals } from "../../server/statistics/totals.ts";
 import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { LinkOptions } from "../../sessions/common/lanes/options.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { OwnMetricsWriter } from "./catalogue.ts";
+import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, withLabels } from "./text.ts";
 
 /** Dropped messages by cause, except those that were too large. */
@@ -18,7 +18,7 @@ export function dropsOf({ counters, losses }: LinkTotals): Record<string, number
 
 /** Configured lanes have series whether the link is connected or not. */
 export function scrapeLanes(
-  scrape: OwnMetricsWriter,
+  scrape: MetricsWriter,
   kind: "gateway" | "leaf",
   of: Labels,
   { lanes }: LinkOptions,

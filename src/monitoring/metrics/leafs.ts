@@ -10,7 +10,7 @@ import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { remoteState } from "../common/remote.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
-import type { OwnMetricsWriter } from "./catalogue.ts";
+import type { MetricsWriter } from "./catalogue.ts";
 import { blockedSeconds, pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";
 import { dropsOf, scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
@@ -20,7 +20,7 @@ export const LEAF_SERIES_MAX = 1_000;
 
 const STATES = ["disabled", "waiting", "dialing", "standby", "connected"] as const;
 
-export function* scrapeLeafs(scrape: OwnMetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
+export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
   const links = new Map<string, LeafSession[]>();
   yield* forEachInSlices(core.leafs?.all ?? [], (session) => {
     if (!session.ready) return;
@@ -42,7 +42,7 @@ export function* scrapeLeafs(scrape: OwnMetricsWriter, core: Core, past: PastTra
 }
 
 function scrapeLink(
-  scrape: OwnMetricsWriter,
+  scrape: MetricsWriter,
   core: Core,
   past: PastTraffic,
   key: string,
@@ -68,7 +68,7 @@ function scrapeLink(
   scrapeLanes(scrape, "leaf", of, link, open, totals.losses);
 }
 
-function scrapeTraffic(scrape: OwnMetricsWriter, of: Labels, totals: LinkTotals): void {
+function scrapeTraffic(scrape: MetricsWriter, of: Labels, totals: LinkTotals): void {
   const [incoming, outgoing] = [withLabels(of, { direction: "in" }), withLabels(of, { direction: "out" })];
   scrape.add("isthmus_leaf_messages_total", incoming, totals.counters[Count.InMessages]!);
   scrape.add("isthmus_leaf_messages_total", outgoing, totals.counters[Count.OutMessages]!);
@@ -84,7 +84,7 @@ function scrapeTraffic(scrape: OwnMetricsWriter, of: Labels, totals: LinkTotals)
 }
 
 export function scrapeCompression(
-  scrape: OwnMetricsWriter,
+  scrape: MetricsWriter,
   name: "isthmus_leaf_compression_bytes_total" | "isthmus_route_compression_bytes_total",
   of: Labels,
   totals: LinkTotals,
@@ -98,7 +98,7 @@ export function scrapeCompression(
   for (const [direction, side, bytes] of sides) scrape.add(name, withLabels(of, { direction, side }), bytes);
 }
 
-function scrapeRemote(scrape: OwnMetricsWriter, remote: LeafRemote): void {
+function scrapeRemote(scrape: MetricsWriter, remote: LeafRemote): void {
   const { index, account } = remote.options;
   const of = labelsOf({ remote: String(index), leaf: remote.name, account });
   const state = remoteState(remote);

@@ -9,7 +9,7 @@ import type { PastTraffic } from "../../server/statistics/totals.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "../endpoints/connection.ts";
 import { countSubscriptions } from "../endpoints/subsz.ts";
-import type { OwnMetricsWriter } from "./catalogue.ts";
+import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
 
 const KINDS = [
@@ -20,7 +20,7 @@ const KINDS = [
 ] as const;
 
 export function scrapeProcess(
-  scrape: OwnMetricsWriter,
+  scrape: MetricsWriter,
   source: MonitorSource,
   listener: MonitorListener,
   past: PastTraffic,
@@ -56,14 +56,14 @@ export function scrapeProcess(
   scrapeConnections(scrape, core, past);
 }
 
-function scrapeCertificates(scrape: OwnMetricsWriter, notAfter: Running["notAfter"]): void {
+function scrapeCertificates(scrape: MetricsWriter, notAfter: Running["notAfter"]): void {
   for (const [listener, at] of Object.entries(notAfter)) {
     if (at == null) continue;
     scrape.add("isthmus_certificate_not_after_seconds", labelsOf({ listener }), at / 1_000);
   }
 }
 
-function scrapeConnections(scrape: OwnMetricsWriter, core: Core, past: PastTraffic): void {
+function scrapeConnections(scrape: MetricsWriter, core: Core, past: PastTraffic): void {
   let inbounds = 0;
   for (const { ready } of core.inbounds) if (ready) inbounds++;
   const open = {

@@ -5,11 +5,11 @@ import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import { whyInactive } from "../endpoints/region.ts";
-import type { OwnMetricsWriter } from "./catalogue.ts";
+import type { MetricsWriter } from "./catalogue.ts";
 import { gatewayLabels } from "./gateways.ts";
 import { labelsOf, withLabels } from "./text.ts";
 
-export function scrapeRegions(scrape: OwnMetricsWriter, core: Core): void {
+export function scrapeRegions(scrape: MetricsWriter, core: Core): void {
   if (core.options.gateway === null) return;
   const { gateway } = core.options.gateway.identity;
   scrape.add("isthmus_region_active", gatewayLabels(gateway), whyInactive(core) === null ? 1 : 0);
@@ -20,7 +20,7 @@ export function scrapeRegions(scrape: OwnMetricsWriter, core: Core): void {
   if (core.region !== null) scrapeOwnRegion(scrape, core.region.status);
 }
 
-function scrapeOwnRegion(scrape: OwnMetricsWriter, status: RegionStatus): void {
+function scrapeOwnRegion(scrape: MetricsWriter, status: RegionStatus): void {
   const own = labelsOf({ region: status.name });
   scrape.add("isthmus_region_standbys", own, status.standbys);
   scrape.add("isthmus_region_cluster_split", own, status.marks === "lost" ? 1 : 0);

@@ -2,11 +2,11 @@
 
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, type PastTraffic } from "../../server/statistics/totals.ts";
-import type { OwnMetricsWriter } from "./catalogue.ts";
+import type { MetricsWriter } from "./catalogue.ts";
 import { LEAF_SERIES_MAX, scrapeCompression } from "./leafs.ts";
 import { labelsOf } from "./text.ts";
 
-export function scrapeRoutes(scrape: OwnMetricsWriter, core: Core, past: PastTraffic): void {
+export function scrapeRoutes(scrape: MetricsWriter, core: Core, past: PastTraffic): void {
   const servers = new Map<string, LinkTotals>();
   for (const [server, totals] of past.routes) servers.set(server, new LinkTotals(totals));
   for (const session of core.routes.all) {

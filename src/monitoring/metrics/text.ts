@@ -4,7 +4,7 @@
 import { AnswerText } from "../common/answer-text.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 
-/** The content type that scrapers request and prometheus-nats-exporter sends. */
+/** The content type that scrapers request. */
 export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 export interface Family {
@@ -30,18 +30,18 @@ export function withLabels(labels: Labels, more: Readonly<Record<string, string>
 }
 
 /** The text of one scrape. */
-export class MetricsText {
+export class MetricsText<Name extends string> {
   readonly #families = new Map<string, { readonly head: string; readonly lines: string[] }>();
 
-  /** Declares a family; it is in the output even without samples. */
-  family(name: string, { type, help }: Family): void {
-    if (this.#families.has(name)) return;
-    const head = `# HELP ${name} ${escapedHelp(help)}\n# TYPE ${name} ${type}\n`;
-    this.#families.set(name, { head, lines: [] });
+  /** Each family is in the output, even without samples. */
+  constructor(families: Readonly<Record<Name, Family>>) {
+    for (const [name, { type, help }] of Object.entries<Family>(families)) {
+      const head = `# HELP ${name} ${escapedHelp(help)}\n# TYPE ${name} ${type}\n`;
+      this.#families.set(name, { head, lines: [] });
+    }
   }
 
-  /** Adds a sample to a declared family. */
-  add(name: string, labels: Labels, value: number): void {
+  add(name: Name, labels: Labels, value: number): void {
     const braces = labels === NO_LABELS ? "" : `{${labels}}`;
     this.#families.get(name)!.lines.push(`${name}${braces} ${numberText(value)}\n`);
   }

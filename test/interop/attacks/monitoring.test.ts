@@ -142,7 +142,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two regions whose monitoring port
       `/connz?filter_subject=${"*.".repeat(2_000)}>&acc=ONE`,
       `/connz?limit=99999999999999999999&offset=-9223372036854775809`,
       `/gatewayz?gw_name=__proto__&accs=1&acc_name=constructor`,
-      `/metrics?only=${"(a+)+".repeat(500)}`,
+      `/connz?sort=${"(a+)+".repeat(500)}`,
       `/accountz?acc=${encodeURIComponent("<script>alert(1)</script>")}`,
       `/${"../".repeat(500)}etc/passwd`,
       `/varz?${"%".repeat(5_000)}`,

@@ -28,7 +28,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
   const ask = <T = Gatewayz>(name: string, path = "/gatewayz") => monitor<T>(world.member(name), path);
   const get = (name: string, path: string) => fetch(`${world.member(name).monitorUrl}${path}`);
   const metricsOf = (name: string) =>
-    get(name, "/metrics?only=isthmus").then(
+    get(name, "/metrics").then(
       (answer) => answer.text(),
       () => "",
     );

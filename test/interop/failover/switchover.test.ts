@@ -110,7 +110,7 @@ describeWith("three servers of one region", ["2.15"], () => {
   testSteps(pair, [KILL, STOP]);
 
   test("the last one reports that it has no standby", async () => {
-    const metrics = await (await fetch(`${pair().active.monitorUrl}/metrics?only=isthmus`)).text();
+    const metrics = await (await fetch(`${pair().active.monitorUrl}/metrics`)).text();
     expect(metrics).toMatch(/^isthmus_region_active\S* 1$/m);
     expect(metrics).toMatch(/^isthmus_region_standbys\S* 0$/m);
     await expect(pair().yield()).rejects.toThrow("409 there is no standby");

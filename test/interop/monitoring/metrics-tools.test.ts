@@ -1,12 +1,12 @@
-// /metrics with other tools: Prometheus's own checker, and the exporter whose metric names Isthmus
-// uses, run against the same server.
+// Tools of Prometheus with Isthmus: promtool checks /metrics, and prometheus-nats-exporter reads the
+// endpoints that it knows from nats-server.
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { MonitorServer } from "../../../src/monitoring/server.ts";
 import { freePort } from "../../lab/ports.ts";
 import { findTool } from "../../lab/tools/promtool.ts";
 import { until } from "../../lab/wait.ts";
-import { readPrometheus, type Sample } from "../../monitoring/prometheus.ts";
+import { readPrometheus } from "../../monitoring/prometheus.ts";
 import { MonitoredInstance } from "../../monitoring/support.ts";
 
 setDefaultTimeout(30_000);
@@ -14,7 +14,7 @@ setDefaultTimeout(30_000);
 const promtool = findTool("promtool");
 const exporter = findTool("prometheus-nats-exporter");
 if (promtool === undefined) console.error("SKIPPED /metrics by promtool: it is not here");
-if (exporter === undefined) console.error("SKIPPED /metrics beside prometheus-nats-exporter: it is not here");
+if (exporter === undefined) console.error("SKIPPED the exporter; run: bun test/lab/tools/fetch.ts exporter");
 
 let server: MonitorServer | null = null;
 let child: Bun.Subprocess | null = null;
@@ -55,20 +55,11 @@ async function check(text: string): Promise<{ code: number; said: string }> {
 const PRICE = "isthmus_gateway_price_per_gb metric names should not contain abbreviated units";
 
 describe.skipIf(promtool === undefined)("promtool", () => {
-  test("finds no problems in Isthmus's own metrics, except for one name", async () => {
-    expect(await check(await read(`${peopled()}/metrics?only=isthmus`))).toEqual({
+  test("finds no problems in the metrics, except for one name", async () => {
+    expect(await check(await read(`${peopled()}/metrics`))).toEqual({
       code: 3,
       said: `${PRICE}\n`,
     });
-  });
-
-  test("finds further problems only in the names of the exporter's metrics", async () => {
-    const { said } = await check(await read(`${peopled()}/metrics`));
-    const others = said
-      .trim()
-      .split("\n")
-      .filter((line) => !line.startsWith("gnatsd_"));
-    expect(others).toEqual([PRICE]);
   });
 
   test("rejects invalid metrics", async () => {
@@ -76,15 +67,23 @@ describe.skipIf(promtool === undefined)("promtool", () => {
   });
 });
 
-/** Values that differ between two requests, or belong to one page of a list. */
-const MOVING = /_(?:now|uptime\w*|mem|cpu|http_req_stats_\w+|limit|idle_seconds)$/;
-
-/** Go's zero time in seconds, which the exporter shows for a remote that is not connected; Isthmus
- *  shows 0. */
-const ZERO_TIME = -62_135_596_800;
+/** Values of `peopled()`, at least one from each endpoint. */
+const EXPORTED = {
+  varz_connections: [1],
+  varz_in_bytes: [9],
+  connz_num_connections: [2],
+  subsz_num_subscriptions: [2],
+  routez_num_routes: [0],
+  gatewayz_outbound_gateway_conn_out_bytes: [0, 5],
+  gatewayz_inbound_gateway_conn_in_bytes: [4],
+  leafz_conn_nodes_total: [1],
+  leafz_conn_out_bytes: [4],
+  accstatz_current_connections: [1, 0, 0],
+  healthz_status: [0],
+};
 
 describe.skipIf(exporter === undefined)("prometheus-nats-exporter", () => {
-  test("reports the same metrics from Isthmus's endpoints as /metrics", async () => {
+  test("makes its metrics from the endpoints of Isthmus", async () => {
     const url = peopled();
     const port = freePort();
     const flags = ["-varz", "-connz", "-subz", "-routez", "-gatewayz", "-leafz", "-accstatz", "-healthz"];
@@ -98,28 +97,11 @@ describe.skipIf(exporter === undefined)("prometheus-nats-exporter", () => {
         () => false,
       ),
     );
-    const theirs = gnatsd(await read(`http://127.0.0.1:${port}/metrics`));
-    const ours = gnatsd(await read(`${url}/metrics`));
-    expect(theirs.size).toBeGreaterThan(120);
-    expect([...theirs.keys()].filter((key) => !ours.has(key))).toEqual([]);
-    const differs = [...theirs].filter(([key, value]) => {
-      const name = key.slice(0, key.indexOf("{"));
-      return !MOVING.test(name) && value !== ZERO_TIME && ours.get(key) !== value;
-    });
-    expect(differs.map(([key, value]) => `${key} ${value} (we say ${ours.get(key)})`)).toEqual([]);
+    const lines = (await read(`http://127.0.0.1:${port}/metrics`)).split("\n");
+    // The exporter adds metrics of its own process.
+    const families = readPrometheus(`${lines.filter((line) => line.includes("gnatsd_")).join("\n")}\n`);
+    const valuesOf = (name: string) => families.get(`gnatsd_${name}`)?.samples.map(({ value }) => value);
+    expect(families.size).toBeGreaterThan(80);
+    expect(Object.fromEntries(Object.keys(EXPORTED).map((name) => [name, valuesOf(name)]))).toEqual(EXPORTED);
   });
 });
-
-/** Values by name and labels; times are rounded to seconds, because the exporter truncates some of them. */
-function gnatsd(text: string): Map<string, number> {
-  const all = new Map<string, number>();
-  // The exporter adds metrics of its own process.
-  const lines = text.split("\n").filter((line) => /^(?:# (?:HELP|TYPE) )?gnatsd_/.test(line));
-  const families = readPrometheus(`${lines.join("\n")}\n`).values();
-  const samples: Sample[] = [...families].flatMap(({ samples: of }) => [...of]);
-  for (const { name, labels, value } of samples) {
-    const key = `${name}{${JSON.stringify(Object.entries(labels).sort())}}`;
-    all.set(key, value > 1e9 ? Math.floor(value) : value);
-  }
-  return all;
-}

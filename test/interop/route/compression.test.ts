@@ -54,7 +54,7 @@ async function modeOf(member: Member): Promise<string> {
 
 /** The metrics have the bytes before and after compression. */
 async function expectSaved(member: Member, peer: string): Promise<void> {
-  const text = await (await fetch(`${member.monitorUrl}/metrics?only=isthmus`)).text();
+  const text = await (await fetch(`${member.monitorUrl}/metrics`)).text();
   for (const direction of ["in", "out"]) {
     const [plain, wire] = ["plain", "wire"].map((side) => {
       const labels = `server="${peer}",direction="${direction}",side="${side}"`;

@@ -21,7 +21,7 @@ import {
   versionOf,
 } from "./nats-server.ts";
 import { CACHED_NSC, findNsc, NSC_VERSION } from "./nsc.ts";
-import { cachedTool, PROMTOOL } from "./promtool.ts";
+import { cachedTool, findTool, PROMTOOL } from "./promtool.ts";
 
 const STEP_MILLIS = 600_000;
 const NATS_MODULE = "github.com/nats-io/nats-server/v2";
@@ -53,6 +53,7 @@ const TOOLS: Readonly<Record<string, () => Promise<void>>> = {
   promtool: providePromtool,
   cli: provideCli,
   nsc: provideNsc,
+  exporter: provideExporter,
   release: provideLastRelease,
 };
 
@@ -114,6 +115,14 @@ async function provideNsc(): Promise<void> {
   if (problem === undefined) console.log(`nsc ${NSC_VERSION}: fetched`);
   else
     shout("nsc: NOT THERE, the guide will not be tested with an operator", [problem, "install Go, or nsc"]);
+}
+
+async function provideExporter(): Promise<void> {
+  const name = "prometheus-nats-exporter";
+  if (findTool(name) !== undefined) return console.log(`${name}: ${findTool(name)}`);
+  const problem = await goInstall(`github.com/nats-io/${name}@v0.20.2`, cachedTool(name), QUICK_BUILD);
+  if (problem === undefined) console.log(`${name}: fetched`);
+  else shout(`${name}: NOT THERE, its test will be skipped`, [problem, "install Go, or the exporter"]);
 }
 
 async function provideLastRelease(): Promise<void> {

@@ -68,7 +68,7 @@ function noise(): string {
 
 async function dropped(servers: readonly Member[]): Promise<number> {
   const scrape = async ({ monitorUrl }: Member): Promise<string> =>
-    (await fetch(`${monitorUrl}/metrics?only=isthmus`, { keepalive: false })).text();
+    (await fetch(`${monitorUrl}/metrics`, { keepalive: false })).text();
   const pages = await Promise.all(servers.map(scrape));
   return [...pages.join("\n").matchAll(DROPPED)].reduce((sum, [, value]) => sum + Number(value), 0);
 }
