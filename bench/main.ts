@@ -8,6 +8,7 @@ import { writeDocs } from "./report/docs.ts";
 import { outFiles } from "./report/out.ts";
 import { wholeText } from "./report/text.ts";
 import { runSuites } from "./run.ts";
+import { SIDECAR_HELP } from "./sidecar/selection.ts";
 import { SUITES, suitesNamed } from "./suites.ts";
 
 const HELP = `bun run bench [SUITE ...] [options]
@@ -33,6 +34,8 @@ options
   --write-baseline  writes bench/baseline.json, which bun bench/compare/main.ts uses
   --help            prints this text
 
+${SIDECAR_HELP}
+
 Progress goes to stderr. The exit code is 1 if a message was lost, duplicated or changed, or a case failed.`;
 
 async function main(args: readonly string[]): Promise<number> {
@@ -45,6 +48,16 @@ async function main(args: readonly string[]): Promise<number> {
       self: { type: "boolean", default: false },
       only: { type: "string", default: "" },
       minutes: { type: "string", default: "5" },
+      isthmus: { type: "string", multiple: true, default: [] },
+      env: { type: "string", multiple: true, default: [] },
+      mix: { type: "string" },
+      variant: { type: "string" },
+      system: { type: "string" },
+      rounds: { type: "string" },
+      seconds: { type: "string" },
+      rate: { type: "string" },
+      set: { type: "string" },
+      markdown: { type: "boolean", default: false },
       from: { type: "string" },
       "write-docs": { type: "boolean", default: false },
       "write-baseline": { type: "boolean", default: false },

@@ -10,6 +10,8 @@ import { run as link, text as linkText } from "./link/link.ts";
 import { run as micro, text as microText } from "./micro/micro.ts";
 import { run as peers, text as peersText } from "./peers/peers.ts";
 import { run as request, text as requestText } from "./request/request.ts";
+import { run as sidecar } from "./sidecar/sidecar.ts";
+import { text as sidecarText } from "./sidecar/text.ts";
 import { run as tails, text as tailsText } from "./tails/tails.ts";
 import { run as transition, text as transitionText } from "./transition/transition.ts";
 import { forward, forwardText } from "./versus/forward.ts";
@@ -41,6 +43,12 @@ export const SUITES: Readonly<Record<string, Suite>> = {
     "accounts that switch to interest-only: receiving and sending interest, with and without traffic",
     transition,
     transitionText,
+  ),
+  sidecar: suite(
+    "the whole path between two clusters, as it is deployed (only if named)",
+    sidecar,
+    sidecarText,
+    false,
   ),
   forward: suite("CPU time of a message between clients and gateways", forward, forwardText),
   leaf: suite(

@@ -31,7 +31,14 @@ async function main(args: readonly string[]): Promise<number> {
     return 0;
   }
   const baseline = readBaseline();
-  const options: SuiteOptions = { quick: values.quick, self: false, only: "", minutes: 1 };
+  const options: SuiteOptions = {
+    quick: values.quick,
+    self: false,
+    only: "",
+    minutes: 1,
+    isthmus: [],
+    env: [],
+  };
   const report =
     values.from === undefined
       ? await runSuites(suitesNamed(positionals), options)

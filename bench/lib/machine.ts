@@ -58,6 +58,11 @@ export function machineText(machine: Machine): string {
   ].join("\n");
 }
 
+/** CPU time that all cores have spent on anything so far, in microseconds, with a resolution of 10 ms. */
+export function busyMicros(): number {
+  return cpus().reduce((sum, { times }) => sum + performance.now() - times.idle, 0) * 1_000;
+}
+
 /** The cores on which this process may run; a container may have only some. */
 function allowedCores(): number[] {
   let list: string | undefined;

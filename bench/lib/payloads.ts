@@ -3,6 +3,8 @@
 
 import { seeded } from "../wire/s2-traffic.ts";
 
+export { seeded };
+
 export type Content = "text" | "json" | "random";
 
 /** Number of payload bytes before they repeat: much more than one block of an encoder. */

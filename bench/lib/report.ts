@@ -25,6 +25,19 @@ export interface SuiteOptions {
   readonly only: string;
   /** Duration of the flood of subjects, if `only` selects it. */
   readonly minutes: number;
+  /** Source trees or executables of Isthmus; empty for this tree. */
+  readonly isthmus: readonly string[];
+  /** NAME=VALUE, for the processes of Isthmus. */
+  readonly env: readonly string[];
+  // The rest is for the sidecar suite, as written on the command line.
+  readonly mix?: string;
+  readonly variant?: string;
+  readonly system?: string;
+  readonly rounds?: string;
+  readonly seconds?: string;
+  readonly rate?: string;
+  readonly set?: string;
+  readonly markdown?: boolean;
 }
 
 /** Every suite of one run. */

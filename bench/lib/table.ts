@@ -23,6 +23,16 @@ export function table(
   return [line(head), widths.map((width) => "─".repeat(width)).join("  "), ...rows.map(line)].join("\n");
 }
 
+/** The same table in Markdown. */
+export function markdownTable(
+  head: readonly string[],
+  rows: readonly (readonly string[])[],
+  sides: readonly Side[] = [],
+): string {
+  const rule = head.map((_, column) => (sides[column] === "right" ? "---:" : "---"));
+  return [head, rule, ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
 /** A number with thousands separators: 12,345,678. */
 export function grouped(count: number): string {
   return Math.round(count).toLocaleString("en-US");

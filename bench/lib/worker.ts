@@ -12,9 +12,9 @@ export class Worker<Question, Answer> {
   readonly #child: Bun.Subprocess;
   #reply: (reply: Reply) => void = () => {};
 
-  /** Starts `script` on `cores`. */
-  constructor(script: string, cores: string | null) {
-    this.#child = Bun.spawn(bound([process.execPath, script], cores), {
+  /** Starts `script` on `cores`. `enter` is that of its network. */
+  constructor(script: string, cores: string | null, enter: readonly string[] = []) {
+    this.#child = Bun.spawn(bound([...enter, process.execPath, script], cores), {
       // Not in the top folder, because bunfig.toml there makes the garbage collector run more often than a
       // load should.
       cwd: import.meta.dir,

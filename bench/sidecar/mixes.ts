@@ -1,0 +1,99 @@
+// The rows of the sidecar suite: each is a mix of traffic on one variant of the path.
+
+/** What the applications send. All figures are for both directions together, unless they say otherwise. */
+export interface Traffic {
+  /** What a publication is, unless it is one of the requests below. */
+  readonly kind: "event" | "job" | "mapped" | "noise" | "import" | "stream" | "mirror";
+  /** Publications a second; absent for as many as arrive. Responses come on top. */
+  readonly perSecond?: number;
+  /** Share of the publications that are requests, from 0 to 1. */
+  readonly requestShare?: number;
+  /** Each request subscribes to a reply subject of its own, as old clients do. */
+  readonly hasInboxEach?: true;
+  /** Clients a second that subscribe to a wildcard inbox, make one request and leave. */
+  readonly visitorsPerSecond?: number;
+  /** Publications under way in one direction; default 1,000 flat out, and 20,000 at a fixed rate. */
+  readonly windowCount?: number;
+  readonly isOneWay?: true;
+}
+
+export interface Mix {
+  readonly title: string;
+  readonly traffic: Traffic;
+  /** Runs right before each round, and is not measured. */
+  readonly overload?: Traffic;
+}
+
+const RATE = { perSecond: 20_000 } as const;
+const VISITORS = { kind: "event", requestShare: 0.1, visitorsPerSecond: 20 } as const;
+
+/** In the order of a run. Plain events come first, because a server remembers requests for seconds. */
+export const MIXES = {
+  events: { title: "events, flat out", traffic: { kind: "event" } },
+  "events-2k": { title: "events, 2,000/s", traffic: { kind: "event", perSecond: 2_000 } },
+  "events-20k": { title: "events, 20,000/s", traffic: { kind: "event", ...RATE } },
+  queues: { title: "queue groups, flat out", traffic: { kind: "job" } },
+  mappings: { title: "mapped subjects, flat out", traffic: { kind: "mapped" } },
+  noise: { title: "64 KiB of noise, flat out", traffic: { kind: "noise", windowCount: 32 } },
+  requests: { title: "requests, one inbox, flat out", traffic: { kind: "event", requestShare: 1 } },
+  import: { title: "imported service, flat out", traffic: { kind: "import" } },
+  jetstream: { title: "JetStream publishing, flat out", traffic: { kind: "stream" } },
+  mirror: { title: "a mirror catches up", traffic: { kind: "mirror" } },
+  "old-requests-20k": {
+    title: "1 % requests, an inbox each, 20,000/s",
+    traffic: { kind: "event", requestShare: 0.01, hasInboxEach: true, ...RATE },
+  },
+  "old-requests": {
+    title: "10 % requests, an inbox each, flat out",
+    traffic: { kind: "event", requestShare: 0.1, hasInboxEach: true },
+  },
+  "inboxes-20k": { title: "10 % requests, 20 new inboxes/s, 20,000/s", traffic: { ...VISITORS, ...RATE } },
+  overload: {
+    title: "events after an overload, flat out",
+    traffic: { kind: "event" },
+    overload: { ...VISITORS, windowCount: 15_000 },
+  },
+  idle: { title: "idle", traffic: { kind: "event", perSecond: 0 } },
+  // The window is more than the link holds, so the link is the limit.
+  bulk: {
+    title: "events one way, flat out",
+    traffic: { kind: "event", windowCount: 20_000, isOneWay: true },
+  },
+} as const satisfies Record<string, Mix>;
+
+export type MixName = keyof typeof MIXES;
+
+export interface Variant {
+  readonly title: string;
+  readonly hasTls: boolean;
+  readonly isCompressed: boolean;
+  readonly roundTripMillis: number;
+  /** The start of a round that is not measured: queues fill, and TCP opens its window. */
+  readonly leadMillis: number;
+  /** The mixes that run unless others are named. */
+  readonly mixes: readonly MixName[];
+}
+
+const ALL = (Object.keys(MIXES) as MixName[]).filter((name) => name !== "bulk");
+const GUIDE = { hasTls: true, isCompressed: true, roundTripMillis: 10, leadMillis: 150, mixes: ALL };
+
+export const VARIANTS = {
+  default: { ...GUIDE, title: "TLS, 10 ms, default compression" },
+  off: { ...GUIDE, title: "TLS, 10 ms, compression off", isCompressed: false },
+  clear: {
+    ...GUIDE,
+    title: "clear text, 10 ms, compression off",
+    hasTls: false,
+    isCompressed: false,
+    mixes: ["events", "events-2k", "events-20k"],
+  },
+  far: {
+    ...GUIDE,
+    title: "TLS, 150 ms, default compression",
+    roundTripMillis: 150,
+    leadMillis: 3_000,
+    mixes: ["bulk"],
+  },
+} as const satisfies Record<string, Variant>;
+
+export type VariantName = keyof typeof VARIANTS;

@@ -1,0 +1,214 @@
+// Starts the path of docs/guide/sidecar.md: in each of two regions one nats-server as the cluster, and beside
+// it a sidecar. The files are those that `isthmus import --sidecar` writes, with the rule that the guide
+// shows. For the comparison, a nats-server takes the sidecar's place.
+
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import type { Address, Network } from "../../test/lab/network.ts";
+import { freePort } from "../../test/lab/ports.ts";
+import { ServerProcess } from "../../test/lab/process.ts";
+import { REPO_ROOT } from "../../test/lab/tools/nats-server.ts";
+import { natsServer } from "../lib/systems.ts";
+import type { Variant } from "./mixes.ts";
+import { type ByRegion, byRegion, otherOf, PASSWORD, REGIONS, type Region } from "./regions.ts";
+
+/** A program for the sidecars' place. */
+export interface Middle {
+  readonly title: string;
+  readonly isNats: boolean;
+  /** The command line without arguments. */
+  readonly command: readonly string[];
+  /** The same for the Isthmus that writes the files. */
+  readonly importer: readonly string[];
+  /** Keys that are merged into its configuration. */
+  readonly keys: object;
+}
+
+export interface Plan {
+  readonly dir: string;
+  readonly variant: Variant;
+  readonly network: Network;
+  readonly middle: Middle;
+}
+
+export interface Ports {
+  readonly client: number;
+  readonly leaf: number;
+  readonly gateway: number;
+  readonly monitor: number;
+}
+
+export interface Path {
+  readonly ports: ByRegion<Ports>;
+  readonly middles: readonly ServerProcess[];
+  readonly clusters: readonly ServerProcess[];
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: a parsed configuration file, of which a few keys are changed.
+type Config = Record<string, any>;
+
+const LOOPBACK = "127.0.0.1";
+const READY = /Server is ready/;
+
+/** Adds each process to `started` at once, so that the caller can stop them if a later one fails. */
+export async function startPath(plan: Plan, started: ServerProcess[]): Promise<Path> {
+  const ports = byRegion(() => ({
+    client: freePort(),
+    leaf: freePort(),
+    gateway: freePort(),
+    monitor: freePort(),
+  }));
+  const gateways = byRegion((region) => plan.network.across(ports[region].gateway));
+  const start = async (region: Region, name: string, command: readonly string[], config: string) => {
+    const cwd = join(plan.dir, region);
+    writeFileSync(join(cwd, name), config);
+    const whole = [...plan.network.enter, ...command, "-c", name];
+    started.push(await ServerProcess.start({ name: `${region}/${name}`, command: whole, cwd, ready: READY }));
+    return started.at(-1)!;
+  };
+  const [clusters, middles]: [ServerProcess[], ServerProcess[]] = [[], []];
+  for (const region of REGIONS) {
+    const files = importedFiles(plan, region, ports[region], gateways);
+    const sidecar = sidecarConfig(plan, region, files.sidecar, ports[region], gateways);
+    const config = merged(plan.middle.isNats ? natsConfig(region, sidecar) : sidecar, plan.middle.keys);
+    clusters.push(await start(region, "cluster.conf", natsServer().command, files.cluster));
+    const name = plan.middle.isNats ? "middle.conf" : "appliance.yaml";
+    middles.push(await start(region, name, plan.middle.command, JSON.stringify(config, null, 2)));
+  }
+  return { ports, middles, clusters };
+}
+
+/** SHOP is the guide's account. BILLING imports a service from it. LEGACY has mappings, which would cost the
+ *  other mixes time if SHOP had them. */
+function clusterConfig(region: Region, ports: Ports): string {
+  const users = (user: string): string => `users: [ { user: ${user}, password: ${PASSWORD} } ]`;
+  return `server_name: nats-1.${region}
+listen: ${LOOPBACK}:${ports.client}
+cluster { name: ${region} }
+jetstream { domain: ${region}, store_dir: data, max_memory_store: 1GB }
+accounts {
+  SHOP { jetstream: enabled, ${users("shop")}, exports: [ { service: "prices.>" } ] }
+  BILLING { ${users("billing")}, imports: [ { service: { account: SHOP, subject: "prices.>" } } ] }
+  LEGACY { ${users("legacy")} }
+  SYS { ${users("admin")} }
+}
+system_account: SYS
+`;
+}
+
+/** Steps 1 and 2 of the guide. */
+function importedFiles(plan: Plan, region: Region, ports: Ports, gateways: ByRegion<Address>) {
+  const [dir, certificates] = [join(plan.dir, region), join(plan.dir, "certificates")];
+  mkdirSync(dir, { recursive: true });
+  run(
+    [join(REPO_ROOT, "packaging/certificates.sh"), certificates, `${region},${gateways[region].host}`],
+    dir,
+  );
+  cpSync(join(certificates, region), join(dir, "tls"), { recursive: true });
+  cpSync(join(certificates, "password"), join(dir, "tls/password"));
+  writeFileSync(join(dir, "nats.conf"), clusterConfig(region, ports));
+  const options = ["-o", "sidecar", "--region", region, "--servers", LOOPBACK];
+  const hosts = REGIONS.map((name) => `${name}=gw-1.${name}.example.com`);
+  run([...plan.middle.importer, "import", "--sidecar", "nats.conf", ...options, ...hosts], dir);
+  const cluster = readFileSync(join(dir, "nats.conf.new"), "utf8")
+    .replace("0.0.0.0:7422", `${LOOPBACK}:${ports.leaf}`)
+    .replaceAll("/etc/nats/leaf-tls/", "tls/");
+  return {
+    cluster: plan.variant.hasTls ? cluster : cluster.replace(/^ *tls \{.*\}$/m, ""),
+    sidecar: parse(readFileSync(join(dir, "sidecar/appliance.yaml"), "utf8")) as Config,
+  };
+}
+
+/** The written file with this machine's addresses, the guide's rule, and what the variant changes. */
+function sidecarConfig(
+  { variant, network }: Plan,
+  region: Region,
+  written: Config,
+  ports: Ports,
+  gateways: ByRegion<Address>,
+): Config {
+  const { admin: _, gateway, leafnodes, ...rest } = written;
+  const other = otherOf(region);
+  const addressOf = (name: Region): string => `${gateways[name].host}:${gateways[name].port}`;
+  const rule = guideRule();
+  rule["accounts"].LEGACY = rule["accounts"].SHOP;
+  const clear = variant.hasTls ? {} : { tls: undefined };
+  return {
+    ...rest,
+    listen: `${LOOPBACK}:${freePort()}`,
+    http: `${LOOPBACK}:${ports.monitor}`,
+    accounts: { SHOP: {}, BILLING: {}, LEGACY: { mappings: { [`legacy.${other}.>`]: `orders.${other}.>` } } },
+    gateway: {
+      ...gateway,
+      ...clear,
+      ...(variant.isCompressed ? {} : { link: { compression: "off" } }),
+      name: `${region}/1`,
+      listen: `${network.listenHost}:${ports.gateway}`,
+      advertise: addressOf(region),
+      gateways: [...REGIONS.map((name) => ({ name, urls: [`nats://${addressOf(name)}`] })), rule],
+    },
+    leafnodes: {
+      ...leafnodes,
+      remotes: leafnodes.remotes.map((remote: Config) => ({
+        ...remote,
+        ...clear,
+        urls: [`nats-leaf://${LOOPBACK}:${ports.leaf}`],
+      })),
+    },
+  };
+}
+
+/** The entry "*" of the guide's section "Accounts". */
+function guideRule(): Config {
+  const guide = readFileSync(join(REPO_ROOT, "docs/guide/sidecar.md"), "utf8");
+  const blocks = [...guide.matchAll(/^```yaml.*\n([^`]*)```/gm)].map(([, text]) => parse(text!) as Config);
+  const rule = blocks.flatMap((block) => block["gateway"]?.gateways ?? []).find((one) => one.accounts?.SHOP);
+  if (rule === undefined)
+    throw new Error("docs/guide/sidecar.md no longer shows a rule for the account SHOP");
+  return rule;
+}
+
+/** The same connections for a nats-server. It has no rule to check, and BILLING stays in its region, because
+ *  both clusters would import each of its requests. It must be the hub: as a spoke it would not pass on the
+ *  interest of its gateways. */
+function natsConfig(region: Region, { http, listen, accounts, gateway, leafnodes }: Config): Config {
+  const tls = gateway.tls && { ...gateway.tls, verify_cert_and_check_known_urls: undefined };
+  const remotes = (leafnodes.remotes as Config[]).filter(({ account }) => /^(SHOP|LEGACY)$/.test(account));
+  return {
+    server_name: `gw-1.${region}`,
+    listen,
+    http,
+    accounts,
+    gateway: {
+      name: `gw-${region}`,
+      listen: gateway.listen,
+      advertise: gateway.advertise,
+      tls,
+      gateways: [{ name: `gw-${otherOf(region)}`, urls: gateway.gateways[1 - REGIONS.indexOf(region)].urls }],
+    },
+    leafnodes: {
+      remotes: remotes.map(({ urls, user, password, account, tls, compression }) => ({
+        url: urls[0].replace("//", `//${user}:${password}@`),
+        account,
+        tls,
+        compression,
+        hub: true,
+      })),
+    },
+  };
+}
+
+function merged(base: Config, keys: Config): Config {
+  const isMap = (value: unknown): boolean => typeof value === "object" && !Array.isArray(value);
+  const entries = Object.entries(keys).map(([key, value]) => [
+    key,
+    isMap(value) && isMap(base[key]) ? merged(base[key], value) : value,
+  ]);
+  return { ...base, ...Object.fromEntries(entries) };
+}
+
+function run(command: readonly string[], cwd: string): void {
+  const ran = Bun.spawnSync([...command], { cwd, stderr: "pipe" });
+  if (!ran.success) throw new Error(`${command.join(" ")}: ${ran.stdout}${ran.stderr}`);
+}

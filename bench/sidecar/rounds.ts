@@ -1,0 +1,161 @@
+// Runs mixes on one variant of the path. Every system has a path of its own, all are up at the same time, and
+// they take turns round by round, so that a change of the machine's speed hits all alike.
+
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import { type Network, openNetwork } from "../../test/lab/network.ts";
+import type { ServerProcess } from "../../test/lab/process.ts";
+import { memoryOf, resetPeak } from "../lib/proc.ts";
+import { scratchDir } from "../lib/process.ts";
+import { Worker } from "../lib/worker.ts";
+import type { Round } from "./load.ts";
+import type { Question } from "./load-process.ts";
+import type { Mix, Traffic, Variant } from "./mixes.ts";
+import { type Middle, type Path, startPath } from "./path.ts";
+
+export interface Method {
+  readonly rounds: number;
+  readonly millis: number;
+}
+
+export interface Sample extends Round {
+  /** Peak resident memory of the larger of the two servers in the middle. */
+  readonly peakBytes: number;
+  readonly wanBytes: number;
+  /** Share of the received messages that took the fast path; null if the server does not say. */
+  readonly fastShare: number | null;
+}
+
+interface Side {
+  readonly middle: Middle;
+  readonly path: Path;
+  readonly load: Worker<Question, unknown>;
+}
+
+const LOAD_SCRIPT = join(import.meta.dir, "load-process.ts");
+/** A server runs for weeks, and the JIT needs seconds to compile what runs once for each read. */
+const FIRST_WARM_UP_COUNT = 150_000;
+const FIRST_WARM_UP_ROUNDS_MAX = 10;
+const WARM_UP_MILLIS = 1_000;
+const OVERLOAD_MILLIS = 1_000;
+
+export class Rounds {
+  readonly #sides: Side[] = [];
+  readonly #started: ServerProcess[] = [];
+
+  private constructor(
+    private readonly variant: Variant,
+    private readonly network: Network,
+  ) {}
+
+  static async start(variant: Variant, middles: readonly Middle[]): Promise<Rounds> {
+    const network = await openNetwork(variant.roundTripMillis);
+    const rounds = new Rounds(variant, network);
+    try {
+      for (const middle of middles) {
+        const dir = mkdtempSync(join(scratchDir(), "path-"));
+        const path = await startPath({ dir, variant, network, middle }, rounds.#started);
+        rounds.#sides.push({ middle, path, load: new Worker(LOAD_SCRIPT, null, network.enter) });
+      }
+      await Promise.all(rounds.#sides.map(connect));
+      return rounds;
+    } catch (error) {
+      await rounds.stop();
+      throw error;
+    }
+  }
+
+  async warmUp({ millis }: Method): Promise<void> {
+    for (const side of this.#sides) {
+      const wanted = side.middle.isNats ? 1 : FIRST_WARM_UP_COUNT;
+      for (let [count, round] = [0, 0]; count < wanted && round < FIRST_WARM_UP_ROUNDS_MAX; round++)
+        count += (await this.#round(side, { kind: "event" }, 0, Math.min(WARM_UP_MILLIS, millis))).messages;
+    }
+  }
+
+  /** The samples of each system, in the order of `middles`. */
+  async measure(mix: Mix, { rounds, millis }: Method): Promise<Sample[][]> {
+    if (mix.traffic.perSecond === 0) return await this.#measureIdle(mix, { rounds, millis });
+    const samples = this.#sides.map((): Sample[] => []);
+    for (const side of this.#sides) await this.#round(side, mix.traffic, 0, Math.min(WARM_UP_MILLIS, millis));
+    for (let round = 0; round < rounds; round++)
+      for (const [at, side] of this.#sides.entries())
+        samples[at]!.push(await this.#sample(side, mix, millis));
+    return samples;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#sides.map(({ load }) => load.stop()));
+    await Promise.all(this.#started.map((server) => server.stop()));
+    await this.network.close();
+  }
+
+  /** Idle systems do not disturb each other. A round is longer, to include what servers do now and then. */
+  async #measureIdle(mix: Mix, { rounds, millis }: Method): Promise<Sample[][]> {
+    await Bun.sleep(3 * millis);
+    const measured = this.#sides.map(async (side) => {
+      const samples: Sample[] = [];
+      for (let round = 0; round < rounds; round++) samples.push(await this.#sample(side, mix, 2 * millis));
+      return samples;
+    });
+    return await Promise.all(measured);
+  }
+
+  async #sample(side: Side, { traffic, overload }: Mix, millis: number): Promise<Sample> {
+    const pids = side.path.middles.map(({ pid }) => pid);
+    for (const pid of pids) resetPeak(pid);
+    const earlier = overload && (await this.#round(side, overload, 0, Math.min(OVERLOAD_MILLIS, millis)));
+    const [before, wanBefore] = [await received(side), this.network.bytes()];
+    const round = await this.#round(side, traffic, this.variant.leadMillis, millis);
+    const wanBytes = this.network.bytes() - wanBefore;
+    const after = await received(side);
+    const fastShare = (after.fast - before.fast) / (after.all - before.all);
+    return {
+      ...round,
+      lost: round.lost + (earlier?.lost ?? 0),
+      duplicated: round.duplicated + (earlier?.duplicated ?? 0),
+      changed: round.changed + (earlier?.changed ?? 0),
+      peakBytes: Math.max(...pids.map((pid) => memoryOf(pid).peak)),
+      wanBytes,
+      fastShare: Number.isFinite(fastShare) ? fastShare : null,
+    };
+  }
+
+  async #round(side: Side, traffic: Traffic, leadMillis: number, millis: number): Promise<Round> {
+    return (await ask(side, { ask: "round", plan: { traffic, leadMillis, millis } })) as Round;
+  }
+}
+
+async function connect(side: Side): Promise<void> {
+  const { ports, middles } = side.path;
+  const clientPorts = { east: ports.east.client, west: ports.west.client };
+  await ask(side, { ask: "connect", setup: { clientPorts, middlePids: middles.map(({ pid }) => pid) } });
+}
+
+/** The messages that both servers have received so far; `fast` is NaN if they do not count those. */
+async function received(side: Side): Promise<{ all: number; fast: number }> {
+  const sum = { all: 0, fast: 0 };
+  for (const { monitor } of Object.values(side.path.ports)) {
+    const varz = (await ask(side, { ask: "varz", port: monitor })) as Varz;
+    sum.all += varz.in_msgs;
+    sum.fast += varz.in_fast_path_msgs ?? Number.NaN;
+  }
+  return sum;
+}
+
+interface Varz {
+  readonly in_msgs: number;
+  readonly in_fast_path_msgs?: number;
+}
+
+/** An error includes the end of the servers' logs. */
+async function ask({ middle, path, load }: Side, question: Question): Promise<unknown> {
+  try {
+    return await load.ask(question);
+  } catch (error) {
+    const logs = [...path.middles, ...path.clusters].map(
+      ({ name, log }) => `--- ${name}\n${log.trimEnd().split("\n").slice(-8).join("\n")}`,
+    );
+    throw new Error([`${middle.title}: ${(error as Error).message}`, ...logs].join("\n"));
+  }
+}
