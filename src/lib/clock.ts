@@ -13,6 +13,8 @@ export interface Clock {
   /** How far the wall clock is ahead of `now`, in milliseconds. Changes only when the wall clock jumps.
    *  Defaults to 0. */
   ahead?(): Millis;
+  /** Processor time that this thread has used, in milliseconds. Defaults to 0. */
+  cpuMillis?(): Millis;
   /** Calls `act` once after this time. Returns a function that prevents it. Defaults to the system's
    *  timer. */
   after?(millis: Millis, act: () => void): () => void;
@@ -54,6 +56,11 @@ export class SystemClock implements Clock {
 
   now(): Millis {
     return this.#origin + performance.now();
+  }
+
+  cpuMillis(): Millis {
+    const { user, system } = process.threadCpuUsage();
+    return (user + system) / 1_000;
   }
 
   /** Constant between jumps, so that monitoring shows the same date of an event each time. */

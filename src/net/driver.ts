@@ -58,7 +58,7 @@ export class Driver implements TurnHost {
   readonly outputBudget: OutputBudget;
   /** Limits on connections per second, by listener. */
   readonly connectionRates = new ConnectionRates();
-  readonly resumableLinks = new ResumableLinks(this);
+  readonly resumableLinks: ResumableLinks;
   readonly descriptors = new Descriptors();
   /** Opened for the first link to another server; null: the system has none. */
   #limiter: UnsentLimiter | null | undefined;
@@ -76,6 +76,7 @@ export class Driver implements TurnHost {
   ) {
     this.inputBudget = new InputBudget(clock);
     this.outputBudget = new OutputBudget(clock);
+    this.resumableLinks = new ResumableLinks(this);
   }
 
   get core(): ServerCore {

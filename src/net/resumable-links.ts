@@ -9,6 +9,7 @@ import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
 import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./resumable/frame.ts";
 import { ResumableTransport } from "./resumable/resumable-transport.ts";
+import { ThreadLoad } from "./resumable/thread-load.ts";
 
 type Accepting = Extract<ResumableRequest, { side: "acceptor" }>;
 type Dialing = Extract<ResumableRequest, { side: "dialer" }>;
@@ -36,13 +37,16 @@ interface Entry {
 export class ResumableLinks {
   /** By link id. */
   readonly #entries = new Map<string, Entry>();
+  readonly #load: ThreadLoad;
 
-  constructor(private readonly driver: Driver) {}
+  constructor(private readonly driver: Driver) {
+    this.#load = new ThreadLoad(driver.clock);
+  }
 
   tick(now: Millis): void {
     let isAnyDisconnected = false;
     for (const { transport } of this.#entries.values()) {
-      transport.tick(now);
+      transport.tick(now, this.#load.at(now));
       isAnyDisconnected ||= transport.isDisconnected;
     }
     if (isAnyDisconnected) this.#limitDisconnected();

@@ -7,7 +7,8 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import type { ResumableOptions } from "../../sessions/common/resumable.ts";
 import type { Carried, Link } from "../link/link.ts";
 import type { Transport } from "../link/transport.ts";
-import { Compression, type LinkState } from "./compression.ts";
+import { Compression } from "./compression.ts";
+import { CompressionLevel } from "./compression-level.ts";
 import { Decompression } from "./decompression.ts";
 import { type ChunkFrame, End, endFrame } from "./frame.ts";
 import { ENDINGS, type Ending, ResumableLink } from "./resumable-link.ts";
@@ -53,7 +54,8 @@ interface Asked {
 
 export class ResumableTransport implements Transport, Carried {
   readonly #resumable: ResumableLink;
-  readonly #compression: Compression;
+  readonly #compression = new Compression();
+  readonly #level = new CompressionLevel();
   readonly #decompression: Decompression;
   #link: Link | null = null;
   #asked: Asked | null = null;
@@ -86,9 +88,9 @@ export class ResumableTransport implements Transport, Carried {
     private readonly events: ResumableEvents,
   ) {
     this.#resumable = new ResumableLink(id, options().keptBytesMax);
-    this.#compression = new Compression(clock);
     this.#decompression = new Decompression(clock);
     this.#isUnanswered = owner === "";
+    this.#chooseLevel(clock.now(), 0);
   }
 
   get id(): string {
@@ -207,12 +209,13 @@ export class ResumableTransport implements Transport, Carried {
     this.events.over(reason, why);
   }
 
-  /** Must be called several times a second. */
-  tick(now: Millis): void {
+  /** Must be called several times a second. `load`: see ThreadLoad. */
+  tick(now: Millis, load = 0): void {
     const { resumeMillisMax, keptBytesMax } = this.options();
     if (now - this.#disconnectedAt >= resumeMillisMax)
       return this.giveUp(`not resumed within ${resumeMillisMax / 1_000} s`);
     this.#resumable.keptBytesMax = keptBytesMax;
+    this.#chooseLevel(now, load);
     if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
       this.#asked.link.close("Stale Connection");
     const isOwed = this.#resumable.keptBytes > 0 || !this.#resumable.isOpen;
@@ -270,7 +273,7 @@ export class ResumableTransport implements Transport, Carried {
     let taken = 0;
     while (taken < length && this.#takesMore) {
       const chunk = buf.subarray(from + taken, from + Math.min(length, taken + PLAIN_BYTES_MAX));
-      this.#resumable.write(...this.#compression.encode(chunk, this.#linkState()));
+      this.#resumable.write(...this.#compression.encode(chunk, this.#level.value));
       taken += chunk.length;
       this.#pump();
     }
@@ -283,9 +286,10 @@ export class ResumableTransport implements Transport, Carried {
     return !this.#isFull;
   }
 
-  #linkState(): LinkState {
-    const { compression: setting, isMetered } = this.options();
-    return { setting, rttMillis: this.events.rttMillis(), isMetered };
+  #chooseLevel(now: Millis, load: number): void {
+    const { compression, isMetered } = this.options();
+    const isBlocked = this.#resumable.isOpen && !this.#takesMore;
+    this.#level.update({ compression, isMetered, rttMillis: this.events.rttMillis(), isBlocked, load }, now);
   }
 
   /** The rest stays in the session's output, where urgent lines can still overtake it. */

@@ -4,13 +4,9 @@
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { constants, createZstdCompress } from "node:zlib";
-import { Compression, type LinkState } from "../../../src/net/resumable/compression.ts";
+import { Compression } from "../../../src/net/resumable/compression.ts";
 import { Frame } from "../../../src/net/resumable/frame.ts";
 import { PLAIN_BYTES_MAX, ZstdDecoder, ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
-
-const FAR: LinkState = { setting: "auto", rttMillis: 80, isMetered: false };
-
-const compressionOf = (now: () => number) => new Compression({ now });
 
 function messageOf(number: number): Buffer {
   const body = JSON.stringify({ device: `d${number % 40}`, temperature: Math.sin(number), state: "running" });
@@ -18,12 +14,12 @@ function messageOf(number: number): Buffer {
 }
 
 test("single messages become several times smaller, since those before are known", () => {
-  const compression = compressionOf(() => 0);
+  const compression = new Compression();
   const decoder = new ZstdDecoder();
   let [plain, sent] = [0, 0];
   for (let i = 0; i < 300; i++) {
     const message = messageOf(i);
-    const [frame, chunk] = compression.encode(message, FAR);
+    const [frame, chunk] = compression.encode(message, 1);
     expect(frame).toBe(i === 0 ? Frame.CompressedAnew : Frame.Compressed);
     expect(Buffer.from(decoder.decode(chunk)!).equals(message)).toBe(true);
     plain += message.length;
@@ -33,52 +29,17 @@ test("single messages become several times smaller, since those before are known
 });
 
 test("random data is sent as it is, apart from an attempt now and then", () => {
-  const compression = compressionOf(() => 0);
-  compression.encode(messageOf(0), FAR);
-  const frames = Array.from({ length: 100 }, () => compression.encode(randomBytes(5_000), FAR)[0]);
+  const compression = new Compression();
+  compression.encode(messageOf(0), 1);
+  const frames = Array.from({ length: 100 }, () => compression.encode(randomBytes(5_000), 1)[0]);
   expect(frames.filter((frame) => frame !== Frame.Plain).length).toBeLessThan(6);
 });
 
-test("auto leaves near links alone, and a setting applies to every link", () => {
-  const frameFor = (more: Partial<LinkState>): number =>
-    compressionOf(() => 0).encode(messageOf(1), { ...FAR, ...more })[0];
-  expect(frameFor({ rttMillis: 0.3 })).toBe(Frame.Plain);
-  expect(frameFor({ rttMillis: 0.3, isMetered: true })).toBe(Frame.CompressedAnew);
-  expect(frameFor({ setting: "off" })).toBe(Frame.Plain);
-  expect(frameFor({ setting: 3, rttMillis: 0.3 })).toBe(Frame.CompressedAnew);
-});
-
-test("a level that takes too much of the thread's time is lowered, and raised again later", () => {
-  let now = 0;
-  let cost = 100;
-  const compression = compressionOf(() => {
-    now += cost;
-    return now;
-  });
-  const levels = Array.from({ length: 150 }, () => {
-    compression.encode(messageOf(1), { ...FAR, setting: 19 });
-    return compression.level;
-  });
-  expect([...new Set(levels)]).toEqual([19, 9, 1, 0]);
-  cost = 0;
-  for (let i = 0; i < 2; i++) {
-    now += 60_000;
-    compression.encode(messageOf(1), { ...FAR, setting: 5 });
-  }
-  expect(compression.level).toBe(5);
-});
-
-test("much that is sent at once keeps its level, such as the interest of a new connection", () => {
-  let now = 0;
-  const compression = compressionOf(() => {
-    now += 5;
-    return now;
-  });
-  const levels = Array.from({ length: 100 }, () => {
-    compression.encode(messageOf(1), FAR);
-    return compression.level;
-  });
-  expect([...new Set(levels)]).toEqual([9]);
+test("another level begins a new context, and a pause of the compression does not", () => {
+  const compression = new Compression();
+  const frames = [1, 0, 1, 9, 9].map((level) => compression.encode(Buffer.alloc(500, "some text"), level)[0]);
+  const { Plain, Compressed, CompressedAnew } = Frame;
+  expect(frames).toEqual([CompressedAnew, Plain, Compressed, CompressedAnew, Compressed]);
 });
 
 test("a connection that compresses takes a few megabytes", () => {
