@@ -20,3 +20,4 @@ leafnodes:
   remotes:
     - urls: ["nats-leaf://${REGION}-nats-1:7422", "nats-leaf://${REGION}-nats-2:7422"]
       tls: { cert_file: /run/secrets/tls/tls.crt, key_file: /run/secrets/tls/tls.key, ca_file: /run/secrets/tls/ca.crt }
+      compression: "off"

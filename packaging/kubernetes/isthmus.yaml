@@ -81,6 +81,7 @@ data:
     leafnodes:
       remotes:
       - account: APP
+        compression: "off"
         credentials: /run/secrets/nats-app/isthmus.creds
         tls:
           ca_file: /run/secrets/nats-app/ca.crt
@@ -119,6 +120,7 @@ data:
     leafnodes:
       remotes:
       - account: APP
+        compression: "off"
         credentials: /run/secrets/nats-app/isthmus.creds
         tls:
           ca_file: /run/secrets/nats-app/ca.crt
@@ -218,7 +220,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 18afaafa36d875c42c59a70e567bf87673b72a47bb6fbc2d7ad9fc1a1a4c6888
+        checksum/config: abbdc3e1e662f7cd52a945a73856cd037d0327a01a38dcb2636f9e807b12f092
       labels:
         app.kubernetes.io/instance: isthmus
         app.kubernetes.io/name: isthmus

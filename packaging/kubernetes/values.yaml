@@ -13,4 +13,5 @@ config:
         account: APP
         credentials: /run/secrets/nats-app/isthmus.creds
         tls: { ca_file: /run/secrets/nats-app/ca.crt }
+        compression: "off"              # the cluster is near
 secretNames: [nats-app]

@@ -37,6 +37,7 @@ config:
     #   account: APP
     #   credentials: /run/secrets/nats-app/isthmus.creds
     #   tls: { ca_file: /run/secrets/nats-app/ca.crt }
+    #   compression: "off"  # the cluster is near, and compression takes processor time of both
   monitor:
     port: 8443
   # Any other keys of the configuration.
