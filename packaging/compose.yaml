@@ -21,7 +21,7 @@ x-isthmus: &isthmus
   image: isthmus
   build: { context: .., dockerfile: packaging/Dockerfile }
   restart: unless-stopped
-  # The active server hands over before it stops, which can take longer than Docker's 10 seconds.
+  # The active server switches over before it stops, which can take longer than Docker's 10 seconds.
   stop_grace_period: 30s
   read_only: true
   # The executable loads its S2 compressor from here.

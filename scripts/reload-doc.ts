@@ -89,12 +89,12 @@ A changed entry of \`leafnodes.remotes\` reconnects to its hub.
 Changes of \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` of \`cluster\` reconnect
 all routes, which takes about a second too.
 
-The active server of a region hands over to its [standby](../guide/high-availability.md) before it applies
+The active server of a region switches over to its [standby](../guide/high-availability.md) before it applies
 changed rules or a changed hub, so no message is lost. **Reload the standby first**, as [\`isthmus
 rollout\`](tools.md#rollout) does. Otherwise it takes over with its old rules, and a subject that you have
 just denied still crosses. The output and the log of the reload name the server that took over.
 If no standby is ready within 3 seconds, the reload goes on with a
-warning. A hand-over closes the clients of the server itself, also one that has asked for the reload in the
+warning. A switchover closes the clients of the server itself, also one that has asked for the reload in the
 system account. Other changes leave the roles as they are, also adding or removing a region.
 
 Adding or removing a block counts as a change of its keys. Adding or removing \`gateway\` or

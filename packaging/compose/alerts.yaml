@@ -64,7 +64,7 @@ groups:
           )
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "The standby {{ $labels.gateway }} lacks a region or an account" }
+        annotations: { summary: "The standby {{ $labels.gateway }} is missing a region or an account" }
       - alert: IsthmusServerDown    # unless an alert for its region says it
         expr: >-
           (up{job="isthmus"} == 0 or isthmus_ready == 0) unless on (instance) (
@@ -81,9 +81,9 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "The cluster of {{ $labels.region }} seems to be cut in two" }
-      - alert: IsthmusTakeOver
+      - alert: IsthmusFailover
         expr: >-
-          count by (region) (increase(isthmus_region_changes_total{reason=~"gone|silent|lacks|conflict"}[15m]) > 0)
+          count by (region) (increase(isthmus_region_changes_total{reason=~"gone|silent|degraded|conflict"}[15m]) > 0)
         labels: { severity: warning }
         annotations: { summary: "Another server of {{ $labels.region }} became active after a failure" }
       - alert: IsthmusGatewayDrops

@@ -102,7 +102,7 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     state: () => stateOf(appliance),
     tap: (options) => taps.open(appliance.core, options),
     kick: (id) => appliance.kick(id),
-    handOver: () => appliance.handOver("yield"),
+    switchOver: () => appliance.switchOver("yield"),
     activeServer: () => appliance.core?.region?.status.active ?? "",
   };
 }

@@ -27,7 +27,7 @@ import { Core } from "../server/core.ts";
 import { wouldInterrupt } from "../server/interruptions.ts";
 import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
-import { handOverBeforeReload } from "./before-reload.ts";
+import { switchOverBeforeReload } from "./before-reload.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";
@@ -55,7 +55,7 @@ interface StartedParts {
   readonly system: SystemService;
 }
 
-/** How often to look whether a hand-over has ended. Each of its steps has a time limit. */
+/** How often to look whether a switchover has ended. Each of its steps has a time limit. */
 const YIELD_LOOK_MILLIS = 20;
 
 export class IsthmusServer {
@@ -225,11 +225,11 @@ export class IsthmusServer {
   }
 
   /** Lets a standby take over. Resolves with null when one has, else with a sentence that says why not. */
-  async handOver(cause: PlannedCause): Promise<string | null> {
+  async switchOver(cause: PlannedCause): Promise<string | null> {
     const region = this.core?.region ?? null;
     if (region === null) return 'there is no standby: gateway.name does not have the form "region/server"';
     const ended = async (): Promise<void> => {
-      while (region.isHandingOver) await Bun.sleep(YIELD_LOOK_MILLIS);
+      while (region.isSwitchingOver) await Bun.sleep(YIELD_LOOK_MILLIS);
     };
     if (region.status.role === "joining") await ended();
     const refusal = region.yield(cause, this.#clock.now());
@@ -274,7 +274,7 @@ export class IsthmusServer {
     this.#descriptors.stop();
     clearInterval(this.#problemTimer);
     if (this.#started !== null) {
-      await this.handOver("stop");
+      await this.switchOver("stop");
       await this.#driver.stop(STOP_GRACE_MILLIS);
     }
     await this.#adminSocket?.stop();
@@ -317,7 +317,7 @@ export class IsthmusServer {
     if (core.region !== null && wouldInterrupt(core, prepared.options)) {
       // New ports and files must not stay open meanwhile.
       prepared.parts.drop();
-      successor = await handOverBeforeReload(this, core.region);
+      successor = await switchOverBeforeReload(this, core.region);
       prepared = this.#prepare(next, started);
     }
     const { parts, options, tls, credentials, accountFiles } = prepared;
@@ -338,7 +338,7 @@ export class IsthmusServer {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
     this.#driver.turn();
-    return successor === null ? { changes } : { changes, handed_over_to: successor };
+    return successor === null ? { changes } : { changes, switched_over_to: successor };
   }
 
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */

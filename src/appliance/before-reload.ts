@@ -1,4 +1,4 @@
-// The hand-over before a reload that would interrupt messages.
+// The switchover before a reload that would interrupt messages.
 
 import type { Region } from "../failover/pair.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -10,15 +10,18 @@ const RETRY_MILLIS: Millis = 100;
 
 export interface ReloadingServer {
   readonly log: Log;
-  handOver(cause: "reload"): Promise<string | null>;
+  switchOver(cause: "reload"): Promise<string | null>;
 }
 
 /** Resolves when the server carries no messages, or when no standby can take them. The reload goes on in
  *  both cases: a new rule must not depend on a standby. The result is the server that took over, or null. */
-export async function handOverBeforeReload(server: ReloadingServer, region: Region): Promise<string | null> {
+export async function switchOverBeforeReload(
+  server: ReloadingServer,
+  region: Region,
+): Promise<string | null> {
   const until = performance.now() + STANDBY_MILLIS;
   for (; ; await Bun.sleep(RETRY_MILLIS)) {
-    const refusal = await server.handOver("reload");
+    const refusal = await server.switchOver("reload");
     const { role, servers, active } = region.status;
     if (refusal === null) return active;
     if (role !== "active") return null;

@@ -1,7 +1,7 @@
 // Operations on the running server that signals, the admin socket and $SYS requests share. A reload is
 // applied completely or not at all, and its result is logged.
 
-import { type AppliedPlan, type Change, handOverLine, planLine } from "../config/plan.ts";
+import { type AppliedPlan, type Change, planLine, switchoverLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -84,7 +84,7 @@ export class Control {
       const { length: count } = changes;
       for (const change of changes) log.info(`  ${planLine(change)}`);
       log.info(`Reloaded configuration: ${count === 0 ? "no" : count} ${count === 1 ? "change" : "changes"}`);
-      if (result.handed_over_to !== undefined) log.warn(handOverLine(result.handed_over_to));
+      if (result.switched_over_to !== undefined) log.warn(switchoverLine(result.switched_over_to));
     }
     for (const line of errorLines(result)) log.error(`Reload failed, configuration not changed: ${line}`);
     return result;

@@ -7,7 +7,7 @@ import { runAtOnce, runSlice } from "../monitoring/common/slices.ts";
 import type { Core } from "../server/core.ts";
 import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import type { LeafDialRequest, LeafRemote } from "../sessions/leaf/remotes.ts";
-import { handOverBeforeReload, type ReloadingServer } from "./before-reload.ts";
+import { type ReloadingServer, switchOverBeforeReload } from "./before-reload.ts";
 import { type CredentialsSet, readCredentials } from "./credentials.ts";
 import { CHECK_MILLIS, stateOf } from "./watched-files.ts";
 
@@ -71,11 +71,11 @@ export class CredentialsWatch {
     if (this.#newest !== before) return;
     const { region } = this.server.core!;
     // A switchover is made for a fixed list of connections.
-    if (region?.isHandingOver === true) return this.watch(before);
+    if (region?.isSwitchingOver === true) return this.watch(before);
     if (!isQuiet) this.#read = now;
     this.#newest = next;
     const due = this.#outdated(next).filter((remote) => isDue(remote, next));
-    if (region !== null && due.some(isForwarding)) await handOverBeforeReload(this.server, region);
+    if (region !== null && due.some(isForwarding)) await switchOverBeforeReload(this.server, region);
     if (this.#newest !== next) return;
     if (this.#logChanges(before, next) || due.length > 0 || faultsOf(before) !== faultsOf(next))
       this.#use(next);

@@ -1,7 +1,7 @@
 // Commands that change a running server through its admin socket: `isthmus reload`, `drain`, `kick`,
 // `log-level` and `yield`. Their requests are described in docs/operate/admin.md.
 
-import { type AppliedPlan, handOverLine, planLine } from "../config/plan.ts";
+import { type AppliedPlan, planLine, switchoverLine } from "../config/plan.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
@@ -15,10 +15,10 @@ interface Reloaded extends Partial<AppliedPlan> {
 
 export const reload = adminCommand<Reloaded>(
   () => ["POST", "/-/reload"],
-  ({ changes = [], diagnostics, handed_over_to: active }) =>
+  ({ changes = [], diagnostics, switched_over_to: active }) =>
     diagnostics?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
       ...(changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
-      ...(active === undefined ? [] : [handOverLine(active)]),
+      ...(active === undefined ? [] : [switchoverLine(active)]),
     ],
 );
 

@@ -49,17 +49,17 @@ export function startProblems(states: readonly ServerState[]): string[] {
   return [...roleProblems(states), ...reachProblems(states)];
 }
 
-/** A region that no server reaches is no problem: a hand-over cannot lose it. Neither is an account that is
+/** A region that no server reaches is no problem: a switchover cannot lose it. Neither is an account that is
  *  down: the rollout may be what repairs or removes it. */
 function reachProblems(states: readonly ServerState[]): string[] {
-  const lacksOf = ({ servers }: ServerState["region"]) =>
-    servers.find(({ link }) => link === "self")?.lacks ?? [];
+  const missingOf = ({ servers }: ServerState["region"]) =>
+    servers.find(({ link }) => link === "self")?.missing ?? [];
   const reached = states.flatMap(({ gateways, region }) =>
-    gateways.map(regionOf).filter((name) => !lacksOf(region).includes(name)),
+    gateways.map(regionOf).filter((name) => !missingOf(region).includes(name)),
   );
   return states.flatMap(({ name, region }) => {
-    const lacks = lacksOf(region).filter((lacked) => reached.includes(lacked));
-    return lacks.length > 0 ? [`${name} lacks ${lacks.join(", ")}`] : [];
+    const missing = missingOf(region).filter((lacked) => reached.includes(lacked));
+    return missing.length > 0 ? [`${name} is missing ${missing.join(", ")}`] : [];
   });
 }
 

@@ -21,7 +21,7 @@ const POLL_MILLIS: Millis = 100;
 /** How long all must be well before the next step. New connections get their interest in this time. */
 const STABLE_MILLIS: Millis = 1_000;
 
-/** Time limit for a reload or a hand-over. */
+/** Time limit for a reload or a switchover. */
 const RESPONSE_MILLIS: Millis = 60_000;
 
 /** The defaults of --timeout. A restart may wait for a person. */
@@ -100,7 +100,7 @@ class RolloutSteps {
     }
   }
 
-  /** The server itself hands over first, if the reload would interrupt messages. */
+  /** The server itself switches over first, if the reload would interrupt messages. */
   async reload({ client, before: { name } }: RolloutServer): Promise<void> {
     const changes = await post(client, "/-/reload");
     for (const line of changes.length === 0 ? ["nothing changed"] : changes.map(planLine))
@@ -118,7 +118,7 @@ class RolloutSteps {
     );
     if (own.region.active === name && hasSuccessor) {
       await post(client, "/-/yield");
-      this.out.line(`${name}: handed over to ${await this.healthy()}`);
+      this.out.line(`${name}: switched over to ${await this.healthy()}`);
     }
     this.out.line(`${name}: restart it now`);
     await this.#wait(0, async () => ((await readState(client)).id === id ? ["it has not restarted"] : []));

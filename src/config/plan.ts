@@ -22,7 +22,7 @@ export interface Change {
 export interface AppliedPlan {
   readonly changes: readonly Change[];
   /** The server of the region that took over before the reload; absent if none did. */
-  readonly handed_over_to?: string;
+  readonly switched_over_to?: string;
 }
 
 /** Keys that need a restart, and whose value may come from another key or a file. The value in use counts. */
@@ -73,10 +73,10 @@ export function planLine({ key, what, effect, touches }: Change): string {
   return `${what.padEnd(7)} ${key}: ${EFFECTS[effect]}${touches === "" ? "" : ` and ${touches}`}`;
 }
 
-/** Says what a hand-over before a reload means for the changes. */
-export function handOverLine(active: string): string {
+/** Says what a switchover before a reload means for the changes. */
+export function switchoverLine(active: string): string {
   const effect = "the changes have no effect on messages until that server has them too";
-  return `Handed over to "${active}": ${effect}. If it does not, change its file and reload it`;
+  return `Switched over to "${active}": ${effect}. If it does not, change its file and reload it`;
 }
 
 /** The key that is being compared, and what its change would do. */

@@ -1,5 +1,5 @@
 // Keeps this server from carrying beside a stranger: an Isthmus server at the same cluster that shares a
-// region with it, but is not its partner. That is a mistake in the names, or version 0.3 during an upgrade.
+// region with it, but is not its peer. That is a mistake in the names, or version 0.3 during an upgrade.
 //
 // Strangers have no key of each other, so a mark counts only if it answers a question, which clients of the
 // cluster do not see. A new connection waits while its author answers. Of two that carry, one fences the
@@ -13,7 +13,7 @@ import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Sidecar } from "./failover.ts";
 import type { Claim } from "./hub-presence.ts";
 import { type OldMark, readOldMark } from "./old-mark.ts";
-import { BEAT_MILLIS, DOUBT_MILLIS, PATIENCE_MILLIS } from "./times.ts";
+import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
 
 /** Time for an answer, if the hub's list leaves it open whether there is a stranger. */
 const ANSWER_MILLIS: Millis = 250;
@@ -70,7 +70,8 @@ export class Strangers {
    *  is at another cluster, which leaf nodes join to ours. */
   *unfenced(now: Millis): Iterable<readonly [HubSession, string]> {
     for (const [session, since] of this.#contested) {
-      const rival = now - since >= PATIENCE_MILLIS ? this.#claimsAt(session).find(isRival) : undefined;
+      const rival =
+        now - since >= FAILOVER_TIMEOUT_MILLIS ? this.#claimsAt(session).find(isRival) : undefined;
       if (rival !== undefined) yield [session, rival.gateway];
     }
   }
@@ -114,7 +115,7 @@ export class Strangers {
 
   #wait(session: HubSession, waiting: Waiting, now: Millis): void {
     const claims = this.#claimsAt(session);
-    // An active partner has waited for version 0.3 already, so a client holds these marks.
+    // An active peer has waited for version 0.3 already, so a client holds these marks.
     const leader = this.core.region?.election.leader;
     if (leader?.heard(now)?.role === "active" && session.marks!.shows(leader.name)) waiting.oldMarks.clear();
     const old = this.#oldStranger([...waiting.oldMarks.values()]);
@@ -126,7 +127,7 @@ export class Strangers {
       waiting.strangerAt = now;
       return;
     }
-    if (claims.length > 0 && now - session.marks!.askedAt >= BEAT_MILLIS) session.marks!.ask(now);
+    if (claims.length > 0 && now - session.marks!.askedAt >= HEARTBEAT_MILLIS) session.marks!.ask(now);
     // To a user with permissions a hub lists no marks, but it passes on answers.
     const isOpen = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
     if (
@@ -154,7 +155,7 @@ export class Strangers {
    *  answering. */
   #watch(session: HubSession, rival: Claim, now: Millis): void {
     if (now - session.marks!.askedAt < DOUBT_MILLIS) return;
-    const isSilent = rival.unanswered * DOUBT_MILLIS >= PATIENCE_MILLIS;
+    const isSilent = rival.unanswered * DOUBT_MILLIS >= FAILOVER_TIMEOUT_MILLIS;
     if (isSilent && this.sidecar.mayFenceAgain(session, now)) this.sidecar.fence(session, [rival], now);
     session.marks!.ask(now);
   }
@@ -172,19 +173,19 @@ export class Strangers {
   #claimsAt({ marks }: HubSession): Claim[] {
     const sharesRegion = ({ mark }: Claim): boolean =>
       mark.regions.some((one) => marks!.regions.includes(one));
-    return marks!.claims.filter((claim) => !this.sidecar.isPartner(claim.gateway) && sharesRegion(claim));
+    return marks!.claims.filter((claim) => !this.sidecar.isRegionPeer(claim.gateway) && sharesRegion(claim));
   }
 
   #report(session: HubSession, waiting: Waiting, stranger: string, now: Millis): void {
     const own = this.#name;
     const isOld = waiting.oldMarks.values().some(({ gateway }) => gateway === stranger);
     const who = stranger === own ? `Another server named "${own}"` : `"${stranger}"`;
-    const fact = `${who}${isOld ? " of version 0.3" : ""} carries the messages of this cluster`;
+    const fact = `${who}${isOld ? " of version 0.3" : ""} forwards the messages of this cluster`;
     // The servers of a cluster share their name, and reach the hub through the one that carries.
     const isIntended = (isOld && namesServer(own)) || (stranger === own && this.core.options.route != null);
     const region = namesServer(own) || !namesServer(stranger) ? stemOf(own) : regionOf(stranger);
     const advice = `write gateway.name "${region}/1" on one and "${region}/2" on the other`;
-    const problem = isIntended ? null : `${fact}, so this server carries none: ${advice}`;
+    const problem = isIntended ? null : `${fact}, so this server forwards none: ${advice}`;
     const isNew = problem !== null && this.#waiting.values().every((each) => each.problem !== problem);
     if (isNew) this.core.world.log.error(problem, { kind: "leaf", account: session.options.account });
     waiting.stranger = stranger;

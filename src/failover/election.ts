@@ -1,35 +1,35 @@
-// Decides the role of this server in its region. It is given beats, signs at the cluster and the time, and
-// finds the events of the table in roles.ts. It does no I/O: src/failover/pair.ts acts on the role.
+// Decides the role of this server in its region. It is given heartbeats, signs at the cluster and the time,
+// and finds the events of the table in roles.ts. It does no I/O: src/failover/pair.ts acts on the role.
 //
 // Comments here and in src/server name these rules:
 //   1. Fence a server that may still be connected to the cluster before carrying in its place.
-//   2. When beats stop, ask at the cluster.
-//   3. A beat echoes our last timestamp, and its age counts from that.
+//   2. When heartbeats stop, ask at the cluster.
+//   3. A heartbeat echoes our last timestamp, and its age counts from that.
 //   4. Time in which this process slept is not silence of others.
 //   5. Neither is time in which the cluster did not read our questions.
-//   6. After losing all connections to the cluster, carry again only if no partner can have taken over.
+//   6. After losing all connections to the cluster, carry again only if no peer can have taken over.
 //   7. A silent server is replaced after 2 s, whatever the load.
 //   8. A mark without a proof never makes an active server leave, and one account alone decides nothing.
 //   9. Compare only the regions and accounts that both servers have configured.
-//  10. Partners exchange beats, and neither interest nor messages.
+//  10. Peers exchange heartbeats, and neither interest nor messages.
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
 //  12. Switchovers to a better standby that repeat for one cause wait for a growing pause.
 
 import type { Millis } from "../lib/clock.ts";
 import { PARTNERS_MAX } from "../lib/limits.ts";
 import { causesOf, Damping } from "./damping.ts";
-import { accountsBehind, type Beat, compareReach, type Reach, regionsBehind } from "./heartbeat.ts";
+import { accountsBehind, compareReach, type Heartbeat, type Reach, regionsBehind } from "./heartbeat.ts";
 import type { MarkSign } from "./hub-presence.ts";
-import { Partner } from "./peer.ts";
+import { Peer } from "./peer.ts";
 import { carries, type RegionEvent, ROLES } from "./roles.ts";
 import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
 import {
   ABSENT_MILLIS,
   AWAKE_QUESTIONS,
   DEFER_MILLIS,
+  DEGRADED_MILLIS,
   DOUBT_MILLIS,
-  LACK_MILLIS,
-  PATIENCE_MILLIS,
+  FAILOVER_TIMEOUT_MILLIS,
   PATIENT_QUESTIONS,
   QUESTIONS,
   QUESTIONS_MAX,
@@ -44,11 +44,11 @@ export interface Situation {
   readonly now: Millis;
   readonly reach: Reach;
   /** Number of other servers that the configuration lists for the region. */
-  readonly partnerCount: number;
+  readonly peerCount: number;
   /** A connection to the cluster carries, and the cluster answers on it. */
   readonly isCarrying: boolean;
   /** For a leaving server. withdrawing: it can no longer go back. */
-  readonly handOver: "running" | "withdrawing" | "over" | "stuck";
+  readonly switchover: "running" | "withdrawing" | "over" | "stuck";
   /** The names of the accounts that `reach` counts as down. */
   downAccounts(): readonly string[];
   /** Whether the cluster has removed all marks of the named server. */
@@ -56,24 +56,24 @@ export interface Situation {
   /** Whether it has a mark of that server, proved or not: the key changes with a restart. */
   hasMark(name: string): boolean;
   /** The same for any other server of the region, also one that this server has not met. */
-  hasPartnerMark(): boolean;
+  hasPeerMark(): boolean;
 }
 
 export class Election {
-  role: RegionRole = "listening";
+  role: RegionRole = "candidate";
   /** When this server took its role. */
   since: Millis;
   /** Why the role last changed. It describes the server that was active, which may be this one. */
   cause: ChangeCause = "start";
-  /** Counts take-overs: a server that becomes active takes the highest term that it knows, plus one. */
+  /** Counts failovers: a server that becomes active takes the highest term that it knows, plus one. */
   term = 0;
-  readonly partners = new Map<string, Partner>();
-  /** For a standby or an heir: the last server that it knew as active. That one may have failed since. */
-  leader: Partner | null = null;
-  /** The server to which this one hands over. */
-  heir: Partner | null = null;
+  readonly peers = new Map<string, Peer>();
+  /** For a standby or a successor: the last server that it knew as active. That one may have failed since. */
+  leader: Peer | null = null;
+  /** The server to which this one switches over. */
+  successor: Peer | null = null;
   /** Rule 1: the server to fence, on each connection to the cluster before it carries. */
-  replaced: Partner | null = null;
+  replaced: Peer | null = null;
   readonly damping = new Damping();
   #steppedAt: Millis;
   /** How long the leader has been silent. */
@@ -86,12 +86,12 @@ export class Election {
    *  lost the cluster. */
   #unansweredQuestions = 0;
   #awakeQuestions = 0;
-  /** The last sign of life of any partner, and the last question of one that goes before this server. */
+  /** The last sign of life of any peer, and the last question of one that goes before this server. */
   #signAt = LONG_AGO;
   #precededAt = LONG_AGO;
   /** The last step at which this server carried. */
   #carriedAt = LONG_AGO;
-  /** Beats arrive from as many partners as the configuration lists. */
+  /** Heartbeats arrive from as many peers as the configuration lists. */
   #isComplete = false;
   #planned: PlannedCause | null = null;
 
@@ -103,23 +103,24 @@ export class Election {
     this.since = this.#steppedAt = now;
   }
 
-  onBeat(name: string, beat: Beat, now: Millis): void {
-    this.#partner(name).onBeat(beat, now);
-    if (beat.echo !== null) this.damping.merge(beat.damping ?? [], beat.time, Math.min(beat.echo, now));
+  onHeartbeat(name: string, heartbeat: Heartbeat, now: Millis): void {
+    this.#peer(name).onHeartbeat(heartbeat, now);
+    if (heartbeat.echo !== null)
+      this.damping.merge(heartbeat.damping ?? [], heartbeat.time, Math.min(heartbeat.echo, now));
     this.#signAt = now;
   }
 
   onSign(sign: MarkSign, now: Millis): void {
     const { gateway, mark, isProved } = sign;
     this.#signAt = now;
-    const partner = this.partners.get(gateway);
-    const isHeard = this.#isComplete || partner?.heard(now) != null;
+    const peer = this.peers.get(gateway);
+    const isHeard = this.#isComplete || peer?.heard(now) != null;
     // Rule 8: a mark without a proof can only keep a server waiting that has no better source.
     const knowsActive = this.leader?.isProved === true && this.leader.heard(now)?.role !== "standby";
-    const isGuessing = this.role === "listening" || (this.role === "standby" && !knowsActive);
+    const isGuessing = this.role === "candidate" || (this.role === "standby" && !knowsActive);
     if (!isProved && (isHeard || !isGuessing)) return;
-    if (mark.term !== null) this.#partner(gateway).onAnswer(sign);
-    else if (gateway < this.name && partner?.heard(now, DOUBT_MILLIS) == null) this.#precededAt = now;
+    if (mark.term !== null) this.#peer(gateway).onAnswer(sign);
+    else if (gateway < this.name && peer?.heard(now, DOUBT_MILLIS) == null) this.#precededAt = now;
   }
 
   /** The cluster has read one more of our questions. */
@@ -128,29 +129,30 @@ export class Election {
     this.#awakeQuestions++;
   }
 
-  /** Rule 2: whether to ask at the cluster who is active, because no beat says it. */
+  /** Rule 2: whether to ask at the cluster who is active, because no heartbeat says it. */
   asks(now: Millis): boolean {
     if (this.role === "active" || this.role === "leaving") return false;
     return this.leader?.carries !== true || this.leader.heard(now, DOUBT_MILLIS) === null;
   }
 
-  /** Makes the next step begin a hand-over. Returns null, or why there can be none. */
+  /** Makes the next step begin a switchover. Returns null, or why there can be none. */
   yield(cause: PlannedCause, { now, reach }: Situation): string | null {
     if (this.role === "leaving") return null;
     if (this.role !== "active") {
       const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
       return `this server is not active${active}`;
     }
-    const heir = this.#candidates(now)[0];
-    if (heir === undefined) return "there is no standby that is connected to this server and to the cluster";
-    const [lacked] = regionsBehind(heir.beat!, reach);
+    const successor = this.#candidates(now)[0];
+    if (successor === undefined)
+      return "there is no standby that is connected to this server and to the cluster";
+    const [lacked] = regionsBehind(successor.heartbeat!, reach);
     if (lacked !== undefined && cause !== "stop")
-      return `the standby "${heir.name}" does not reach "${lacked}"`;
+      return `the standby "${successor.name}" does not reach "${lacked}"`;
     this.#planned = cause;
     return null;
   }
 
-  /** Whether a partner gave a sign of life shortly before this time, or after it. */
+  /** Whether a peer gave a sign of life shortly before this time, or after it. */
   hasCompany(at: Millis): boolean {
     return this.#signAt >= at - ABSENT_MILLIS;
   }
@@ -167,7 +169,7 @@ export class Election {
     for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
       const cause = this.#events[event](seen);
       if (cause === null) continue;
-      if (this.role === "active" && cause === "lacks" && seen.reach.accountsUp > 0)
+      if (this.role === "active" && cause === "degraded" && seen.reach.accountsUp > 0)
         for (const each of this.#whyOutdone(seen)) this.damping.count(each, seen.now);
       this.#enter(role, cause, seen.now);
       happened = event;
@@ -184,21 +186,24 @@ export class Election {
     outranked: ({ now }) => (this.#isOutranked(now) ? "conflict" : null),
     vacant: (seen) => (this.#isOurTurn(seen) ? this.#whyVacant(seen) : null),
     unsure: (seen) => this.#whyUnsure(seen),
-    yields: (seen) => this.#planned ?? (this.#hasLacked && this.#isOutdone(seen) ? "lacks" : null),
+    yields: (seen) => this.#planned ?? (this.#hasLacked && this.#isOutdone(seen) ? "degraded" : null),
     named: (seen) => this.#whyNamed(seen),
-    left: ({ handOver }) => (handOver === "over" ? this.cause : null),
-    stuck: ({ handOver, now }) =>
-      handOver === "stuck" || (handOver === "running" && this.heir?.heard(now) === null) ? "silent" : null,
+    left: ({ switchover }) => (switchover === "over" ? this.cause : null),
+    stuck: ({ switchover, now }) =>
+      switchover === "stuck" || (switchover === "running" && this.successor?.heard(now) === null)
+        ? "silent"
+        : null,
   };
 
   #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
-    const hasLeft = cause === "gone" || (this.role === "joining" && this.leader?.beat?.role === "standby");
-    this.replaced = role === "active" && !hasLeft ? (this.heir ?? this.leader) : null;
+    const hasLeft =
+      cause === "gone" || (this.role === "joining" && this.leader?.heartbeat?.role === "standby");
+    this.replaced = role === "active" && !hasLeft ? (this.successor ?? this.leader) : null;
     if (role === "active") this.term = Math.max(this.term, ...this.#all.map(({ term }) => term)) + 1;
     if (role === "joining") this.term = this.leader!.term;
-    if (role === "standby") this.leader = this.#claimant(now) ?? this.heir;
+    if (role === "standby") this.leader = this.#claimant(now) ?? this.successor;
     else if (role !== "joining") this.leader = null;
-    this.heir = role === "leaving" ? this.#candidates(now)[0]! : null;
+    this.successor = role === "leaving" ? this.#candidates(now)[0]! : null;
     this.role = role;
     this.cause = cause;
     this.since = now;
@@ -209,11 +214,11 @@ export class Election {
   #observe(seen: Situation): void {
     const { now, reach } = seen;
     const awake = this.awakeMillis(now);
-    // Rule 4: the leader may have spoken during the sleep, in beats that are too old to count now.
+    // Rule 4: the leader may have spoken during the sleep, in heartbeats that are too old to count now.
     if (this.#hasSlept(now)) this.#silentMillis = this.#unansweredQuestions = 0;
     if (awake < now - this.#steppedAt || reach.accountsUp === 0) this.#awakeQuestions = 0;
     const heard = this.#all.filter((each) => each.heard(now) !== null);
-    this.#isComplete = seen.partnerCount > 0 && heard.length >= seen.partnerCount;
+    this.#isComplete = seen.peerCount > 0 && heard.length >= seen.peerCount;
     if (this.role === "standby") this.leader = this.#claimant(now) ?? this.leader;
     const { leader, replaced } = this;
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.spokeAt ?? LONG_AGO));
@@ -230,10 +235,10 @@ export class Election {
   /** Of two active servers, the later term stays, and then the smaller name. */
   #isOutranked(now: Millis): boolean {
     const other = this.#claimant(now);
-    if (other === null || this.role === "listening") return other !== null;
+    if (other === null || this.role === "candidate") return other !== null;
     if (other.term !== this.term) return other.term > this.term;
-    // Both servers of a hand-over carry in one term.
-    return other !== this.heir && other !== this.leader && other.name < this.name;
+    // Both servers of a switchover carry in one term.
+    return other !== this.successor && other !== this.leader && other.name < this.name;
   }
 
   /** Returns why no other server is active; null if one is, or may be. */
@@ -248,17 +253,19 @@ export class Election {
     // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
     const wasPatient = this.#unansweredQuestions >= PATIENT_QUESTIONS;
     if (leader === null) {
-      const hasWaited = !seen.hasPartnerMark() || wasPatient;
-      return (hasAsked && hasWaited) || this.#hearsAllPartners(seen) ? this.cause : null;
+      const hasWaited = !seen.hasPeerMark() || wasPatient;
+      return (hasAsked && hasWaited) || this.#hearsAllPeers(seen) ? this.cause : null;
     }
     // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
     const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
     if (unheard.some(({ name }) => !isUpToDate || (hasMark(name) && !wasPatient))) return null;
     // A leader that carries again after an old resignation would have answered.
-    const resignation = leader.carries ? null : leader.heard(now, hasAsked ? PATIENCE_MILLIS : DOUBT_MILLIS);
+    const resignation = leader.carries
+      ? null
+      : leader.heard(now, hasAsked ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
     if (resignation !== null) {
       const { role, cause } = resignation;
-      // In a region of three, the leader may have left for the third server, whose beat we still miss.
+      // In a region of three, the leader may have left for the third server, whose heartbeat we still miss.
       const followsThird = this.role === "joining" ? cause === "conflict" : role === "standby";
       if (followsThird) return hasAsked ? "silent" : null;
       const hasRestarted = cause === "start";
@@ -266,13 +273,13 @@ export class Election {
     }
     // A mark without a proof may be that of its next process, which started while we slept.
     if (!leader.isLinked && isMarkGone(leader.name) && !hasMark(leader.name)) return "gone";
-    return hasAsked && this.#silentMillis >= PATIENCE_MILLIS ? "silent" : null;
+    return hasAsked && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
   }
 
-  /** Whether each partner, configured or met, has sent a beat since this server took its role. */
-  #hearsAllPartners({ now, partnerCount }: Situation): boolean {
-    const heard = this.#all.filter((each) => each.heard(now) !== null && each.beatAt >= this.since);
-    return heard.length >= Math.max(1, partnerCount, this.partners.size);
+  /** Whether each peer, configured or met, has sent a heartbeat since this server took its role. */
+  #hearsAllPeers({ now, peerCount }: Situation): boolean {
+    const heard = this.#all.filter((each) => each.heard(now) !== null && each.heartbeatAt >= this.since);
+    return heard.length >= Math.max(1, peerCount, this.peers.size);
   }
 
   /** The server that lacks least goes first, and then the smaller name. */
@@ -280,18 +287,18 @@ export class Election {
     if (this.role === "joining" || this.#vacantMillis >= DEFER_MILLIS) return true;
     if (now - this.#precededAt < DOUBT_MILLIS) return false;
     const [best] = this.#candidates(now);
-    return best === undefined || (compareReach(reach, best.beat!) || compareNames(this, best)) < 0;
+    return best === undefined || (compareReach(reach, best.heartbeat!) || compareNames(this, best)) < 0;
   }
 
-  /** Returns the cause for which a partner may take over from this server now; null if none can. */
+  /** Returns the cause for which a peer may take over from this server now; null if none can. */
   #whyUnsure({ now, reach, isCarrying }: Situation): ChangeCause | null {
     const isAlone = !this.hasCompany(Math.max(this.#carriedAt, this.since));
     if (isAlone) return null;
-    // In both cases, what has waited in our sockets would arrive behind what the partner has carried.
+    // In both cases, what has waited in our sockets would arrive behind what the peer has carried.
     const isCutOff = reach.accountsUp === 0 && now - this.#signAt >= REPLACEABLE_MILLIS;
     if (this.#hasSlept(now) || isCutOff) return "silent";
     const hasNothingToCarry = reach.accountsUp === 0 || reach.reaches.length === 0;
-    if (this.#hasLacked && hasNothingToCarry) return "lacks";
+    if (this.#hasLacked && hasNothingToCarry) return "degraded";
     // Without this, `stuck` would make a server active that has lost the cluster, and has not asked who is.
     if (this.role === "leaving" && !isCarrying) return this.cause;
     // Rule 6: our connections had ended, and a new one waits.
@@ -299,7 +306,7 @@ export class Election {
     return isBack && !this.#allStandBy(now) ? "gone" : null;
   }
 
-  /** Whether all partners that were there when we last carried have just said that they do not. */
+  /** Whether all peers that were there when we last carried have just said that they do not. */
   #allStandBy(now: Millis): boolean {
     const present = this.#all.filter(({ spokeAt }) => spokeAt >= this.#carriedAt - ABSENT_MILLIS);
     return (
@@ -307,12 +314,15 @@ export class Election {
     );
   }
 
-  /** Returns why the leader hands over to this server; null if it does not, or we lack more than it does. */
+  /** Returns why the leader switches over to this server; null if it does not, or we lack more than it
+   *  does. */
   #whyNamed({ now, reach }: Situation): ChangeCause | null {
-    const beat = this.leader?.heard(now) ?? null;
-    if (beat?.role !== "leaving" || beat.heir !== this.name || beat.group === "") return null;
-    const isReady = reach.accountsUp > 0 && (beat.cause === "stop" || compareReach(reach, beat) <= 0);
-    return isReady ? beat.cause : null;
+    const heartbeat = this.leader?.heard(now) ?? null;
+    if (heartbeat?.role !== "leaving" || heartbeat.successor !== this.name || heartbeat.group === "")
+      return null;
+    const isReady =
+      reach.accountsUp > 0 && (heartbeat.cause === "stop" || compareReach(reach, heartbeat) <= 0);
+    return isReady ? heartbeat.cause : null;
   }
 
   #hasSlept(now: Millis): boolean {
@@ -320,7 +330,7 @@ export class Election {
   }
 
   get #hasLacked(): boolean {
-    return this.#lackMillis >= LACK_MILLIS;
+    return this.#lackMillis >= DEGRADED_MILLIS;
   }
 
   /** Rule 12: whether a standby is better, for a cause that need not wait. */
@@ -328,37 +338,41 @@ export class Election {
     return this.#whyOutdone(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
   }
 
-  /** What we lack, if the best standby lacks less. Its beat must be recent, so that it has checked that. */
+  /** What we lack, if the best standby lacks less. Its heartbeat must be recent, so that it has checked
+   *  that. */
   #whyOutdone({ now, reach, downAccounts }: Situation): string[] {
-    const beat = this.#candidates(now)[0]?.heard(now, LACK_MILLIS) ?? null;
-    if (beat === null || compareReach(reach, beat) <= 0) return [];
-    return causesOf(regionsBehind(reach, beat), accountsBehind(reach, beat) > 0 ? downAccounts() : []);
+    const heartbeat = this.#candidates(now)[0]?.heard(now, DEGRADED_MILLIS) ?? null;
+    if (heartbeat === null || compareReach(reach, heartbeat) <= 0) return [];
+    return causesOf(
+      regionsBehind(reach, heartbeat),
+      accountsBehind(reach, heartbeat) > 0 ? downAccounts() : [],
+    );
   }
 
-  /** The partner with the best claim to be active. */
-  #claimant(now: Millis): Partner | null {
+  /** The peer with the best claim to be active. */
+  #claimant(now: Millis): Peer | null {
     const claiming = this.#all.filter((each) => each.claims(now));
     return claiming.sort((a, b) => b.term - a.term || compareNames(a, b))[0] ?? null;
   }
 
-  /** The partners that could take over, best first. */
-  #candidates(now: Millis): Partner[] {
+  /** The peers that could take over, best first. */
+  #candidates(now: Millis): Peer[] {
     const able = this.#all.filter((each) => !each.carries && (each.heard(now)?.accountsUp ?? 0) > 0);
-    return able.sort((a, b) => compareReach(a.beat!, b.beat!) || compareNames(a, b));
+    return able.sort((a, b) => compareReach(a.heartbeat!, b.heartbeat!) || compareNames(a, b));
   }
 
-  get #all(): Partner[] {
-    return [...this.partners.values()];
+  get #all(): Peer[] {
+    return [...this.peers.values()];
   }
 
-  #partner(name: string): Partner {
-    const partner = this.partners.get(name) ?? new Partner(name);
-    if (!this.partners.has(name) && this.partners.size >= PARTNERS_MAX) {
+  #peer(name: string): Peer {
+    const peer = this.peers.get(name) ?? new Peer(name);
+    if (!this.peers.has(name) && this.peers.size >= PARTNERS_MAX) {
       const [least] = this.#all.sort((a, b) => Number(a.isLinked) - Number(b.isLinked));
-      this.partners.delete(least!.name);
+      this.peers.delete(least!.name);
     }
-    this.partners.set(name, partner);
-    return partner;
+    this.peers.set(name, peer);
+    return peer;
   }
 }
 

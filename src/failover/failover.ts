@@ -10,7 +10,7 @@ import type { SidecarHost } from "../sessions/leaf/host.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import { Strangers } from "./conflicts.ts";
 import { OLD_MARK_PREFIX } from "./old-mark.ts";
-import { arePartners } from "./peer.ts";
+import { arePeers } from "./peer.ts";
 import type { HubSeat } from "./presence.ts";
 import { DOUBT_MILLIS } from "./times.ts";
 
@@ -45,11 +45,11 @@ export class Sidecar implements SidecarHost {
   }
 
   keyOf(gateway: string): string | null {
-    return this.core.region?.election.partners.get(gateway)?.beat?.key ?? null;
+    return this.core.region?.election.peers.get(gateway)?.heartbeat?.key ?? null;
   }
 
-  isPartner(gateway: string): boolean {
-    return arePartners(this.core.options.gateway!.identity.gateway, gateway);
+  isRegionPeer(gateway: string): boolean {
+    return arePeers(this.core.options.gateway!.identity.gateway, gateway);
   }
 
   // ---- called by sessions ----
@@ -83,7 +83,7 @@ export class Sidecar implements SidecarHost {
     const sign = session.marks!.add(subject, now);
     region?.hubs.markAdded(session, now);
     if (sign === null) return;
-    if (this.isPartner(sign.gateway)) region?.onSign(sign, session.account, now);
+    if (this.isRegionPeer(sign.gateway)) region?.onSign(sign, session.account, now);
     else if (sign.mark.term !== null) this.strangers.review(session, now);
   }
 

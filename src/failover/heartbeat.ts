@@ -1,4 +1,4 @@
-// The beat: what the servers of one region tell each other over their gateway connections, five times a
+// The heartbeat: what the servers of one region tell each other over their gateway connections, five times a
 // second and after each change. It is the only field of an INFO line.
 
 import type { Millis } from "../lib/clock.ts";
@@ -11,7 +11,7 @@ import { CHANGE_REASONS, type ChangeCause, type RegionRole } from "./status.ts";
 export interface Reach {
   /** Its configured regions: those connected in both directions, and the others. */
   readonly reaches: readonly string[];
-  readonly lacks: readonly string[];
+  readonly missing: readonly string[];
   /** Its configured connections to the cluster: the number that work, and of the others. */
   readonly accountsUp: number;
   readonly accountsDown: number;
@@ -23,14 +23,14 @@ export type ReportedClash = readonly [account: string, pattern: string, left: Mi
 /** What a server says of itself. */
 export interface Standing extends Reach, HubLogin {
   readonly role: RegionRole;
-  /** Grows with each take-over. */
+  /** Grows with each failover. */
   readonly term: number;
   /** Why it took its role. */
   readonly cause: ChangeCause;
   /** Leaving: the server that takes over, and the queue group as soon as that one may join it. Else "". */
-  readonly heir: string;
+  readonly successor: string;
   readonly group: string;
-  /** Its step in the last hand-over, see src/failover/switchover.ts; "" before the first one. */
+  /** Its step in the last switchover, see src/failover/switchover.ts; "" before the first one. */
   readonly step: string;
   /** Proves its marks and its reply tags. Random, and new with each start. */
   readonly key: string;
@@ -40,8 +40,8 @@ export interface Standing extends Reach, HubLogin {
   readonly damping?: readonly DampedCause[];
 }
 
-export interface Beat extends Standing {
-  /** The author's clock. It grows with each beat. */
+export interface Heartbeat extends Standing {
+  /** The author's clock. It grows with each heartbeat. */
   readonly time: Millis;
   /** The last `time` that the author has read on this connection; null before the first. */
   readonly echo: Millis | null;
@@ -55,15 +55,15 @@ const isClash = (value: unknown): boolean =>
 const isDamped = (value: unknown): boolean =>
   Array.isArray(value) && isText(value[0]) && isCount(value[1]) && Number.isFinite(value[2]);
 
-const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
+const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
   role: (value) => isText(value) && Object.hasOwn(ROLES, value),
   term: isCount,
   cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
-  heir: isText,
+  successor: isText,
   group: (value) => isText(value) && /^\w{0,64}$/.test(value),
   step: isText,
   reaches: isTexts,
-  lacks: isTexts,
+  missing: isTexts,
   accountsUp: isCount,
   accountsDown: isCount,
   name: isText,
@@ -75,16 +75,18 @@ const CHECKS: Record<keyof Beat, (value: unknown) => boolean> = {
   echo: (value) => value === null || Number.isFinite(value),
 };
 
-export const BEAT_FIELD = "isthmus_beat";
+export const HEARTBEAT_FIELD = "isthmus_heartbeat";
 
-export function beatLine(beat: Beat): string {
-  return `INFO ${JSON.stringify({ [BEAT_FIELD]: beat })}\r\n`;
+export function heartbeatLine(heartbeat: Heartbeat): string {
+  return `INFO ${JSON.stringify({ [HEARTBEAT_FIELD]: heartbeat })}\r\n`;
 }
 
-/** Returns the beat in a value of BEAT_FIELD, or the name of its first invalid field. */
-export function readBeat(value: unknown): Beat | string {
+/** Returns the heartbeat in a value of HEARTBEAT_FIELD, or the name of its first invalid field. */
+export function readHeartbeat(value: unknown): Heartbeat | string {
   const fields: Record<string, unknown> = Object(value);
-  return Object.entries(CHECKS).find(([name, isValid]) => !isValid(fields[name]))?.[0] ?? (value as Beat);
+  return (
+    Object.entries(CHECKS).find(([name, isValid]) => !isValid(fields[name]))?.[0] ?? (value as Heartbeat)
+  );
 }
 
 /** Positive if `one` lacks more than `other`, negative if it lacks less. */
@@ -104,5 +106,5 @@ export function accountsBehind(one: Reach, other: Reach): number {
 
 /** The regions that `one` lacks and `other` reaches. */
 export function regionsBehind(one: Reach, other: Reach): readonly string[] {
-  return other.reaches.filter((region) => one.lacks.includes(region));
+  return other.reaches.filter((region) => one.missing.includes(region));
 }

@@ -4,7 +4,7 @@
 import type { Millis } from "../lib/clock.ts";
 import { MARKS_MAX } from "../lib/limits.ts";
 import { base62, type Random } from "../lib/random.ts";
-import { gatewayOf, type HubSeat, isProved, type Mark, markSubject, readMark } from "./presence.ts";
+import { gatewayOf, type HubSeat, isProved, type Mark, presenceSubject, readPresence } from "./presence.ts";
 
 const NONCE_CHARACTERS = 12;
 /** Answers count for this many of our last questions. */
@@ -39,7 +39,7 @@ export interface MarksContext {
   readonly random: Random;
   /** Proves our marks. */
   readonly key: string;
-  /** The key of another server of our region; null if no beat has told it. */
+  /** The key of another server of our region; null if no heartbeat has told it. */
   keyOf(gateway: string): string | null;
 }
 
@@ -97,9 +97,9 @@ export class HubMarks {
     this.write(subject, false);
   }
 
-  /** The hub has new interest below MARK_PREFIX. */
+  /** The hub has new interest below PRESENCE_PREFIX. */
   add(subject: string, now: Millis): MarkSign | null {
-    const mark = readMark(subject);
+    const mark = readPresence(subject);
     if (mark === null || mark.cluster === this.seat.cluster) return null;
     // A hub can have any number of servers that share no region. Their answers would displace each other's
     // claims, and each would cause the next question.
@@ -129,7 +129,7 @@ export class HubMarks {
 
   /** The hub has removed such interest. Returns true if that ends a proved claim. */
   remove(subject: string): boolean {
-    const mark = readMark(subject);
+    const mark = readPresence(subject);
     const claim = mark === null ? undefined : this.#claims.get(idOf(mark));
     if (claim === undefined || !claim.subjects.delete(subject) || claim.subjects.size > 0) return false;
     this.#claims.delete(idOf(claim.mark));
@@ -137,7 +137,7 @@ export class HubMarks {
     return claim.isProved;
   }
 
-  /** Call it when a beat has brought a new key: the marks may have come first. */
+  /** Call it when a heartbeat has brought a new key: the marks may have come first. */
   proveAgain(): void {
     for (const claim of this.#claims.values())
       claim.isProved ||= [...claim.subjects].some((subject) => this.#proves(claim.gateway, subject));
@@ -174,7 +174,7 @@ export class HubMarks {
   }
 
   #subject(term: number | null, nonce: string, answers: string): string {
-    return markSubject({ ...this.seat, term, regions: this.regions, nonce, answers }, this.context.key);
+    return presenceSubject({ ...this.seat, term, regions: this.regions, nonce, answers }, this.context.key);
   }
 }
 

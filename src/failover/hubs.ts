@@ -8,7 +8,7 @@ import type { Election } from "./election.ts";
 import type { FenceTarget, Sidecar } from "./failover.ts";
 import { type Claim, type HubMarks, isCredible, type MarkSign } from "./hub-presence.ts";
 import { carries } from "./roles.ts";
-import { BEAT_MILLIS, DOUBT_MILLIS, FORGET_MILLIS } from "./times.ts";
+import { DOUBT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
 
 /** Questions go out in this many accounts. */
 const WITNESSES = 4;
@@ -35,7 +35,7 @@ interface WatchedHub {
   /** Since when the mark of another active server is there. */
   rivalSince: Millis;
   withholdsUntil: Millis;
-  /** When a partner's mark was last there. Behind a cut route, its interest stays as long. */
+  /** When a peer's mark was last there. Behind a cut route, its interest stays as long. */
   markedAt: Millis;
   /** Monitoring shows it as a standby. */
   standsBy: boolean;
@@ -131,11 +131,11 @@ export class RegionHubs {
   probe(now: Millis): void {
     const idle = this.#all.filter(({ session }) => !session.isProbing);
     const witnesses = this.#witnesses(idle, now);
-    const othersMillis = Math.max(BEAT_MILLIS, this.count * (this.#all.every(answers) ? 10 : 1));
+    const othersMillis = Math.max(HEARTBEAT_MILLIS, this.count * (this.#all.every(answers) ? 10 : 1));
     const watched = new Set<string>();
     for (const hub of idle) {
       const asks = witnesses.includes(hub);
-      const millis = watched.has(hub.session.remoteServerId) ? othersMillis : BEAT_MILLIS;
+      const millis = watched.has(hub.session.remoteServerId) ? othersMillis : HEARTBEAT_MILLIS;
       watched.add(hub.session.remoteServerId);
       if (!asks && now - hub.probedAt < millis) continue;
       if (asks) hub.marks.ask(now);
@@ -147,7 +147,7 @@ export class RegionHubs {
 
   /** Prefers accounts in which another server has answered or proved its mark. */
   #witnesses(idle: readonly WatchedHub[], now: Millis): readonly WatchedHub[] {
-    if (idle.length === 0 || now - this.#askedAt < BEAT_MILLIS || !this.election.asks(now)) return [];
+    if (idle.length === 0 || now - this.#askedAt < HEARTBEAT_MILLIS || !this.election.asks(now)) return [];
     this.#askedAt = now;
     const marked = idle.filter(({ marks }) => marks.claims.some(isCredible));
     return [...new Set([...marked, ...idle])].slice(0, WITNESSES);
@@ -180,7 +180,7 @@ export class RegionHubs {
   #withhold(hub: WatchedHub, until: Millis, now: Millis): void {
     const { session, marks } = hub;
     hub.withholdsUntil = until;
-    if (marks.claims.some((claim) => isCredible(claim) && this.sidecar.isPartner(claim.gateway)))
+    if (marks.claims.some((claim) => isCredible(claim) && this.sidecar.isRegionPeer(claim.gateway)))
       hub.markedAt = now;
     if (now < until) session.withhold(Echo.Api | Echo.Names);
     else session.withhold(now < hub.markedAt + FORGET_MILLIS ? Echo.Names : 0);
@@ -213,7 +213,7 @@ export class RegionHubs {
     const { replaced, term } = this.election;
     // A server that says that it has left needs no fence, if its mark goes in a moment.
     const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
-    if (haveLeft && now - hub.rivalSince < BEAT_MILLIS) return;
+    if (haveLeft && now - hub.rivalSince < HEARTBEAT_MILLIS) return;
     hub.fencedTerm = term;
     const targets: FenceTarget[] = [...rivals];
     if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {
@@ -249,18 +249,18 @@ export class RegionHubs {
     return this.#hasLeft(gateway, now) && marks.removed.has(gateway) && !marks.shows(gateway);
   }
 
-  /** The marks of partners that need a fence, credible ones first. */
+  /** The marks of peers that need a fence, credible ones first. */
   #rivalsAt({ marks }: WatchedHub, now: Millis): Claim[] {
     const isForged = ({ gateway, isProved }: Claim): boolean => !isProved && this.#hasLeft(gateway, now);
     return marks.claims
-      .filter((claim) => this.sidecar.isPartner(claim.gateway) && !claim.isFenced && !isForged(claim))
+      .filter((claim) => this.sidecar.isRegionPeer(claim.gateway) && !claim.isFenced && !isForged(claim))
       .sort((a, b) => Number(isCredible(b)) - Number(isCredible(a)))
       .slice(0, FENCES_MAX);
   }
 
   #hasLeft(gateway: string, now: Millis): boolean {
-    const partner = this.election.partners.get(gateway);
-    return partner !== undefined && !partner.carries && partner.heard(now) !== null;
+    const peer = this.election.peers.get(gateway);
+    return peer !== undefined && !peer.carries && peer.heard(now) !== null;
   }
 
   /** Closes the connections that carry; the next ones are standbys. `drops`: also drops what waits in

@@ -1,5 +1,5 @@
 // This server as one of several in its region. It tells election.ts what it sees, and acts on the role: at
-// the cluster (hubs.ts), towards its partners (peer-links.ts) and towards all other peers.
+// the cluster (hubs.ts), towards its peers (peer-links.ts) and towards all other peers.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
@@ -8,24 +8,24 @@ import type { Core } from "../server/core.ts";
 import type { Gateways } from "../server/gateways/gateways.ts";
 import { replyKeyOf } from "../sessions/common/reply-keys.ts";
 import type { Session } from "../sessions/common/session.ts";
-import { HAND_OVER_PREFIX } from "../sessions/common/switchover-group.ts";
+import { SWITCHOVER_PREFIX } from "../sessions/common/switchover-group.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
 import { Election, type Situation } from "./election.ts";
-import { type Reach, readBeat, type Standing } from "./heartbeat.ts";
+import { type Reach, readHeartbeat, type Standing } from "./heartbeat.ts";
 import type { MarkSign } from "./hub-presence.ts";
 import { RegionHubs } from "./hubs.ts";
-import { type PartnerSession, RegionLinks } from "./peer-links.ts";
+import { type PeerSession, RegionLinks } from "./peer-links.ts";
 import { RegionRecord } from "./reporter.ts";
 import { carries, type RegionEvent } from "./roles.ts";
 import type { PlannedCause, RegionRole, RegionStatus } from "./status.ts";
-import { HandOver } from "./switchover.ts";
+import { Switchover } from "./switchover.ts";
 import { DOUBT_MILLIS } from "./times.ts";
 
-/** Longest time between two steps: normally, and during a hand-over. */
+/** Longest time between two steps: normally, and during a switchover. */
 const STEP_MILLIS: Millis = 100;
-const HAND_OVER_STEP_MILLIS: Millis = 10;
+const SWITCHOVER_STEP_MILLIS: Millis = 10;
 
 /** A step looks at each connection to the cluster, so steps are at least this far apart for each one. */
 const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
@@ -50,8 +50,8 @@ export class Region {
   deadline: Millis = NEVER;
   readonly #links = new RegionLinks();
   readonly #record: RegionRecord;
-  /** The current hand-over, or the last one. */
-  #handOver: HandOver | null = null;
+  /** The current switchover, or the last one. */
+  #switchover: Switchover | null = null;
   #wakesAt: Millis = NEVER;
   #pausesUntil: Millis = 0;
   #stoodDownAt: Millis = NEVER;
@@ -77,21 +77,21 @@ export class Region {
     return this.#record.status(this.#reach, this.core.now());
   }
 
-  /** Begins a hand-over. Returns null, or a sentence that says why there can be none. */
+  /** Begins a switchover. Returns null, or a sentence that says why there can be none. */
   yield(cause: PlannedCause, now: Millis): string | null {
     const refusal = this.election.yield(cause, this.#situation(now));
     this.tick(now);
     return refusal;
   }
 
-  /** Whether a hand-over from or to this server is under way. */
-  get isHandingOver(): boolean {
+  /** Whether a switchover from or to this server is under way. */
+  get isSwitchingOver(): boolean {
     const { role, leader } = this.election;
     if (this.deadline === NEVER) return false;
     return role === "leaving" || role === "joining" || leader?.heard(this.core.now())?.role === "joining";
   }
 
-  /** Whether this server carries, and a partner could take over. Not after a stop. */
+  /** Whether this server carries, and a peer could take over. Not after a stop. */
   get mayBeReplaced(): boolean {
     return (
       this.deadline !== NEVER && carries(this.election.role) && this.election.hasCompany(this.core.now())
@@ -108,22 +108,22 @@ export class Region {
     this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, hubs.count * PAUSE_MILLIS_PER_HUB));
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     hubs.wait(election.awakeMillis(now), now);
-    this.#handOver?.tick((election.heir ?? election.leader)?.heard(now) ?? null, now);
+    this.#switchover?.tick((election.successor ?? election.leader)?.heard(now) ?? null, now);
     const before = election.role;
     const leading = before === "standby" ? election.leader?.heard(now) : null;
-    this.gateways.regions.review(leading?.lacks ?? [], now);
+    this.gateways.regions.review(leading?.missing ?? [], now);
     const event = election.step(this.#situation(now));
     if (event !== null) this.#roleChanged(before, event, now);
     const { role, leader } = election;
     if (role === "active") hubs.carry(now);
     if (role === "standby") hubs.standBy(now);
-    // The hand-over to this server ends before the next one begins.
-    if (role === "leaving" && !this.#isSharing) this.#beginHandOver("leaving", this.#newGroup(), now);
+    // The switchover to this server ends before the next one begins.
+    if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
     hubs.probe(now);
     const reach = this.#reach;
     this.#links.send(this.#standing(reach), now);
     this.#record.update(reach, leader !== null && hubs.shows(leader.name), now);
-    if (this.#isSharing) this.stepSoon(HAND_OVER_STEP_MILLIS);
+    if (this.#isSharing) this.stepSoon(SWITCHOVER_STEP_MILLIS);
   }
 
   /** Plans one step for all that happens until then. */
@@ -139,8 +139,8 @@ export class Region {
 
   #roleChanged(before: RegionRole, event: RegionEvent, now: Millis): void {
     const { role, leader } = this.election;
-    if (role === "joining") this.#beginHandOver("joining", leader!.beat!.group, now);
-    if (role === "active") this.#handOver?.carryAlone(now);
+    if (role === "joining") this.#beginSwitchover("joining", leader!.heartbeat!.group, now);
+    if (role === "active") this.#switchover?.carryAlone(now);
     if (carries(before) && !carries(role)) this.#standDown(event === "left");
     if (role === "standby" || role === "leaving") this.#closeOwnPeers();
     if (carries(before) !== carries(role)) {
@@ -151,7 +151,7 @@ export class Region {
   }
 
   /** Drops the connections on which a region may hold messages from before we stood down: those that are
-   *  away, or have not answered since. The messages would arrive behind those that a partner has carried. */
+   *  away, or have not answered since. The messages would arrive behind those that a peer has carried. */
   #dropStaleInbounds(before: RegionRole, now: Millis): void {
     const { role } = this.election;
     const isBack = carries(role);
@@ -160,7 +160,7 @@ export class Region {
     if (!isBack) this.#stoodDownAt = now;
     for (const session of [...this.core.inbounds]) {
       if (session.disconnectedAt !== NEVER || (isAnswerDue && !session.isSynced)) drop(session);
-      else if (!isBack && session.ready && !this.core.sidecar.isPartner(session.gateway)) session.sync();
+      else if (!isBack && session.ready && !this.core.sidecar.isRegionPeer(session.gateway)) session.sync();
     }
   }
 
@@ -171,25 +171,29 @@ export class Region {
     if (this.election.cause === "stop") this.core.leafs?.remotes.stop();
     this.hubs.standDown(!isOrderly);
     for (const session of [...this.core.outbounds]) {
-      if (!session.isPartner && !(isOrderly && this.#handOver!.hasDrained(session))) drop(session);
+      if (!session.isRegionPeer && !(isOrderly && this.#switchover!.hasDrained(session))) drop(session);
     }
-    this.#handOver?.end();
+    this.#switchover?.end();
   }
 
-  #beginHandOver(side: "leaving" | "joining", group: string, now: Millis): void {
-    this.#handOver?.release();
+  #beginSwitchover(side: "leaving" | "joining", group: string, now: Millis): void {
+    this.#switchover?.release();
     const hubs = this.hubs.answering.filter(({ ready }) => ready === (side === "leaving"));
     const { term, cause } = this.election;
-    this.#handOver = new HandOver(this.core, { side, group, hubs, term, isUrgent: cause === "lacks" }, now);
+    this.#switchover = new Switchover(
+      this.core,
+      { side, group, hubs, term, isUrgent: cause === "degraded" },
+      now,
+    );
   }
 
   /** Random, so that no client of the cluster can join the group. */
   #newGroup(): string {
-    return HAND_OVER_PREFIX + base62(this.core.random, GROUP_CHARACTERS);
+    return SWITCHOVER_PREFIX + base62(this.core.random, GROUP_CHARACTERS);
   }
 
   get #isSharing(): boolean {
-    return this.#handOver !== null && this.#handOver.step !== "ended";
+    return this.#switchover !== null && this.#switchover.step !== "ended";
   }
 
   get #reach(): Reach {
@@ -223,22 +227,22 @@ export class Region {
     return {
       now,
       reach: this.#reach,
-      partnerCount: others.reduce((sum, count) => sum + count, 0),
+      peerCount: others.reduce((sum, count) => sum + count, 0),
       isCarrying: this.hubs.answering.some(({ ready }) => ready),
-      handOver: this.#handOver?.progress(now) ?? "running",
+      switchover: this.#switchover?.progress(now) ?? "running",
       downAccounts: () => this.#downAccounts(),
       hasMark: (gateway) => this.hubs.hasMark((each) => each === gateway),
-      hasPartnerMark: () => this.hubs.hasMark((each) => this.core.sidecar.isPartner(each)),
+      hasPeerMark: () => this.hubs.hasMark((each) => this.core.sidecar.isRegionPeer(each)),
       isMarkGone: (gateway) => this.hubs.isMarkGone(gateway),
     };
   }
 
   #standing(reach: Reach): Standing {
-    const { role, term, cause, heir } = this.election;
+    const { role, term, cause, successor } = this.election;
     const { serverName = "", cluster = "", loginCluster = cluster } = this.core.options.leaf?.identity ?? {};
-    const handOver = this.#handOver;
-    const group = handOver?.step === "opens" ? handOver.group : "";
-    const steps = { heir: heir?.name ?? "", group, step: handOver?.step ?? "" };
+    const switchover = this.#switchover;
+    const group = switchover?.step === "opens" ? switchover.group : "";
+    const steps = { successor: successor?.name ?? "", group, step: switchover?.step ?? "" };
     const login = { name: serverName, cluster: loginCluster };
     const { report } = this.core.clashWatch;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
@@ -247,37 +251,37 @@ export class Region {
     return { role, term, cause, ...reach, ...steps, ...login, ...reports, key: this.core.sidecar.key };
   }
 
-  // ---- partners ----
+  // ---- peers ----
 
-  linked(session: PartnerSession): void {
-    if (!this.core.sidecar.isPartner(session.gateway)) return;
+  linked(session: PeerSession): void {
+    if (!this.core.sidecar.isRegionPeer(session.gateway)) return;
     this.#links.add(session);
     this.stepSoon();
   }
 
-  unlinked(session: PartnerSession): void {
-    const partner = this.election.partners.get(session.gateway);
-    if (!this.#links.remove(session) || partner === undefined) return;
-    partner.isLinked &&= this.#links.has(partner.beat?.key);
+  unlinked(session: PeerSession): void {
+    const peer = this.election.peers.get(session.gateway);
+    if (!this.#links.remove(session) || peer === undefined) return;
+    peer.isLinked &&= this.#links.has(peer.heartbeat?.key);
     this.stepSoon();
   }
 
-  /** `value`: the beat as JSON has it. */
-  onBeat(session: PartnerSession, value: unknown, now: Millis): void {
+  /** `value`: the heartbeat as JSON has it. */
+  onHeartbeat(session: PeerSession, value: unknown, now: Millis): void {
     const { sidecar } = this.core;
     const { gateway } = session;
-    const beat = readBeat(value);
-    if (typeof beat === "string") {
-      const why = `the beat of "${gateway}" has an invalid "${beat}"; run the same version on both servers`;
+    const heartbeat = readHeartbeat(value);
+    if (typeof heartbeat === "string") {
+      const why = `the heartbeat of "${gateway}" has an invalid "${heartbeat}"; run the same version on both servers`;
       return session.refuse("Protocol Violation", why);
     }
-    if (!this.#links.received(session, beat)) return;
-    const before = this.election.partners.get(gateway)?.beat;
-    if (before?.key !== beat.key) this.core.replyKeys.learn(replyKeyOf(beat.key));
-    this.election.onBeat(gateway, beat, now);
-    if (this.election.role !== "active") this.core.clashWatch.heard(beat.clashes ?? [], now);
+    if (!this.#links.received(session, heartbeat)) return;
+    const before = this.election.peers.get(gateway)?.heartbeat;
+    if (before?.key !== heartbeat.key) this.core.replyKeys.learn(replyKeyOf(heartbeat.key));
+    this.election.onHeartbeat(gateway, heartbeat, now);
+    if (this.election.role !== "active") this.core.clashWatch.heard(heartbeat.clashes ?? [], now);
     if (before?.key !== sidecar.keyOf(gateway)) for (const { marks } of sidecar.sessions) marks?.proveAgain();
-    if (now >= this.#pausesUntil || before?.role !== beat.role) this.tick(now);
+    if (now >= this.#pausesUntil || before?.role !== heartbeat.role) this.tick(now);
     else this.stepSoon();
   }
 
@@ -298,8 +302,8 @@ export class Region {
 
   /** Refuses a new client or leaf node if another server is active, so that it goes on to its next URL. */
   admit(session: Session): void {
-    const { role, leader, heir } = this.election;
-    const other = role === "leaving" ? heir : leader;
+    const { role, leader, successor } = this.election;
+    const other = role === "leaving" ? successor : leader;
     if (other === null || (role === "standby" && !other.claims(this.core.now()))) return;
     session.close("Standby", `Standby: "${other.name}" is active`);
   }

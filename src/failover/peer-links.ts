@@ -1,37 +1,37 @@
-// The gateway connections to the other servers of our region. They carry beats in both directions.
+// The gateway connections to the other servers of our region. They carry heartbeats in both directions.
 
 import type { Millis } from "../lib/clock.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import { type Beat, beatLine, type Standing } from "./heartbeat.ts";
-import { BEAT_MILLIS } from "./times.ts";
+import { type Heartbeat, heartbeatLine, type Standing } from "./heartbeat.ts";
+import { HEARTBEAT_MILLIS } from "./times.ts";
 
-export type PartnerSession = GatewayInbound | GatewayOutbound;
+export type PeerSession = GatewayInbound | GatewayOutbound;
 
-/** Beats of one turn wait together. More waits only if the peer does not read. */
+/** Heartbeats of one turn wait together. More waits only if the peer does not read. */
 const PENDING_BYTES_MAX = 4_096;
 
-/** Keeps two beats of one moment in order. */
+/** Keeps two heartbeats of one moment in order. */
 const TIME_STEP: Millis = 0.001;
 
-interface PartnerLink {
-  /** The last beat that arrived. */
-  read: Beat | null;
+interface PeerLink {
+  /** The last heartbeat that arrived. */
+  read: Heartbeat | null;
   /** What we said last, and when. */
   said: string;
   saidAt: Millis;
 }
 
 export class RegionLinks {
-  readonly #links = new Map<PartnerSession, PartnerLink>();
+  readonly #links = new Map<PeerSession, PeerLink>();
   #time: Millis = 0;
 
-  add(session: PartnerSession): void {
+  add(session: PeerSession): void {
     this.#links.set(session, { read: null, said: "", saidAt: 0 });
   }
 
-  /** Returns false if it is not a connection to a partner. */
-  remove(session: PartnerSession): boolean {
+  /** Returns false if it is not a connection to a peer. */
+  remove(session: PeerSession): boolean {
     return this.#links.delete(session);
   }
 
@@ -40,26 +40,26 @@ export class RegionLinks {
     return [...this.#links.values()].some(({ read }) => read !== null && read.key === key);
   }
 
-  /** Returns false if the connection is not one to a partner. */
-  received(session: PartnerSession, beat: Beat): boolean {
+  /** Returns false if the connection is not one to a peer. */
+  received(session: PeerSession, heartbeat: Heartbeat): boolean {
     const link = this.#links.get(session);
     if (link === undefined) return false;
-    // The partner waits for a fresh echo.
-    if (link.read?.role !== beat.role) link.said = "";
-    link.read = beat;
+    // The peer waits for a fresh echo.
+    if (link.read?.role !== heartbeat.role) link.said = "";
+    link.read = heartbeat;
     return true;
   }
 
-  /** Sends a beat where one is due, or says something new. */
+  /** Sends a heartbeat where one is due, or says something new. */
   send(standing: Standing, now: Millis): void {
     const said = JSON.stringify(standing);
     this.#time = Math.max(now, this.#time + TIME_STEP);
     for (const [{ egress, closing }, link] of this.#links) {
-      if (said === link.said && now - link.saidAt < BEAT_MILLIS) continue;
+      if (said === link.said && now - link.saidAt < HEARTBEAT_MILLIS) continue;
       if (closing !== null || egress.pendingBytes > PENDING_BYTES_MAX) continue;
       link.said = said;
       link.saidAt = now;
-      egress.text(beatLine({ ...standing, time: this.#time, echo: link.read?.time ?? null }));
+      egress.text(heartbeatLine({ ...standing, time: this.#time, echo: link.read?.time ?? null }));
     }
   }
 }

@@ -9,7 +9,7 @@
 
 import { digest } from "../lib/digest.ts";
 
-export const MARK_PREFIX = "$LDS.REGION.";
+export const PRESENCE_PREFIX = "$LDS.REGION.";
 
 const TOKENS = 8;
 const EMPTY = "-";
@@ -46,13 +46,13 @@ export const loginCluster = (gateway: string, tag: string): string => `${gateway
 /** Returns the gateway name in such a cluster name, and any other name as it is. */
 export const gatewayOf = (cluster: string): string => cluster.replace(/\([^(]*\)$/, "");
 
-/** `key`: that of the author's beats. */
-export function markSubject(
+/** `key`: that of the author's heartbeats. */
+export function presenceSubject(
   { name, cluster, hub, term, regions, nonce, answers }: Mark,
   key: string,
 ): string {
   const texts = [name, cluster, hub, String(term ?? ""), regions.join("_"), nonce, answers];
-  const said = MARK_PREFIX + texts.map(tokenOf).join(".");
+  const said = PRESENCE_PREFIX + texts.map(tokenOf).join(".");
   return `${said}.${digest(key, said)}`;
 }
 
@@ -62,9 +62,9 @@ export function isProved(subject: string, key: string): boolean {
 }
 
 /** Returns null if the subject is not a mark. */
-export function readMark(subject: string): Mark | null {
-  if (!subject.startsWith(MARK_PREFIX) || subject.length > MARK_CHARACTERS_MAX) return null;
-  const texts = subject.slice(MARK_PREFIX.length).split(".").map(textIn);
+export function readPresence(subject: string): Mark | null {
+  if (!subject.startsWith(PRESENCE_PREFIX) || subject.length > MARK_CHARACTERS_MAX) return null;
+  const texts = subject.slice(PRESENCE_PREFIX.length).split(".").map(textIn);
   const [name = "", cluster = "", hub = "", term = "", regions = "", nonce = "", answers = ""] = texts;
   if (texts.length !== TOKENS || hub === "" || !/^\d{0,15}$/.test(term) || !NONCE.test(nonce)) return null;
   // Else a mark could make us fence a leaf node of any kind.

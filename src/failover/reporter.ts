@@ -5,19 +5,19 @@ import type { Log } from "../lib/log.ts";
 import { regionOf } from "../lib/region-name.ts";
 import type { Election } from "./election.ts";
 import type { Reach } from "./heartbeat.ts";
-import type { Partner } from "./peer.ts";
+import type { Peer } from "./peer.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionServer, type RegionStatus } from "./status.ts";
 
 /** What a standby can find wrong with the active server, which has this name. */
 const WARNINGS = {
   unlinked: (name: string) =>
-    `No gateway connection to "${name}", which is active: it cannot hand over without loss. List this ` +
+    `No gateway connection to "${name}", which is active: it cannot switch over without loss. List this ` +
     "region in gateway.gateways, and open the gateway port between its servers",
   hidden: (name: string) =>
-    `The cluster does not show the marks of "${name}": only the gateway connection tells that it is active. ` +
+    `The cluster does not show the presence subscriptions of "${name}": only the gateway connection tells that it is active. ` +
     "Turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
   lost: (name: string) =>
-    `The cluster seems to be cut in two: "${name}" is active, but its marks are gone. Clients of this part ` +
+    `The cluster seems to be cut in two: "${name}" is active, but its presence subscriptions are gone. Clients of this part ` +
     "reach no other region. Check the routes of the cluster",
 } as const;
 
@@ -85,17 +85,17 @@ export class RegionRecord {
   #conditionOf({ accountsUp }: Reach, showsLeader: boolean, now: Millis): RegionWarning | null {
     const { role, leader } = this.election;
     if (role !== "standby" || leader?.claims(now) !== true) return null;
-    const beat = leader.heard(now);
-    if (beat === null) return "unlinked";
-    if (showsLeader || accountsUp === 0 || beat.accountsUp === 0) return null;
+    const heartbeat = leader.heard(now);
+    if (heartbeat === null) return "unlinked";
+    if (showsLeader || accountsUp === 0 || heartbeat.accountsUp === 0) return null;
     return this.#hasSeenMarks ? "lost" : "hidden";
   }
 
   status(reach: Reach, now: Millis): RegionStatus {
-    const { name, role, partners } = this.election;
-    const others = [...partners.values()];
+    const { name, role, peers } = this.election;
+    const others = [...peers.values()];
     const standings = [{ role, ...reach }, ...others.map((each) => each.heard(now))];
-    const self: RegionServer = { name, role, link: "self", lacks: lacksOf(reach) };
+    const self: RegionServer = { name, role, link: "self", missing: missingOf(reach) };
     return {
       name: regionOf(name),
       role,
@@ -112,14 +112,14 @@ export class RegionRecord {
   }
 }
 
-function serverOf(partner: Partner, now: Millis): RegionServer {
-  const { name } = partner;
-  const beat = partner.heard(now);
-  if (beat !== null) return { name, role: beat.role, link: "up", lacks: lacksOf(beat) };
-  return { name, role: partner.claims(now) ? "active" : "unknown", link: "down", lacks: [] };
+function serverOf(peer: Peer, now: Millis): RegionServer {
+  const { name } = peer;
+  const heartbeat = peer.heard(now);
+  if (heartbeat !== null) return { name, role: heartbeat.role, link: "up", missing: missingOf(heartbeat) };
+  return { name, role: peer.claims(now) ? "active" : "unknown", link: "down", missing: [] };
 }
 
-function lacksOf({ lacks, accountsDown }: Reach): readonly string[] {
-  if (accountsDown === 0) return lacks;
-  return [...lacks, accountsDown === 1 ? "1 account" : `${accountsDown} accounts`];
+function missingOf({ missing, accountsDown }: Reach): readonly string[] {
+  if (accountsDown === 0) return missing;
+  return [...missing, accountsDown === 1 ? "1 account" : `${accountsDown} accounts`];
 }

@@ -9,25 +9,25 @@ export type RegionEvent =
   | "vacant"
   /** Another server may have taken over, or should, because this one can carry nothing. */
   | "unsure"
-  /** A command, a stop, a reload or a better standby begins a hand-over. */
+  /** A command, a stop, a reload or a better standby begins a switchover. */
   | "yields"
-  /** The leaving server names this one as its heir, and is ready for it. */
+  /** The leaving server names this one as its successor, and is ready for it. */
   | "named"
-  /** The heir has joined, and this server has withdrawn. */
+  /** The successor has joined, and this server has withdrawn. */
   | "left"
-  /** The heir does not join. */
+  /** The successor does not join. */
   | "stuck";
 
 /** Of several events, the first in its row counts. */
 export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, RegionRole>>>> = {
-  listening: { outranked: "standby", vacant: "active" },
+  candidate: { outranked: "standby", vacant: "active" },
   standby: { named: "joining", vacant: "active" },
-  active: { outranked: "standby", unsure: "listening", yields: "leaving" },
-  leaving: { outranked: "standby", unsure: "listening", left: "standby", stuck: "active" },
-  joining: { outranked: "standby", unsure: "listening", vacant: "active" },
+  active: { outranked: "standby", unsure: "candidate", yields: "leaving" },
+  leaving: { outranked: "standby", unsure: "candidate", left: "standby", stuck: "active" },
+  joining: { outranked: "standby", unsure: "candidate", vacant: "active" },
 };
 
 /** Whether a server in this role forwards messages between its cluster and other regions. */
 export function carries(role: RegionRole): boolean {
-  return role !== "listening" && role !== "standby";
+  return role !== "candidate" && role !== "standby";
 }

@@ -2,7 +2,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 
-export type RegionRole = "listening" | "standby" | "active" | "leaving" | "joining";
+export type RegionRole = "candidate" | "standby" | "active" | "leaving" | "joining";
 
 /** Why the active server changed. "It" is the one that was active before. */
 export const CHANGE_REASONS = {
@@ -12,7 +12,7 @@ export const CHANGE_REASONS = {
   yield: "isthmus yield",
   stop: "it stops",
   reload: "it reloads its configuration",
-  lacks: "it lacks a region or an account",
+  degraded: "it is missing a region or an account",
   conflict: "both were active",
 } as const;
 
@@ -24,10 +24,10 @@ export type PlannedCause = Extract<ChangeCause, "yield" | "stop" | "reload">;
 export interface RegionServer {
   readonly name: string;
   readonly role: RegionRole | "unknown";
-  /** Whether beats arrive over a gateway connection. */
+  /** Whether heartbeats arrive over a gateway connection. */
   readonly link: "self" | "up" | "down";
   /** Regions that it does not reach, and then a text like "2 accounts". */
-  readonly lacks: readonly string[];
+  readonly missing: readonly string[];
 }
 
 export interface RegionStatus {
@@ -44,7 +44,7 @@ export interface RegionStatus {
   /** Number of servers that could take over now. A standby counts itself. */
   readonly standbys: number;
   readonly changes: Readonly<Partial<Record<ChangeCause, number>>>;
-  /** What a standby sees of the active server's marks while beats arrive. lost: the cluster seems to be cut
-   *  in two. hidden: it has never seen one. */
+  /** What a standby sees of the active server's marks while heartbeats arrive. lost: the cluster seems to be
+   *  cut in two. hidden: it has never seen one. */
   readonly marks: "seen" | "lost" | "hidden";
 }

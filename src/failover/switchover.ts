@@ -1,5 +1,5 @@
-// An orderly hand-over from the active server to its heir. It avoids a gap and duplicated messages, except
-// for the races in docs/develop/decisions/0016-one-active-server.md.
+// An orderly switchover from the active server to its successor. It avoids a gap and duplicated messages,
+// except for the races in docs/develop/decisions/0016-one-active-server.md.
 //
 // For a moment both carry, as members of one queue group. So the server at which a message is published
 // chooses one of them, and names the group in the message line. Each of them carries only what names the
@@ -9,12 +9,12 @@
 // nats-server sends a message to a leaf node once, for the first matching subscription, and drops it if that
 // one has ended since the match (2.15, client.go: addSubToRouteTargets, and isClosed in deliverMsg). Plain
 // subscriptions come first. So the leaving server keeps a plain one for each subject until it has left the
-// group: the cover. While the cover is there, the heir cannot tell the cluster's interest from the regions'.
-// So the messages of the cluster change over first, and then those of the regions.
+// group: the cover. While the cover is there, the successor cannot tell the cluster's interest from the
+// regions'. So the messages of the cluster change over first, and then those of the regions.
 //
 // A push consumer with a deliver group pauses while the cluster has no member of that group, and its
-// `inactive_threshold` runs (consumer.go: updateDeliveryInterest). So the heir restores the regions' queue
-// groups as soon as it alone gets the cluster's messages.
+// `inactive_threshold` runs (consumer.go: updateDeliveryInterest). So the successor restores the regions'
+// queue groups as soon as it alone gets the cluster's messages.
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -23,25 +23,25 @@ import { UNREACHABLE_MILLIS } from "../sessions/common/resumable.ts";
 import type { Session } from "../sessions/common/session.ts";
 import {
   type GroupChange,
-  type HandOverGroup,
-  type HandOverPhase,
-  handOverGroupName,
   Lines,
+  type SwitchoverGroup,
+  type SwitchoverPhase,
+  switchoverGroupName,
 } from "../sessions/common/switchover-group.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Situation } from "./election.ts";
-import type { Beat } from "./heartbeat.ts";
-import { BEAT_MILLIS, PATIENCE_MILLIS, STUCK_MILLIS } from "./times.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import { FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS, STUCK_MILLIS } from "./times.ts";
 
 /** Time in which a change of interest reaches the other servers of a cluster, after one has read it. On busy
  *  machines it is longer: twice the time in which all peers have answered. */
 const SPREAD_MILLIS = 150;
 const SPREAD_MILLIS_MAX = 1_000;
 
-/** The weight of the heir in the group. The leaving server has weight 1, so few messages are on their way to
- *  it when it leaves. Its nats-server passes those on to the heir's, whose subscribers then get them twice.
- *  More would slow down nats-server 2.10, which copies a member for each unit of its weight. */
+/** The weight of the successor in the group. The leaving server has weight 1, so few messages are on their
+ *  way to it when it leaves. Its nats-server passes those on to the successor's, whose subscribers then get
+ *  them twice. More would slow down nats-server 2.10, which copies a member for each unit of its weight. */
 const WEIGHT = 100;
 
 /** Long snapshots of interest extend the time limits of a step by this much at most. */
@@ -49,7 +49,7 @@ const SNAPSHOTS_MILLIS_MAX = 30_000;
 
 type LeavingStep = "shares" | "clears" | "opens" | "leaves" | "lingers" | "uncovers" | "offers";
 type JoiningStep = "learns" | "joins" | "waits" | "reads" | "announces" | "serves";
-type HandOverStep =
+type SwitchoverStep =
   | LeavingStep
   | "withdraws"
   | "drains"
@@ -59,26 +59,26 @@ type HandOverStep =
   | "ends"
   | "ended";
 
-/** known: the cluster or the regions know what the step has changed. stored: the heir has all interest of the
- *  cluster. answered: no response is due that only this server can deliver. alone: the election has made this
- *  server active. urgent: the heir waits, and messages that only it can carry are being lost. The others are
- *  steps of the other server, from its beat. */
-type HandOverEvent = "known" | "stored" | "answered" | "alone" | "urgent" | "waits" | "offers" | "serves";
+/** known: the cluster or the regions know what the step has changed. stored: the successor has all interest
+ *  of the cluster. answered: no response is due that only this server can deliver. alone: the election has
+ *  made this server active. urgent: the successor waits, and messages that only it can carry are being lost.
+ *  The others are steps of the other server, from its heartbeat. */
+type SwitchoverEvent = "known" | "stored" | "answered" | "alone" | "urgent" | "waits" | "offers" | "serves";
 
 /** A step ignores the events that its row does not list. `#enter` has what each step does. */
-const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOverStep>>>> = {
+const STEPS: Readonly<Record<SwitchoverStep, Partial<Record<SwitchoverEvent, SwitchoverStep>>>> = {
   // The leaving server.
   shares: { known: "clears", alone: "replaces" }, // joins the group, and adds the cover
   clears: { known: "opens", alone: "replaces" }, // removes the regions' queue groups from the cluster
-  opens: { waits: "leaves", urgent: "uncovers", alone: "replaces" }, // invites the heir
+  opens: { waits: "leaves", urgent: "uncovers", alone: "replaces" }, // invites the successor
   leaves: { known: "lingers", alone: "replaces" }, // leaves the group at the cluster
   lingers: { answered: "uncovers", alone: "replaces" }, // waits for responses to its last requests
   uncovers: { known: "offers", alone: "replaces" }, // removes the cover
-  offers: { serves: "withdraws", alone: "replaces" }, // lets the heir announce itself to the regions
+  offers: { serves: "withdraws", alone: "replaces" }, // lets the successor announce itself to the regions
   withdraws: { known: "drains" }, // removes its groups from the regions
   drains: { known: "left" }, // sends the messages that wait for regions
   left: {},
-  // Its heir, which begins during `opens`.
+  // Its successor, which begins during `opens`.
   learns: { stored: "joins", alone: "replaces" }, // stores the cluster's interest
   joins: { known: "waits", alone: "replaces" }, // joins the group at the cluster
   waits: { offers: "reads", alone: "replaces" }, // waits until the cover is gone
@@ -91,23 +91,23 @@ const STEPS: Readonly<Record<HandOverStep, Partial<Record<HandOverEvent, HandOve
   ended: {},
 };
 
-export interface HandOverPlan {
+export interface SwitchoverPlan {
   readonly side: "leaving" | "joining";
   /** What the names of the queue groups begin with. */
   readonly group: string;
   readonly hubs: readonly HubSession[];
-  /** For the marks of the heir. */
+  /** For the marks of the successor. */
   readonly term: number;
   /** The leaving server lacks a region or an account. */
   readonly isUrgent: boolean;
 }
 
-export class HandOver {
-  step: HandOverStep;
+export class Switchover {
+  step: SwitchoverStep;
   readonly group: string;
   /** By account. */
-  readonly #groups = new Map<number, HandOverGroup>();
-  readonly #phase: HandOverPhase;
+  readonly #groups = new Map<number, SwitchoverGroup>();
+  readonly #phase: SwitchoverPhase;
   #hubs: readonly HubSession[];
   readonly #isUrgent: boolean;
   /** What the cluster has of our interest. */
@@ -129,7 +129,7 @@ export class HandOver {
 
   constructor(
     private readonly core: Core,
-    { side, group, hubs, term, isUrgent }: HandOverPlan,
+    { side, group, hubs, term, isUrgent }: SwitchoverPlan,
     now: Millis,
   ) {
     const joins = side === "joining";
@@ -141,7 +141,7 @@ export class HandOver {
     for (const { account, marks, interestSender } of hubs) {
       const shared = this.#groupOf(account);
       interestSender.share(shared.id, joins ? WEIGHT : 1, this.#lines);
-      core.handOverGroups.set(account, shared);
+      core.switchoverGroups.set(account, shared);
       core.stale(account);
       if (joins) marks?.show(term);
     }
@@ -149,9 +149,9 @@ export class HandOver {
     this.#enter(now);
   }
 
-  #groupOf(account: number): HandOverGroup {
+  #groupOf(account: number): SwitchoverGroup {
     const { accounts, queues } = this.core;
-    const name = handOverGroupName(this.group, accounts.text(account));
+    const name = switchoverGroupName(this.group, accounts.text(account));
     const shared = this.#groups.get(account) ?? {
       group: bytesOf(name),
       id: queues.intern(name),
@@ -161,26 +161,26 @@ export class HandOver {
     return shared;
   }
 
-  /** `other`: the recent beat of the other server. */
-  tick(other: Beat | null, now: Millis): void {
+  /** `other`: the recent heartbeat of the other server. */
+  tick(other: Heartbeat | null, now: Millis): void {
     if (this.step === "ended") return;
     // A region that has connected since would not name the group.
     for (const region of this.core.inbounds)
       if (this.#members?.has(region) === false) this.#advertiseToRegion(region, "add");
     const isListing = (peer: Session): boolean =>
-      !peer.isSnapshotSent && this.#waitsFor(peer) && now - peer.blockedSince < BEAT_MILLIS;
-    const heir = other?.role === "joining" ? other : null;
-    // The beat of a server in another role has a step of an earlier hand-over.
-    const step = heir !== null || other?.role === "leaving" ? other!.step : "";
+      !peer.isSnapshotSent && this.#waitsFor(peer) && now - peer.blockedSince < HEARTBEAT_MILLIS;
+    const successor = other?.role === "joining" ? other : null;
+    // The heartbeat of a server in another role has a step of an earlier switchover.
+    const step = successor !== null || other?.role === "leaving" ? other!.step : "";
     const isWaiting = step === "waits" || step === "serves";
-    const isHeirListing = heir !== null && !isWaiting && heir.accountsUp >= this.#hubs.length;
-    if (isHeirListing || this.#hubs.some(isListing) || this.core.inbounds.values().some(isListing))
+    const isSuccessorListing = successor !== null && !isWaiting && successor.accountsUp >= this.#hubs.length;
+    if (isSuccessorListing || this.#hubs.some(isListing) || this.core.inbounds.values().some(isListing))
       this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isSnapshotSent)) this.#on("stored", now);
     if (now >= this.#answeredAt) this.#on("answered", now);
     this.#haveBothCarried ||= step !== "";
-    if (heir !== null) this.#dropCutRegions(now);
+    if (successor !== null) this.#dropCutRegions(now);
     if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
     const isOnlyMember = this.step === "waits" && (step === "lingers" || step === "offers");
     if (isOnlyMember && this.#lines === Lines.Group) this.#advertiseToHubs(Lines.Group | Lines.Queues);
@@ -191,7 +191,7 @@ export class HandOver {
     this.#on("alone", now);
   }
 
-  progress(now: Millis): Situation["handOver"] {
+  progress(now: Millis): Situation["switchover"] {
     const { step } = this;
     const isStuck = now - this.#movedAt >= STUCK_MILLIS;
     if (step === "withdraws" || step === "drains") return isStuck ? "over" : "withdrawing";
@@ -207,7 +207,7 @@ export class HandOver {
   /** Stops sharing, at any step. */
   end(): void {
     for (const { account } of this.#hubs) {
-      this.core.handOverGroups.delete(account);
+      this.core.switchoverGroups.delete(account);
       this.core.stale(account);
     }
     this.#advertiseToRegions("remove");
@@ -220,7 +220,7 @@ export class HandOver {
     for (const { id } of this.#groups.values()) this.core.queues.release(id);
   }
 
-  #on(event: HandOverEvent, now: Millis): void {
+  #on(event: SwitchoverEvent, now: Millis): void {
     const next = STEPS[this.step][event];
     if (next === undefined) return;
     this.step = next;
@@ -238,7 +238,8 @@ export class HandOver {
         return this.#advertiseToHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
         this.#phase.isExclusive = true;
-        // The heir would take the regions' groups for those of the cluster, and send their jobs to no region.
+        // The successor would take the regions' groups for those of the cluster, and send their jobs to no
+        // region.
         return this.#advertiseToHubs(Lines.Cover | Lines.Group);
       case "leaves":
         return this.#advertiseToHubs(Lines.Cover | Lines.Replies);
@@ -248,7 +249,7 @@ export class HandOver {
       case "offers":
         return this.#withholdGroups();
       case "uncovers":
-        // It still carries requests of regions, whose interest in the reply the heir may not have yet.
+        // It still carries requests of regions, whose interest in the reply the successor may not have yet.
         return this.#advertiseToHubs(Lines.Replies);
       case "withdraws":
         return this.#advertiseToRegions("withdraw");
@@ -286,7 +287,7 @@ export class HandOver {
     }
   }
 
-  /** Rule 11: the heir is about to restore the regions' queue groups at the cluster. */
+  /** Rule 11: the successor is about to restore the regions' queue groups at the cluster. */
   #withholdGroups(): void {
     for (const hub of this.#hubs) hub.withhold(Echo.Groups);
   }
@@ -303,14 +304,14 @@ export class HandOver {
     const hubs = this.#asks.hubs ? this.#hubs.filter(({ closing }) => closing === null) : [];
     const links = this.#asks.regions ? [...(drains ? this.core.outbounds : this.core.inbounds)] : [];
     const regions = links.filter(
-      (each) => each.ready && this.#waitsFor(each) && !this.core.sidecar.isPartner(each.gateway),
+      (each) => each.ready && this.#waitsFor(each) && !this.core.sidecar.isRegionPeer(each.gateway),
     );
     const hasAsked = this.#askedAt !== NEVER;
     // A PING would pass the messages that wait in lanes.
     const isWritten = (peer: Session) =>
       drains ? (peer.egress.lanes?.bytes ?? 0) === 0 : peer.isSnapshotSent;
     const isDone = (peer: Session): boolean => (hasAsked ? peer.isSynced : isWritten(peer));
-    const isOverdue = now - (hasAsked ? this.#askedAt : this.#movedAt) >= PATIENCE_MILLIS;
+    const isOverdue = now - (hasAsked ? this.#askedAt : this.#movedAt) >= FAILOVER_TIMEOUT_MILLIS;
     const slowHubs = hubs.filter((each) => !isDone(each));
     if (isOverdue) this.#dropSilentHubs(slowHubs, now);
     const slow = regions.filter((each) => !isDone(each));
@@ -326,21 +327,21 @@ export class HandOver {
     return false;
   }
 
-  /** A silent hub makes a planned hand-over fail. It must not hold up the end of that one, nor one that would
-   *  replace it: its PINGs take minutes to close it. */
+  /** A silent hub makes a planned switchover fail. It must not hold up the end of that one, nor one that
+   *  would replace it: its PINGs take minutes to close it. */
   #dropSilentHubs(hubs: readonly HubSession[], now: Millis): void {
     if (!this.#isUrgent && this.step !== "replaces" && this.step !== "ends") return;
     for (const hub of hubs)
-      if (now - hub.lastActivity >= PATIENCE_MILLIS) hub.close("Stale Connection", null, true);
+      if (now - hub.lastActivity >= FAILOVER_TIMEOUT_MILLIS) hub.close("Stale Connection", null, true);
   }
 
-  /** What waits on a cut link would arrive behind the heir's messages if the link came back. A link that is
-   *  only slow stays. */
+  /** What waits on a cut link would arrive behind the successor's messages if the link came back. A link that
+   *  is only slow stays. */
   #dropCutRegions(now: Millis): void {
     const links = [...this.core.inbounds, ...this.core.outbounds];
     const isCut = (link: Session): boolean =>
       now - link.disconnectedAt >= UNREACHABLE_MILLIS ||
-      (this.#late.has(link) && now - link.lastActivity >= PATIENCE_MILLIS);
+      (this.#late.has(link) && now - link.lastActivity >= FAILOVER_TIMEOUT_MILLIS);
     const cut = new Set(links.filter(isCut).map(({ gateway }) => gateway));
     for (const link of links) if (cut.has(link.gateway)) link.close("Standby", null, true);
   }

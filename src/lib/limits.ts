@@ -221,7 +221,7 @@ export const MARKS_MAX = 32;
 /** Maximum number of other servers of our region that are remembered. */
 export const PARTNERS_MAX = 16;
 
-/** Timeout in milliseconds for a hub's answer to the CONNECT of a fence. A take-over waits for it. */
+/** Timeout in milliseconds for a hub's answer to the CONNECT of a fence. A failover waits for it. */
 export const FENCE_LOGIN_MILLIS = 2_000;
 
 /** Maximum number of pending responses to imported requests of one account, about 400 bytes each. Beyond it

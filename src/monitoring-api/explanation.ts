@@ -25,7 +25,7 @@ export function explanationOf(found: Explainz): ExplanationLine {
     text: `${subject} in account ${account}, from ${senderText(found)}`,
     below: [
       ...(found.problems ?? []).map(({ kind, reason }) => ({ text: `problem (${kind}): ${reason}` })),
-      ...remark(active && `this server is a standby: ask ${active}, which carries the messages`),
+      ...remark(active && `this server is a standby: ask ${active}, which forwards the messages`),
       ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
       ...remark(reply?.tagged && `it gets a tag for the allow list of ${reply.tagged.join(", ")}`),
       ...(found.kept_by ?? []).map(importLine),

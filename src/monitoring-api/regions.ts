@@ -55,12 +55,12 @@ export function byRegion(
   return [...regionLinks(links, own), ...links.filter(({ kind }) => kind !== "gateway")];
 }
 
-/** Such as "standby, lacks west". */
-export function roleText({ role, link, lacks }: OwnRegion["servers"][number]): string {
+/** Such as "standby, missing west". */
+export function roleText({ role, link, missing }: OwnRegion["servers"][number]): string {
   const texts = [
     role === "unknown" ? "" : role,
     link === "down" ? "not connected" : "",
-    lacks.length === 0 ? "" : `lacks ${lacks.join(", ")}`,
+    missing.length === 0 ? "" : `missing ${missing.join(", ")}`,
   ];
   return texts.filter((text) => text !== "").join(", ");
 }

@@ -28,7 +28,7 @@ export interface AdminActions {
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
   /** Lets a standby take over. Resolves with null when one has, else with the reason. */
-  handOver(): Promise<string | null>;
+  switchOver(): Promise<string | null>;
   /** The gateway name of the active server of our region. */
   activeServer(): string;
 }
@@ -154,7 +154,7 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
 
 async function yielded(acts: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
   if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
-  const refusal = await acts.handOver();
+  const refusal = await acts.switchOver();
   return refusal === null ? done({ active: acts.activeServer() }) : refused(409, refusal);
 }
 

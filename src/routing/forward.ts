@@ -193,8 +193,9 @@ export class Forwarder {
       isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from) : set.gateways;
     this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
     if (gateways.length > 0 && !this.host.clashes.stopsReply(frame, now)) {
-      // During a hand-over the hub names only the hand-over's group, which stands for all groups of regions.
-      const isForAllGroups = isLeaf && this.#namesHandOverGroup(frame);
+      // During a switchover the hub names only the switchover's group, which stands for all groups of
+      // regions.
+      const isForAllGroups = isLeaf && this.#namesSwitchoverGroup(frame);
       const prefixes = this.replyRouter.prefixesFor(frame, now);
       this.delivery.toGateways(frame, views.forServers, gateways, prefixes, !isForAllGroups);
     }
@@ -216,13 +217,13 @@ export class Forwarder {
     });
   }
 
-  /** During a hand-over both servers get each message. Returns true if the other one forwards it. */
+  /** During a switchover both servers get each message. Returns true if the other one forwards it. */
   #isForPartner(frame: Frame): boolean {
-    const { handOverGroups } = this.host;
+    const { switchoverGroups } = this.host;
     return (
-      handOverGroups.size > 0 &&
-      handOverGroups.get(frame.account)?.phase.isExclusive === true &&
-      !this.#namesHandOverGroup(frame)
+      switchoverGroups.size > 0 &&
+      switchoverGroups.get(frame.account)?.phase.isExclusive === true &&
+      !this.#namesSwitchoverGroup(frame)
     );
   }
 
@@ -237,10 +238,10 @@ export class Forwarder {
       this.#forward(from, source, frame, true, now);
   }
 
-  /** Both servers of a hand-over are in one queue group. Returns true if the sender chose this one. */
-  #namesHandOverGroup(frame: Frame): boolean {
-    const { handOverGroups } = this.host;
-    const shared = handOverGroups.size === 0 ? undefined : handOverGroups.get(frame.account);
+  /** Both servers of a switchover are in one queue group. Returns true if the sender chose this one. */
+  #namesSwitchoverGroup(frame: Frame): boolean {
+    const { switchoverGroups } = this.host;
+    const shared = switchoverGroups.size === 0 ? undefined : switchoverGroups.get(frame.account);
     return shared !== undefined && isNamed(frame, shared.group);
   }
 
@@ -327,7 +328,7 @@ export class Forwarder {
     const views = viewsOf(this.#views, frame, start);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host.seed, now);
     this.delivery.fanOut(frame, set, views, null, false, now);
-    // The request left before a hand-over. The active server passes the response on to regions.
+    // The request left before a switchover. The active server passes the response on to regions.
     const session = this.host.region?.standbyHub(account);
     if (session?.maySend(buf, start, subjectTo) === true)
       this.delivery.toLeafs(frame, views.forServers, [plainTarget(session)], null, now);

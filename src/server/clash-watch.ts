@@ -1,6 +1,6 @@
-// The server's part in keeping equal JetStream names apart (src/routing/receivers/name-clashes.ts): it has the clashes
-// reviewed, tells the standbys of them, and lists them as problems. A standby cannot find them itself: the
-// cluster shows it the regions' interest as its own.
+// The server's part in keeping equal JetStream names apart (src/routing/receivers/name-clashes.ts): it has
+// the clashes reviewed, tells the standbys of them, and lists them as problems. A standby cannot find them
+// itself: the cluster shows it the regions' interest as its own.
 
 import type { ReportedClash } from "../failover/heartbeat.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -10,7 +10,7 @@ import { shownName } from "../routing/receivers/name-clashes.ts";
 import type { Core } from "./core.ts";
 
 const TICK_MILLIS: Millis = 1_000;
-/** The beats of one second repeat about this many bytes of the list, and then go on to the next part. */
+/** The heartbeats of one second repeat about this many bytes of the list, and then go on to the next part. */
 const REPORT_BYTES = 2_000;
 /** A consumer is a problem for this long after a message was stopped. With `js_ack_fc_v2` none is, although
  *  nats-server still subscribes to the old subjects. */
@@ -18,7 +18,7 @@ const LISTED_MILLIS: Millis = 3_600_000;
 const LISTED_COUNT_MAX = 20;
 
 export class ClashWatch {
-  /** What the next beats say. */
+  /** What the next heartbeats say. */
   report: readonly ReportedClash[] = [];
   #unreported: Iterator<ReportedClash, void> | null = null;
   #nextAt: Millis = 0;
@@ -57,7 +57,7 @@ export class ClashWatch {
     }
   }
 
-  /** Handles the report in a beat of the active server. */
+  /** Handles the report in a heartbeat of the active server. */
   heard(report: readonly ReportedClash[], now: Millis): void {
     const { accounts, clashes } = this.core;
     for (const [name, pattern, leftMillis, ...regions] of report) {

@@ -31,7 +31,7 @@ import { LaneQueue } from "../sessions/common/lanes/lane-queue.ts";
 import type { LinkOptions } from "../sessions/common/lanes/options.ts";
 import { ReplyKeys } from "../sessions/common/reply-keys.ts";
 import type { Address, Connection, Session } from "../sessions/common/session.ts";
-import type { HandOverGroup } from "../sessions/common/switchover-group.ts";
+import type { SwitchoverGroup } from "../sessions/common/switchover-group.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
@@ -71,7 +71,7 @@ export class Core implements SessionCore, RoutingHost {
   /** null: without the fast path. */
   readonly fastPathMemory: FastPathMemory | null;
   readonly subscriptions: SubscriptionTable;
-  readonly handOverGroups = new Map<number, HandOverGroup>();
+  readonly switchoverGroups = new Map<number, SwitchoverGroup>();
   readonly random: Random;
   readonly replyKeys = new ReplyKeys(() => this.sidecar.key);
   readonly s2Buffers = new S2Buffers();

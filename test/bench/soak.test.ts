@@ -52,8 +52,8 @@ test("two faults of the links of a pair excuse no more than each alone", () => {
   expect(broken(4, LOST, { events: [fault("delay"), fault("lossless")] })).toBe("were lost");
 });
 
-test("a hand-over may wait two seconds for a silent server of another region", () => {
-  const lacks: Event = { ...fault(3_000), handsOver: true };
+test("a switchover may wait two seconds for a silent server of another region", () => {
+  const lacks: Event = { ...fault(3_000), switchesOver: true };
   expect(broken(6, LOST, { events: [lacks] })).not.toBe("");
   expect(broken(6, LOST, { events: [lacks, fault(3_000, "west")] })).toBe("");
   expect(broken(8, LOST, { events: [lacks, fault(3_000, "west")] })).not.toBe("");

@@ -3,10 +3,10 @@
 import { expect, test } from "bun:test";
 import { accountWarnings, lossesOf, type ServerState, startProblems } from "../../src/cli/rollout-state.ts";
 
-function server(name: string, lacks: string[], accountsDown: string[] = []): ServerState {
+function server(name: string, missing: string[], accountsDown: string[] = []): ServerState {
   const role = name === "east/1" ? "active" : "standby";
-  const gateways = ["east/1", "east/2", ...(lacks.includes("north") ? [] : ["north/1"])];
-  const servers = [{ name, role, link: "self", lacks }] as const;
+  const gateways = ["east/1", "east/2", ...(missing.includes("north") ? [] : ["north/1"])];
+  const servers = [{ name, role, link: "self", missing }] as const;
   const region = { name: "east", active: "east/1", since: "", reason: "", servers: [...servers] };
   const accountsUp = ["A", "B"].filter((account) => !accountsDown.includes(account));
   return { name, id: name, region, gateways, accountsUp, accountsDown };
@@ -15,7 +15,7 @@ function server(name: string, lacks: string[], accountsDown: string[] = []): Ser
 test("a missing region counts only if another server reaches it", () => {
   const standby = server("east/2", ["north"]);
   expect(startProblems([server("east/1", ["north"]), standby])).toEqual([]);
-  expect(startProblems([server("east/1", []), standby])).toEqual(["east/2 lacks north"]);
+  expect(startProblems([server("east/1", []), standby])).toEqual(["east/2 is missing north"]);
 });
 
 test("an account that is down does not keep a rollout from beginning, and is named", () => {
@@ -30,7 +30,7 @@ test("an account that is down does not keep a rollout from beginning, and is nam
 test("no server has to be active while all accounts are down", () => {
   const waiting = (name: string, accountsDown: string[]): ServerState => {
     const state = server(name, [], accountsDown);
-    const servers = [{ name, role: "listening" as const, link: "self" as const, lacks: [] }];
+    const servers = [{ name, role: "candidate" as const, link: "self" as const, missing: [] }];
     return { ...state, region: { ...state.region, active: "", servers } };
   };
   expect(startProblems(["east/1", "east/2"].map((name) => waiting(name, ["A", "B"])))).toEqual([]);

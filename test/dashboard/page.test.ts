@@ -183,8 +183,8 @@ describeInBrowser("the page", () => {
   test("shows the servers of our region, which one is active and why", async () => {
     const { page } = await open(peopled());
     const servers = [
-      { name: "home/1", role: "standby", link: "self", lacks: ["WEST"] },
-      { name: "home/2", role: "active", link: "up", lacks: [] },
+      { name: "home/1", role: "standby", link: "self", missing: ["WEST"] },
+      { name: "home/2", role: "active", link: "up", missing: [] },
     ];
     const region = {
       name: "home",
@@ -196,7 +196,7 @@ describeInBrowser("the page", () => {
     await changed(page, "gatewayz", (gatewayz: Gatewayz) => void Object.assign(gatewayz, { region }));
     await page.getByText(/Last change .* ago: it stops/).waitFor();
     const rows = page.getByRole("list", { name: "Servers of this region" }).getByRole("listitem");
-    expect(await rows.allTextContents()).toEqual(["home/1this serverstandby, lacks WEST", "home/2active"]);
+    expect(await rows.allTextContents()).toEqual(["home/1this serverstandby, missing WEST", "home/2active"]);
   });
 
   test("a suggested account that comes late does not change what is being typed", async () => {

@@ -1,7 +1,7 @@
-// Servers beside one cluster whose names do not make them partners, and marks as text.
+// Servers beside one cluster whose names do not make them peers, and marks as text.
 
 import { expect, test } from "bun:test";
-import { isProved, readMark } from "../../src/failover/presence.ts";
+import { isProved, readPresence } from "../../src/failover/presence.ts";
 import { MARK, markOf, Scene } from "./scene.ts";
 
 /** Written by version 0.3, with the password of the scene, for the servers of the regions B and C. */
@@ -51,7 +51,7 @@ test.each([
 
 test("a server that starts waits for version 0.3, and a copy of its mark does nothing later", () => {
   const scene = new Scene("A/1", [OLD_MARK]).pass(5_000);
-  expect([scene.role, scene.server.core.sidecar.strangers.problem]).toEqual(["listening", null]);
+  expect([scene.role, scene.server.core.sidecar.strangers.problem]).toEqual(["candidate", null]);
   scene.hub.send(`LS- ${OLD_MARK}`);
   expect(scene.pass(1_700).hub.session.ready).toBeTrue();
   scene.hub.disconnect();
@@ -92,7 +92,7 @@ test("a server waits for version 0.3 only until it knows that they share no regi
 
 test("a mark keeps any name, and its proof covers all of it", () => {
   for (const name of ["", "-", "a.b *>%2e", "Zürich"])
-    expect(readMark(markOf({ name }))).toEqual({ ...MARK, name });
+    expect(readPresence(markOf({ name }))).toEqual({ ...MARK, name });
   const subject = markOf({}, "key");
   expect([
     isProved(subject, "key"),
@@ -106,5 +106,5 @@ test("a mark keeps any name, and its proof covers all of it", () => {
     { cluster: "shop" },
     { name: "n".repeat(3_000) },
   ];
-  for (const more of wrong) expect(readMark(markOf(more))).toBeNull();
+  for (const more of wrong) expect(readPresence(markOf(more))).toBeNull();
 });

@@ -52,7 +52,7 @@ test("a heartbeat has room for few causes, however many accounts are down", () =
 });
 
 test.each([
-  [REGION, "listening"],
+  [REGION, "candidate"],
   [ACCOUNT, "leaving"],
 ])("a switchover for %s waits, is a problem meanwhile, and makes the next pause longer", (cause, role) => {
   const { scene, second } = damped(cause);
@@ -60,11 +60,11 @@ test.each([
   expect(scene.pass(14_000).role).toBe("active");
   expect(dampedIn(scene)).toMatchObject([{ about: cause, reason: expect.stringContaining("waits 1 s") }]);
   expect([scene.pass(1_000).role, dampedIn(scene)]).toEqual(["active", []]);
-  expect(scene.pass(1_000).beat).toMatchObject({ role, damping: [[cause, 3, expect.any(Number)]] });
+  expect(scene.pass(1_000).heartbeat).toMatchObject({ role, damping: [[cause, 3, expect.any(Number)]] });
 });
 
 test.each([
-  [ACCOUNT, "a region", "listening"],
+  [ACCOUNT, "a region", "candidate"],
   [REGION, "an account", "leaving"],
   ['account "$G"', "an account", "leaving"],
 ])("the pause for %s does not delay the switchover for %s besides", (cause, lost, role) => {
@@ -81,7 +81,7 @@ test("a server that has lost the whole cluster gives up its role during a pause"
     scene.server.now,
   );
   for (const hub of [scene.hub, second]) hub.disconnect();
-  expect(scene.pass(1_300).role).toBe("listening");
+  expect(scene.pass(1_300).role).toBe("candidate");
 });
 
 test.each(["yield", "stop", "reload"] as const)("a %s is neither delayed nor counted", (cause) => {
@@ -89,7 +89,7 @@ test.each(["yield", "stop", "reload"] as const)("a %s is neither delayed nor cou
   second.disconnect();
   expect(scene.pass(2_000).region.yield(cause, scene.server.now)).toBeNull();
   const damping = [[ACCOUNT, 2, expect.any(Number)]];
-  expect(scene.pass(50).beat).toMatchObject({ role: "leaving", cause, damping });
+  expect(scene.pass(50).heartbeat).toMatchObject({ role: "leaving", cause, damping });
 });
 
 test("a standby lists the problem too, and replaces a silent server as soon as ever", () => {

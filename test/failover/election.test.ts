@@ -10,19 +10,19 @@ const INTEREST = ["LS+ jobs q 1", "LS+ there"];
 describe("a server that starts", () => {
   test("asks at the cluster for about a second before it carries alone", () => {
     const scene = new Scene().pass(600);
-    expect([scene.role, interestIn(scene.hub.received())]).toEqual(["listening", []]);
+    expect([scene.role, interestIn(scene.hub.received())]).toEqual(["candidate", []]);
     expect([scene.pass(500).role, interestIn(scene.hub.received())]).toEqual(["active", INTEREST]);
     expect(scene.server.logged('"A/1" is active: no other server was')).toHaveLength(1);
   });
 
-  test("is active at once if its partner is not, and then changes nothing at the cluster", () => {
+  test("is active at once if its peer is not, and then changes nothing at the cluster", () => {
     const scene = Scene.active().forget();
     expect([scene.role, scene.pass(5_000).hub.received(), scene.logins()]).toEqual(["active", [], []]);
   });
 
-  test("waits three seconds at most for a partner with a smaller name", () => {
-    const scene = new Scene("A/3").meet({ role: "listening" });
-    expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["listening", "active"]);
+  test("waits three seconds at most for a peer with a smaller name", () => {
+    const scene = new Scene("A/3").meet({ role: "candidate" });
+    expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["candidate", "active"]);
   });
 
   test("stops waiting for an invented server when it hears all configured ones", () => {
@@ -78,7 +78,7 @@ describe("a standby", () => {
   test.each([
     ["standby", undefined],
     ["active", "another key"],
-  ])("rules 2 and 8: without beats, only a proved answer keeps it waiting (%s)", (role, key) => {
+  ])("rules 2 and 8: without heartbeats, only a proved answer keeps it waiting (%s)", (role, key) => {
     const scene = Scene.standby();
     scene.link!.disconnect();
     scene.answers = (answers) => markOf({ answers }, key);
@@ -106,7 +106,7 @@ describe("a standby", () => {
     scene.says = null;
     scene.pass(1_200);
     for (let i = 0; i < 20; i++) {
-      scene.says = { role: "listening", cause: "lacks", accountsUp: 0, echo: scene.server.now - 1_200 };
+      scene.says = { role: "candidate", cause: "degraded", accountsUp: 0, echo: scene.server.now - 1_200 };
       scene.pass(100);
     }
     expect(scene.role).toBe("active");
@@ -138,18 +138,18 @@ describe("a standby", () => {
   test("claims a region that the active server lacks only when that region has answered it", () => {
     const scene = Scene.standby().pass(3_000);
     scene.toRegion.readableBytes = 0;
-    scene.says = { role: "active", term: 1, reaches: [], lacks: ["B"] };
-    expect(scene.pass(200).beat).toMatchObject({ reaches: [], lacks: [] });
+    scene.says = { role: "active", term: 1, reaches: [], missing: ["B"] };
+    expect(scene.pass(200).heartbeat).toMatchObject({ reaches: [], missing: [] });
     scene.toRegion.resumeReading();
-    expect(scene.pass(200).beat?.reaches).toEqual(["B"]);
+    expect(scene.pass(200).heartbeat?.reaches).toEqual(["B"]);
   });
 
   test("leaves the active server three seconds to return to a region that both have lacked", () => {
     const scene = Scene.standby();
-    scene.says = { role: "active", term: 1, reaches: [], lacks: ["B"] };
+    scene.says = { role: "active", term: 1, reaches: [], missing: ["B"] };
     scene.fromRegion.disconnect();
     scene.pass(5_000).server.inbound("B");
-    expect([scene.pass(2_800).beat?.reaches, scene.pass(400).beat?.reaches]).toEqual([[], ["B"]]);
+    expect([scene.pass(2_800).heartbeat?.reaches, scene.pass(400).heartbeat?.reaches]).toEqual([[], ["B"]]);
   });
 
   test("keeps the permissions of its login when the hub announces URLs", () => {
@@ -209,7 +209,7 @@ describe("the active server", () => {
     const scene = Scene.active();
     scene.says = null;
     scene.hub.readableBytes = 0;
-    expect([scene.pass(1_400).role, scene.pass(300).role]).toEqual(["active", "listening"]);
+    expect([scene.pass(1_400).role, scene.pass(300).role]).toEqual(["active", "candidate"]);
   });
 
   test("stays while a slow cluster reads the interest before its PING, and leaves when that stops", () => {
@@ -217,7 +217,7 @@ describe("the active server", () => {
     scene.hub.readableBytes = 0;
     scene.toRegion.send(...Array.from({ length: 4_000 }, (_, i) => `RS+ $G subject.${i}`));
     for (let i = 0; i < 50; i++) scene.pass(100).hub.resumeReading(1_000);
-    expect([scene.role, scene.pass(3_000).role]).toEqual(["active", "listening"]);
+    expect([scene.role, scene.pass(3_000).role]).toEqual(["active", "candidate"]);
   });
 
   test("answers the PINGs of a nats-server late as soon as the silent server that it replaced is its standby", () => {
@@ -232,9 +232,9 @@ describe("the active server", () => {
     expect([scene.pass(1_500).role, answersAtOnce()]).toEqual(["active", false]);
   });
 
-  test("rule 3: ignores a beat that was on its way for seconds", () => {
+  test("rule 3: ignores a heartbeat that was on its way for seconds", () => {
     const scene = Scene.active();
-    const echo = scene.beat!.time;
+    const echo = scene.heartbeat!.time;
     scene.says = null;
     scene.pass(3_000).says = { role: "active", term: 2, echo };
     expect(scene.pass(200).role).toBe("active");
@@ -244,7 +244,7 @@ describe("the active server", () => {
     [0, true],
     [1_200, false],
     [9_000, true],
-  ])("rule 6: after %d ms without a beat, a new connection carries at once: %p", (millis, carries) => {
+  ])("rule 6: after %d ms without a heartbeat, a new connection carries at once: %p", (millis, carries) => {
     const scene = Scene.active();
     scene.says = null;
     scene.pass(millis).hub.disconnect();
@@ -283,10 +283,10 @@ describe("the active server", () => {
   test("stops after a second if only its standby reaches the last region", () => {
     const scene = Scene.active();
     scene.fromRegion.disconnect();
-    expect([scene.pass(900).role, scene.pass(300).role, scene.beat?.cause]).toEqual([
+    expect([scene.pass(900).role, scene.pass(300).role, scene.heartbeat?.cause]).toEqual([
       "active",
-      "listening",
-      "lacks",
+      "candidate",
+      "degraded",
     ]);
   });
 
@@ -296,23 +296,23 @@ describe("the active server", () => {
     const other = scene.server.outbound("B/2");
     other.send(start("B/2", "$G"), complete("B/2", "$G"));
     scene.fromRegion.disconnect();
-    expect(scene.pass(100).beat?.lacks).toEqual(["B"]);
+    expect(scene.pass(100).heartbeat?.missing).toEqual(["B"]);
     other.send("RS+ $G there");
-    expect(scene.pass(100).beat?.lacks).toEqual([]);
+    expect(scene.pass(100).heartbeat?.missing).toEqual([]);
   });
 
-  test("rule 10: exchanges neither interest nor messages with its partner", () => {
+  test("rule 10: exchanges neither interest nor messages with its peer", () => {
     const { link, hub } = Scene.active().forget();
     hub.send("LS+ more");
     link!.send("RMSG $G here 1", "a");
     expect([interestIn(link!.received()), hub.received()]).toEqual([[], []]);
   });
 
-  test("closes a partner's connection for an invalid beat, and ignores beats of other regions", () => {
+  test("closes a peer's connection for an invalid heartbeat, and ignores heartbeats of other regions", () => {
     const scene = Scene.active();
     scene.says = { term: -1 };
     expect(scene.pass(50).link!.ended).toBe("Protocol Violation");
-    expect(scene.server.logged('the beat of "A/2" has an invalid "term"')).toHaveLength(1);
+    expect(scene.server.logged('the heartbeat of "A/2" has an invalid "term"')).toHaveLength(1);
     scene.link = scene.fromRegion;
     scene.says = { role: "active", term: 9 };
     expect([scene.pass(200).role, scene.link.ended]).toEqual(["active", null]);

@@ -1,7 +1,12 @@
 // One server beside a cluster, in virtual time. The test plays the hub, the region B and the server A/2.
 
-import { BEAT_FIELD, type Beat, beatLine, type Standing } from "../../src/failover/heartbeat.ts";
-import { loginCluster, type Mark, markSubject, readMark } from "../../src/failover/presence.ts";
+import {
+  HEARTBEAT_FIELD,
+  type Heartbeat,
+  heartbeatLine,
+  type Standing,
+} from "../../src/failover/heartbeat.ts";
+import { loginCluster, type Mark, presenceSubject, readPresence } from "../../src/failover/presence.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { hash6 } from "../../src/lib/digest.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
@@ -14,11 +19,11 @@ const STANDBY: Standing = {
   role: "standby",
   term: 0,
   cause: "start",
-  heir: "",
+  successor: "",
   group: "",
   step: "",
   reaches: ["B"],
-  lacks: [],
+  missing: [],
   accountsUp: 1,
   accountsDown: 0,
   name: "two",
@@ -37,14 +42,14 @@ export const MARK: Mark = {
 };
 
 export const markOf = (more: Partial<Mark> = {}, key = STANDBY.key): string =>
-  markSubject({ ...MARK, ...more }, key);
+  presenceSubject({ ...MARK, ...more }, key);
 
 /** Interest without that of servers. */
 export const interestIn = (lines: readonly string[]): string[] =>
   lines.filter((line) => /^[LR]S[+-] /.test(line) && !/\$LDS|_GR_|\$GR/.test(line)).sort();
 
 export const marksIn = (lines: readonly string[]): Mark[] =>
-  lines.flatMap((line) => (line.startsWith("LS+ ") ? (readMark(line.slice(4)) ?? []) : []));
+  lines.flatMap((line) => (line.startsWith("LS+ ") ? (readPresence(line.slice(4)) ?? []) : []));
 
 const STEP_MILLIS = 50;
 
@@ -55,12 +60,12 @@ export class Scene {
   readonly toRegion: Peer<GatewayOutbound>;
   hub: Peer<LeafSession>;
   link: Peer<GatewayInbound> | null = null;
-  /** What the beats of A/2 say; null: it is silent. */
-  says: Partial<Beat> | null = null;
+  /** What the heartbeats of A/2 say; null: it is silent. */
+  says: Partial<Heartbeat> | null = null;
   /** Makes the mark that answers a question at the cluster; null: none does. */
   answers: ((nonce: string) => string) | null = null;
-  /** The last beat of the server, and the last answer that it got. */
-  beat: Beat | null = null;
+  /** The last heartbeat of the server, and the last answer that it got. */
+  heartbeat: Heartbeat | null = null;
   answer: string | null = null;
 
   /** `listed`: more interest in the hub's list. The login of a second account waits for accept(). */
@@ -104,7 +109,7 @@ export class Scene {
     return new Scene("A/1", listed).meet({ role: "active", term: 1 });
   }
 
-  meet(says: Partial<Beat>): this {
+  meet(says: Partial<Heartbeat>): this {
     this.link = this.server.inbound("A/2");
     this.says = says;
     return this.pass(300);
@@ -146,18 +151,18 @@ export class Scene {
     for (let passed = 0; passed < millis; passed += STEP_MILLIS) {
       if (this.answers !== null) this.#answer(this.answers);
       this.server.wait(STEP_MILLIS);
-      this.#beat();
+      this.#heartbeat();
     }
     return this;
   }
 
-  #beat(): void {
+  #heartbeat(): void {
     const { link, says, server } = this;
-    const line = link?.received().findLast((each) => each.includes(BEAT_FIELD));
-    if (line !== undefined) this.beat = JSON.parse(line.slice("INFO ".length))[BEAT_FIELD];
-    // The partner's clock is an hour ahead.
-    const times = { time: server.now + 3_600_000, echo: this.beat?.time ?? null };
-    if (says !== null) link?.sendRaw(beatLine({ ...STANDBY, ...times, ...says }));
+    const line = link?.received().findLast((each) => each.includes(HEARTBEAT_FIELD));
+    if (line !== undefined) this.heartbeat = JSON.parse(line.slice("INFO ".length))[HEARTBEAT_FIELD];
+    // The peer's clock is an hour ahead.
+    const times = { time: server.now + 3_600_000, echo: this.heartbeat?.time ?? null };
+    if (says !== null) link?.sendRaw(heartbeatLine({ ...STANDBY, ...times, ...says }));
   }
 
   #answer(make: (nonce: string) => string): void {

@@ -1,20 +1,20 @@
-// The two sides of an orderly hand-over, line by line. Tests with nats-servers show that it loses nothing.
+// The two sides of an orderly switchover, line by line. Tests with nats-servers show that it loses nothing.
 
 import { expect, test } from "bun:test";
 import { hash6 } from "../../src/lib/digest.ts";
-import { handOverGroupName } from "../../src/sessions/common/switchover-group.ts";
+import { switchoverGroupName } from "../../src/sessions/common/switchover-group.ts";
 import { interestIn, markOf, Scene } from "./scene.ts";
 
-/** The group of a hand-over whose beats name "G". */
-const G = handOverGroupName("G", "$G");
+/** The group of a switchover whose heartbeats name "G". */
+const G = switchoverGroupName("G", "$G");
 
-/** A server that waits for its heir to join. */
+/** A server that waits for its successor to join. */
 function leaving(scene = Scene.active()) {
   expect(scene.forget().region.yield("yield", scene.server.now)).toBeNull();
-  return { scene, group: handOverGroupName(scene.pass(500).beat!.group, "$G") };
+  return { scene, group: switchoverGroupName(scene.pass(500).heartbeat!.group, "$G") };
 }
 
-/** Plays the heir until the server has left. */
+/** Plays the successor until the server has left. */
 function takeOver(scene: Scene, millis = 500): Scene {
   scene.says = { role: "joining", term: 1, step: "waits" };
   scene.pass(500).says = { role: "joining", term: 1, step: "serves" };
@@ -37,13 +37,16 @@ test("the leaving server carries only what names the group, and leaves the clust
   scene.says = { role: "joining", term: 1, step: "waits" };
   expect(interestIn(scene.pass(100).hub.received())).toEqual([`LS- jobs ${group}`, `LS- there ${group}`]);
   expect(interestIn(scene.pass(500).hub.received())).toEqual(["LS- jobs", "LS- there"]);
-  expect([scene.beat?.step, interestIn(fromRegion.received())]).toEqual(["offers", []]);
+  expect([scene.heartbeat?.step, interestIn(fromRegion.received())]).toEqual(["offers", []]);
   scene.says = { role: "joining", term: 1, step: "serves" };
   expect(interestIn(scene.pass(100).fromRegion.received())).toEqual([`RS- $G here ${group}`]);
   expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", "Standby", null]);
-  expect([scene.server.core.handOverGroups.size, scene.region.isHandingOver]).toEqual([0, true]);
+  expect([scene.server.core.switchoverGroups.size, scene.region.isSwitchingOver]).toEqual([0, true]);
   scene.says = { role: "active", term: 2, cause: "yield" };
-  expect([scene.pass(100).region.isHandingOver, scene.region.status.changes]).toEqual([false, { yield: 1 }]);
+  expect([scene.pass(100).region.isSwitchingOver, scene.region.status.changes]).toEqual([
+    false,
+    { yield: 1 },
+  ]);
 });
 
 test("a job that a region names only to this server is carried, unless subscribers would get it twice", () => {
@@ -53,19 +56,19 @@ test("a job that a region names only to this server is carried, unless subscribe
   expect(scene.hub.received()).toEqual(["LMSG work | w 1", "a"]);
 });
 
-test("a region that connects during the hand-over gets the lines of the group", () => {
+test("a region that connects during the switchover gets the lines of the group", () => {
   const { scene, group } = leaving();
   const late = scene.server.inbound("B", { server_id: "Nlater" });
   scene.pass(50);
   expect(interestIn(late.received())).toContain(`RS+ $G here ${group} 1`);
 });
 
-test("the heir joins the group, and carries everything when the other server has left", () => {
+test("the successor joins the group, and carries everything when the other server has left", () => {
   const scene = Scene.standby([markOf(), "there", `there ${G} 1`]).forget();
   const { hub, fromRegion } = scene;
-  const leaver = { role: "leaving", term: 1, cause: "stop", heir: "A/1" } as const;
+  const leaver = { role: "leaving", term: 1, cause: "stop", successor: "A/1" } as const;
   scene.says = { ...leaver, step: "opens", group: "G" };
-  expect(scene.pass(400).beat).toMatchObject({ role: "joining", step: "waits" });
+  expect(scene.pass(400).heartbeat).toMatchObject({ role: "joining", step: "waits" });
   expect(interestIn(hub.received())).toEqual([
     `LS+ jobs ${G} 1`,
     `LS+ jobs ${G} 100`,
@@ -75,13 +78,13 @@ test("the heir joins the group, and carries everything when the other server has
   expect(interestIn(fromRegion.received())).toEqual([]);
   hub.send(`LS- there ${G}`, "LS- there");
   scene.forget().says = { ...leaver, step: "offers" };
-  expect(scene.pass(400).beat?.step).toBe("serves");
+  expect(scene.pass(400).heartbeat?.step).toBe("serves");
   expect(interestIn(fromRegion.received())).toEqual(["RS+ $G here", `RS+ $G here ${G} 1`]);
   scene.says = { role: "standby", term: 1, cause: "stop" };
   hub.send(`LS- ${markOf()}`);
-  expect(scene.pass(600).beat).toMatchObject({ role: "active", term: 2, cause: "stop" });
+  expect(scene.pass(600).heartbeat).toMatchObject({ role: "active", term: 2, cause: "stop" });
   expect(interestIn(hub.received())).toEqual(expect.arrayContaining(["LS+ there", `LS- there ${G}`]));
-  expect([scene.server.core.handOverGroups.size, scene.logins()]).toEqual([0, []]);
+  expect([scene.server.core.switchoverGroups.size, scene.logins()]).toEqual([0, []]);
 
   const { group } = leaving(scene);
   expect(interestIn(hub.received()).filter((line) => line.includes("there"))).toEqual([
@@ -89,10 +92,10 @@ test("the heir joins the group, and carries everything when the other server has
   ]);
 });
 
-test("the heir restores the regions' queue groups while the other server waits for responses", () => {
+test("the successor restores the regions' queue groups while the other server waits for responses", () => {
   const scene = Scene.standby([markOf(), "both q 1"]);
   scene.toRegion.send("RS+ $G both q 1");
-  const leaver = { role: "leaving", term: 1, cause: "stop", heir: "A/1" } as const;
+  const leaver = { role: "leaving", term: 1, cause: "stop", successor: "A/1" } as const;
   scene.says = { ...leaver, step: "opens", group: "G" };
   scene.pass(400).forget().says = { ...leaver, step: "leaves" };
   expect(interestIn(scene.pass(400).hub.received())).toEqual([]);
@@ -107,7 +110,7 @@ test("the leaving server does not send those groups back to the regions, unless 
   scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
   const { group } = leaving(scene);
   scene.says = { role: "joining", term: 1, step: "waits" };
-  expect(scene.pass(600).beat?.step).toBe("lingers");
+  expect(scene.pass(600).heartbeat?.step).toBe("lingers");
   scene.forget().hub.send("LS+ jobs q 1", "LS+ new q 1");
   expect(interestIn(scene.fromRegion.received())).toEqual([`RS+ $G new ${group} 1`, "RS+ $G new q 1"]);
   scene.says = null;
@@ -116,9 +119,9 @@ test("the leaving server does not send those groups back to the regions, unless 
   expect(interestIn(scene.pass(1_500).fromRegion.received())).toContain("RS+ $G jobs q 1");
 });
 
-test("an heir whose partner fails before the regions were offered tells them all interest", () => {
+test("a successor whose peer fails before the regions were offered tells them all interest", () => {
   const scene = Scene.standby().forget();
-  scene.says = { role: "leaving", term: 1, cause: "stop", heir: "A/1", step: "opens", group: "G" };
+  scene.says = { role: "leaving", term: 1, cause: "stop", successor: "A/1", step: "opens", group: "G" };
   scene.pass(400).says = null;
   expect(scene.pass(4_000).role).toBe("active");
   expect(interestIn(scene.fromRegion.received())).toEqual([
@@ -139,25 +142,25 @@ test("the leaving server wants the replies of the regions' requests until it has
   expect(interestIn(takeOver(scene).hub.received())).toEqual([`LS- reply ${group}`]);
 });
 
-test("the heir does not carry what the other server has carried, although it reads that after the last beat", () => {
+test("the successor does not carry what the other server has carried, although it reads that after the last heartbeat", () => {
   const scene = Scene.standby([markOf(), `there ${G} 1`]);
-  scene.says = { role: "leaving", term: 1, cause: "yield", heir: "A/1", group: "G", step: "offers" };
+  scene.says = { role: "leaving", term: 1, cause: "yield", successor: "A/1", group: "G", step: "offers" };
   scene.pass(600).says = { role: "standby", term: 1, cause: "yield" };
   expect(scene.pass(50).forget().role).toBe("active");
   scene.fromRegion.send("RMSG $G here 1", "a", `RMSG $G here | ${G} 1`, "b");
   expect(scene.hub.received()).toEqual(["LMSG here 1", "b"]);
 });
 
-test("without its heir, the server is active again in a later term, and the next group has another name", () => {
+test("without its successor, the server is active again in a later term, and the next group has another name", () => {
   const { scene, group } = leaving();
-  expect(scene.forget().pass(5_500).beat).toMatchObject({ role: "active", term: 2 });
+  expect(scene.forget().pass(5_500).heartbeat).toMatchObject({ role: "active", term: 2 });
   const lines = ["LS+ jobs q 1", "LS- jobs", `LS- jobs ${group}`, `LS- there ${group}`];
   expect(interestIn(scene.hub.received())).toEqual(lines);
   expect(scene.logins()).toEqual(["two A/2(y)"]);
-  expect([group, handOverGroupName("", "$G")]).not.toContain(leaving(scene).group);
+  expect([group, switchoverGroupName("", "$G")]).not.toContain(leaving(scene).group);
 });
 
-test("the leaving server waits for an heir that is still joining, but not without end", () => {
+test("the leaving server waits for a successor that is still joining, but not without end", () => {
   const { scene } = leaving();
   scene.says = { role: "joining", term: 1 };
   expect([scene.pass(20_000).role, scene.pass(16_000).role]).toEqual(["leaving", "active"]);
@@ -169,9 +172,9 @@ test("a region that reads a long list slowly gets all of it before the next step
   scene.forget().fromRegion.readableBytes = 0;
   scene.region.yield("yield", scene.server.now);
   for (let i = 0; i < 8; i++) scene.pass(1_000).fromRegion.resumeReading(1_000);
-  expect(scene.beat).toMatchObject({ role: "leaving", group: "" });
+  expect(scene.heartbeat).toMatchObject({ role: "leaving", group: "" });
   scene.fromRegion.resumeReading();
-  expect(scene.pass(500).beat?.group).toStartWith("_ISTHMUS_");
+  expect(scene.pass(500).heartbeat?.group).toStartWith("_ISTHMUS_");
 });
 
 /** The interest that a peer has after these lines. */
@@ -187,7 +190,7 @@ function stateAfter(lines: readonly string[]): string[] {
 
 const LONG_SUBJECTS = Array.from({ length: 2_000 }, (_, i) => `${"long".repeat(30)}.${i}`);
 
-test("a hub that was still reading its first list has all of it after a hand-over that failed", () => {
+test("a hub that was still reading its first list has all of it after a switchover that failed", () => {
   const scene = new Scene().pass(200);
   scene.toRegion.send(...LONG_SUBJECTS.map((subject) => `RS+ $G ${subject}`));
   scene.hub.readableBytes = 0;
@@ -197,13 +200,13 @@ test("a hub that was still reading its first list has all of it after a hand-ove
   expect(stateAfter(scene.hub.received()).length).toBe(LONG_SUBJECTS.length);
 });
 
-test("a hand-over that fails in the middle of a list leaves nothing behind at the hub", () => {
+test("a switchover that fails in the middle of a list leaves nothing behind at the hub", () => {
   const scene = Scene.active();
   scene.toRegion.send(...LONG_SUBJECTS.map((subject) => `RS+ $G ${subject} q 1`));
   scene.region.yield("yield", scene.server.now);
   scene.pass(500).says = { role: "joining", term: 1, step: "waits" };
   scene.pass(100).hub.readableBytes = 0;
-  expect(scene.pass(200).beat?.step).toBe("uncovers");
+  expect(scene.pass(200).heartbeat?.step).toBe("uncovers");
   scene.says = null;
   scene.link!.disconnect();
   scene.pass(50).hub.resumeReading();
@@ -212,19 +215,19 @@ test("a hand-over that fails in the middle of a list leaves nothing behind at th
   expect([state.length, state.every((key) => key.endsWith(" q"))]).toEqual([LONG_SUBJECTS.length, true]);
 });
 
-test("a region that stalls from one failed hand-over into the next keeps nothing of their groups", () => {
+test("a region that stalls from one failed switchover into the next keeps nothing of their groups", () => {
   const scene = Scene.active();
   scene.hub.send(...LONG_SUBJECTS.map((subject) => `LS+ ${subject}`));
   scene.forget().fromRegion.readableBytes = 0;
-  expect(leaving(scene).scene.pass(8_000).beat).toMatchObject({ role: "active", step: "ended" });
+  expect(leaving(scene).scene.pass(8_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
   scene.region.yield("yield", scene.server.now);
   scene.fromRegion.resumeReading();
-  expect(scene.pass(7_000).beat).toMatchObject({ role: "active", step: "ended" });
+  expect(scene.pass(7_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
   expect(stateAfter(scene.fromRegion.received()).length).toBe(0);
 });
 
 test.each([
-  ["lacks", 4_000],
+  ["degraded", 4_000],
   ["yield", 9_000],
 ])("a hub that freezes in one account does not keep the standby out (%s)", (cause, millis) => {
   const scene = new Scene("A/1", [], ["$G", "$SYS", "$SYS"]);
@@ -236,7 +239,7 @@ test.each([
     scene.pass(700);
   }
   frozen.readableBytes = 0;
-  expect(scene.pass(millis).beat).toMatchObject({ role: "leaving", cause: "lacks", step: "opens" });
+  expect(scene.pass(millis).heartbeat).toMatchObject({ role: "leaving", cause: "degraded", step: "opens" });
 });
 
 test("what a region has not read at the end is dropped", () => {
@@ -254,20 +257,24 @@ test("the leaving server waits for responses, and a later one still reaches the 
   const scene = Scene.active().forget();
   scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
   const reply = scene.toRegion.received()[0]!.split(" ")[3]!;
-  expect(takeOver(leaving(scene).scene, 2_500).beat?.step).toBe("lingers");
+  expect(takeOver(leaving(scene).scene, 2_500).heartbeat?.step).toBe("lingers");
   scene.hub = scene.pass(1_100).accept();
   scene.forget().fromRegion.send(`RMSG $G ${reply} 1`, "!");
   expect([scene.role, scene.hub.received()]).toEqual(["standby", ["LMSG _INBOX.1 1", "!"]]);
 });
 
-test("a server that hands over in order to stop does not dial the cluster again", () => {
+test("a server that switches over in order to stop does not dial the cluster again", () => {
   const scene = Scene.active();
   scene.region.yield("stop", scene.server.now);
   expect([takeOver(scene.pass(500)).role, scene.logins()]).toEqual(["standby", []]);
 });
 
 test("a server says why it cannot yield", () => {
-  const scenes = [Scene.standby(), new Scene().pass(1_200), new Scene().meet({ reaches: [], lacks: ["B"] })];
+  const scenes = [
+    Scene.standby(),
+    new Scene().pass(1_200),
+    new Scene().meet({ reaches: [], missing: ["B"] }),
+  ];
   expect(scenes.map(({ region, server }) => region.yield("yield", server.now))).toEqual([
     'this server is not active but a standby; "A/2" is active',
     "there is no standby that is connected to this server and to the cluster",

@@ -11,7 +11,7 @@ import { MonitoredInstance } from "./support.ts";
 setDefaultTimeout(120_000);
 
 /** Only a limit for a test that fails: how long monitoring waits depends on the load of the machine. */
-const PATIENCE_MILLIS = 60_000;
+const FAILOVER_TIMEOUT_MILLIS = 60_000;
 
 let instance: MonitoredInstance;
 let server: MonitorServer;
@@ -132,11 +132,15 @@ test("clients that do not read are disconnected, and probes are still answered",
     await answer.arrayBuffer();
     return answer.status;
   };
-  await until("long answers are refused", async () => (await status("/leafz")) === 503, PATIENCE_MILLIS);
+  await until(
+    "long answers are refused",
+    async () => (await status("/leafz")) === 503,
+    FAILOVER_TIMEOUT_MILLIS,
+  );
   expect(await status("/livez")).toBe(200);
-  await until("short answers are not", async () => (await status("/varz")) === 200, PATIENCE_MILLIS);
+  await until("short answers are not", async () => (await status("/varz")) === 200, FAILOVER_TIMEOUT_MILLIS);
   for (const socket of sockets.splice(0)) socket.destroy();
-  await until("there is room again", async () => (await status("/leafz")) === 200, PATIENCE_MILLIS);
+  await until("there is room again", async () => (await status("/leafz")) === 200, FAILOVER_TIMEOUT_MILLIS);
 });
 
 test("unfinished requests do not block others", async () => {

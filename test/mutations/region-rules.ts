@@ -19,9 +19,9 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
   },
   {
     rule: 3,
-    what: "a beat is as new as its arrival",
+    what: "a heartbeat is as new as its arrival",
     file: "src/failover/peer.ts",
-    from: "Math.min(beat.echo, now)",
+    from: "Math.min(heartbeat.echo, now)",
     to: "now",
   },
   {
@@ -56,8 +56,8 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     rule: 7,
     what: "half the patience",
     file: "src/failover/times.ts",
-    from: "PATIENCE_MILLIS: Millis = 2_000",
-    to: "PATIENCE_MILLIS: Millis = 1_000",
+    from: "FAILOVER_TIMEOUT_MILLIS: Millis = 2_000",
+    to: "FAILOVER_TIMEOUT_MILLIS: Millis = 1_000",
   },
   {
     rule: 7,
@@ -77,12 +77,12 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     rule: 9,
     what: "regions count that only one has configured",
     file: "src/failover/heartbeat.ts",
-    from: "one.lacks.includes(region)",
+    from: "one.missing.includes(region)",
     to: "!one.reaches.includes(region)",
   },
   {
     rule: 10,
-    what: "interest crosses between partners",
+    what: "interest crosses between peers",
     file: "src/sessions/gateway/rules.ts",
     from: "new RemoteRules(OWN_REGION,",
     to: "new RemoteRules(null,",

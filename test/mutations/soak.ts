@@ -53,8 +53,8 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
   {
     what: "late: a standby has patience for 6 seconds instead of 2",
     file: "src/failover/times.ts",
-    from: "PATIENCE_MILLIS: Millis = 2_000",
-    to: "PATIENCE_MILLIS: Millis = 6_000",
+    from: "FAILOVER_TIMEOUT_MILLIS: Millis = 2_000",
+    to: "FAILOVER_TIMEOUT_MILLIS: Millis = 6_000",
     options: ["--hours=0.003", "--only=freeze: the active server$"],
     finding: /were lost after the promised time/,
   },

@@ -2,11 +2,11 @@
 // that no job is lost.
 
 import { describe, expect, test } from "bun:test";
-import { readBeat } from "../../src/failover/heartbeat.ts";
+import { readHeartbeat } from "../../src/failover/heartbeat.ts";
 import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS } from "../../src/lib/limits.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
-import { handOverGroupName } from "../../src/sessions/common/switchover-group.ts";
+import { switchoverGroupName } from "../../src/sessions/common/switchover-group.ts";
 import { markOf, Scene } from "../failover/scene.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
@@ -157,10 +157,10 @@ describe("in a pair", () => {
       scene.hub.send(`LS+ $O.${i}.C.>`);
       scene.toRegion.send(`RS+ $G $O.${i}.C.>`);
     }
-    const parts = Array.from({ length: 10 }, () => scene.pass(1_000).beat!.clashes ?? []);
+    const parts = Array.from({ length: 10 }, () => scene.pass(1_000).heartbeat!.clashes ?? []);
     expect(new Set(parts.flat().map(([, pattern]) => pattern)).size).toBe(200);
     expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(100);
-    expect(readBeat({ ...scene.beat, clashes: [["$G", 1]] })).toBe("clashes");
+    expect(readHeartbeat({ ...scene.heartbeat, clashes: [["$G", 1]] })).toBe("clashes");
   });
 
   test("a standby that takes over knows them, although the consumer has no leader", () => {
@@ -183,8 +183,8 @@ describe("in a pair", () => {
 
   test("nor is one that the successor hears of from the cluster first", () => {
     const scene = Scene.standby([markOf(), WORKER]);
-    scene.says = { role: "leaving", term: 1, cause: "stop", heir: "A/1", step: "opens", group: "G" };
+    scene.says = { role: "leaving", term: 1, cause: "stop", successor: "A/1", step: "opens", group: "G" };
     scene.pass(400).toRegion.send(`RS+ $G ${WORKER}`);
-    expect(ackLeaves(scene, ` | ${handOverGroupName("G", "$G")}`)).toBe(true);
+    expect(ackLeaves(scene, ` | ${switchoverGroupName("G", "$G")}`)).toBe(true);
   });
 });

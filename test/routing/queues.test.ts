@@ -90,7 +90,7 @@ describe("queue groups", () => {
     next.send("RS+ $G foo q 1");
     server.wait(100);
     expect(counts()).toEqual([0, 1]);
-    // As in a hand-over that is given up.
+    // As in a switchover that is given up.
     old.send("PONG");
     expect(server.core.outbounds.map(({ isDoubted }) => isDoubted)).toEqual([false, false]);
   });

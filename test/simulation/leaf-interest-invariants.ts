@@ -1,7 +1,7 @@
 // Checks both ends of each leaf node link at the end of a run. They must be connected and hold the peer's
 // correct interest and queue weights, and nothing may remain of closed links.
 
-import { MARK_PREFIX } from "../../src/failover/presence.ts";
+import { PRESENCE_PREFIX } from "../../src/failover/presence.ts";
 import { InterestKind, Kind } from "../../src/sessions/common/kind.ts";
 import type { SimulatedAppliance } from "./appliance.ts";
 import { ExpectedInterest, type Interest } from "./expected-interest.ts";
@@ -32,7 +32,7 @@ const HARMLESS = new Set<string>([
 /** Whether the subject is one by which an appliance announces the regions that it reaches; it sends these
  *  only to its hubs, as regions connect. */
 function isMark(key: string): boolean {
-  return key.startsWith(MARK_PREFIX);
+  return key.startsWith(PRESENCE_PREFIX);
 }
 
 export class LeafInterestInvariants {

@@ -134,6 +134,6 @@ export interface OwnRegion {
     readonly name: string;
     readonly role: string;
     readonly link: "self" | "up" | "down";
-    readonly lacks: readonly string[];
+    readonly missing: readonly string[];
   }[];
 }

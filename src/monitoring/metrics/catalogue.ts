@@ -87,7 +87,7 @@ const REGIONS = {
   ),
   isthmus_region_active: gauge(
     "gateway region",
-    "1 while this server carries the messages of its region; 0 on a standby and on a bridge that waits.",
+    "1 while this server forwards the messages of its region; 0 on a standby and on a bridge that waits.",
   ),
   isthmus_region_standbys: gauge("region", "Servers that could take over now. A standby counts itself."),
   isthmus_region_link_up: gauge(
@@ -96,7 +96,7 @@ const REGIONS = {
   ),
   isthmus_region_changes_total: counter(
     "region reason",
-    "Changes of the active server: planned (yield, stop, reload) or not (gone, silent, lacks, conflict).",
+    "Changes of the active server: planned (yield, stop, reload) or not (gone, silent, degraded, conflict).",
   ),
   isthmus_region_cluster_split: gauge(
     "region",

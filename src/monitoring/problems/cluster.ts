@@ -63,7 +63,7 @@ function* equalNames({ clashWatch }: Core): Iterable<Found> {
 /** A nats-server prefers its own clients in a queue group, but treats all its leaf nodes alike. */
 function* leafNodesNotPreferred(core: Core): Iterable<Found> {
   for (const session of core.sidecar.sessions) {
-    if (!session.ready || !session.hasOtherLeafs || core.handOverGroups.size > 0) continue;
+    if (!session.ready || !session.hasOtherLeafs || core.switchoverGroups.size > 0) continue;
     const about = groupInOtherRegion(core, session);
     if (about === null) continue;
     const reason = `members of the queue group "${about}" at leaf nodes of the cluster get no more messages than those in other regions`;

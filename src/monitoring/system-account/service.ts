@@ -30,7 +30,7 @@ export interface SystemOptions {
   defer(work: () => Sliced<void>): boolean;
 }
 
-/** A reload returns a promise, because it may hand over first. */
+/** A reload returns a promise, because it may switch over first. */
 type RunCommand = (payload: Uint8Array) => void | Promise<void>;
 
 const INBOX_CHARACTERS = 22;

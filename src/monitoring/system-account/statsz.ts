@@ -14,7 +14,8 @@ import { varz } from "../endpoints/varz.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 
-/** The interval after the start; it doubles up to BEAT_MILLIS, so that others notice a new server quickly. */
+/** The interval after the start; it doubles up to HEARTBEAT_MILLIS, so that others notice a new server
+ *  quickly. */
 const FIRST_INTERVAL_MILLIS = 250;
 const INTERVAL_MILLIS_MAX = 10_000;
 /** Minimum time between two publications, unless one is published at once, in milliseconds. */

@@ -119,13 +119,13 @@ export class NameClashes {
 
   /** Returns the regions that have exactly this subscription, sorted. */
   #servedBy(account: number, pattern: string): string[] {
-    const { store, outbounds, handOverGroups } = this.host;
+    const { store, outbounds, switchoverGroups } = this.host;
     const node = store.node(account, Buffer.from(pattern, "latin1"), 0, pattern.length);
     if (node === 0) return [];
     const regions = new Set<string>();
     // Early in a switchover, the successor cannot tell the cluster's interest from the regions'.
     const isOwn = OWN_HOLDERS.some((holder) => store.groupOf(node, 0, holder) !== 0);
-    if (isOwn && handOverGroups.get(account)?.phase.isSilent !== true) regions.add(this.ownRegion);
+    if (isOwn && switchoverGroups.get(account)?.phase.isSilent !== true) regions.add(this.ownRegion);
     const group = store.groupOf(node, 0, InterestKind.Gateway);
     for (let row = group === 0 ? 0 : store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
       const session = outbounds.find(({ id }) => id === store.rowOwner(row));

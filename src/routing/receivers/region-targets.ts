@@ -29,7 +29,7 @@ export function addRegions(host: RoutingHost, set: TargetSet, match: SubjectMatc
   const refused: Refusal[] = [];
   let dependsOnSubject = false;
   for (const session of host.outbounds) {
-    if (session.isPartner) continue;
+    if (session.isRegionPeer) continue;
     const state = session.state(account);
     dependsOnSubject ||= !state.out.isOpen || isOptimistic(state);
     if (!state.out.isOpen && !state.out.passes(buf, from, to)) {

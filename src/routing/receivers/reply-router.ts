@@ -81,10 +81,10 @@ export class ReplyRouter {
 
   /** Reports whether responses are due that interest would not deliver: in and just after a switchover. */
   needsPrefix(account: number, now: Millis): boolean {
-    const { handOverGroups, region } = this.host;
+    const { switchoverGroups, region } = this.host;
     return (
       now < this.responsesDueUntil &&
-      (handOverGroups.has(account) || region?.standbyHub(account) !== undefined)
+      (switchoverGroups.has(account) || region?.standbyHub(account) !== undefined)
     );
   }
 

@@ -180,13 +180,13 @@ export class Gateways implements GatewayHost {
   }
 
   resumableOptions(cluster: string): ResumableOptions {
-    // The end of a partner's connection must be noticed, and old beats must not be sent again.
+    // The end of a peer's connection must be noticed, and old heartbeats must not be sent again.
     if (isOwnRegion(this.options.identity.gateway, cluster)) return PLAIN_LINK;
     return optionsOf(this.options.resumable, cluster);
   }
 
-  beatReceived(session: GatewayInbound | GatewayOutbound, beat: unknown, now: Millis): void {
-    this.core.region?.onBeat(session, beat, now);
+  heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void {
+    this.core.region?.onHeartbeat(session, heartbeat, now);
   }
 
   get systemAccount(): string {

@@ -69,7 +69,7 @@ export class ReachedRegions {
    *  traffic looks whole although it is cut, so the standby must get an answer before it claims one. */
   review(doubted: readonly string[], now: Millis): void {
     for (const [region, at] of this.#lackedAt) if (now - at >= RETURN_MILLIS) this.#lackedAt.delete(region);
-    for (const region of this.configured.lacks) this.#lackedAt.set(region, now);
+    for (const region of this.configured.missing) this.#lackedAt.set(region, now);
     const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
     for (const one of this.gateways.outbounds) if (isNew(regionOf(one.gateway))) one.sync();
     this.#doubted = doubted;
@@ -89,7 +89,7 @@ export class ReachedRegions {
 
   /** The other configured regions. A connected one that the active server lacks is in neither list until it
    *  has answered, and has been back for RETURN_MILLIS. */
-  get configured(): Pick<Reach, "reaches" | "lacks"> {
+  get configured(): Pick<Reach, "reaches" | "missing"> {
     const { options, outbounds, inbounds } = this.gateways;
     const since = this.core.now() - UNREACHABLE_MILLIS;
     const accepted = [...inbounds].filter(({ ready, disconnectedAt }) => ready && disconnectedAt > since);
@@ -105,7 +105,7 @@ export class ReachedRegions {
     regions.delete(regionOf(options.identity.gateway));
     return {
       reaches: [...regions].filter((name) => reached.includes(name) && isSure(name)),
-      lacks: [...regions].filter((name) => !reached.includes(name)),
+      missing: [...regions].filter((name) => !reached.includes(name)),
     };
   }
 

@@ -47,7 +47,7 @@ export class SystemPeers implements ResolverPeers {
 }
 
 /** The connections to hubs in the system account. Updates of their resolvers do not arrive before such a
- *  connection carries, so a standby gets none. In a hand-over, each reaches only one of the servers. */
+ *  connection carries, so a standby gets none. In a switchover, each reaches only one of the servers. */
 export class SystemHubs {
   readonly #known = new WeakSet<LeafSession>();
 
@@ -57,7 +57,7 @@ export class SystemHubs {
   hasNew(): boolean {
     const { core } = this;
     const account = core.users.system;
-    if (core.handOverGroups.has(account)) return false;
+    if (core.switchoverGroups.has(account)) return false;
     const added = [...core.leafsOf(account)].filter(
       (each) => !each.isHub && each.isSnapshotSent && !this.#known.has(each),
     );

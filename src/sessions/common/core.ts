@@ -14,7 +14,7 @@ import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { InterestKind } from "./kind.ts";
 import type { ReplyKeys } from "./reply-keys.ts";
 import type { Session } from "./session.ts";
-import type { HandOverGroup } from "./switchover-group.ts";
+import type { SwitchoverGroup } from "./switchover-group.ts";
 
 export interface SessionCore {
   readonly arena: Arena;
@@ -42,7 +42,7 @@ export interface SessionCore {
   /** The ids of the accounts that exist on this server. */
   readonly ownAccounts: ReadonlySet<number>;
   /** By account. */
-  readonly handOverGroups: Map<number, HandOverGroup>;
+  readonly switchoverGroups: Map<number, SwitchoverGroup>;
   /** Whether routed replies arrive here; leaf nodes then get interest in them. */
   readonly hasGateways: boolean;
   now(): Millis;

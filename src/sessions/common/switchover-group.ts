@@ -1,27 +1,27 @@
-// What forwarding and the gateways know of a hand-over between two servers beside one cluster. It is
+// What forwarding and the gateways know of a switchover between two servers beside one cluster. It is
 // described in src/failover/switchover.ts.
 
 import { hash6 } from "../../lib/digest.ts";
 
 /** The names of all such groups begin with it, in every region. */
-export const HAND_OVER_PREFIX = "_ISTHMUS_";
+export const SWITCHOVER_PREFIX = "_ISTHMUS_";
 
-/** The name of an account's group. `prefix` is that of one hand-over, from the beats. */
-export function handOverGroupName(prefix: string, account: string): string {
+/** The name of an account's group. `prefix` is that of one switchover, from the heartbeats. */
+export function switchoverGroupName(prefix: string, account: string): string {
   return `${prefix}_${hash6(account)}`;
 }
 
 /** Which messages between regions and a cluster this server carries while another one takes over from it,
  *  or it from the other one. */
-export interface HandOverGroup {
+export interface SwitchoverGroup {
   /** The name of a queue group, and its id. A message that names it was given to this server. */
   readonly group: Uint8Array;
   readonly id: number;
-  readonly phase: HandOverPhase;
+  readonly phase: SwitchoverPhase;
 }
 
 /** What the groups of all accounts share. */
-export interface HandOverPhase {
+export interface SwitchoverPhase {
   /** Their names begin with it. */
   readonly prefix: Uint8Array;
   /** Messages that do not name the group were given to the other one. */
@@ -30,7 +30,7 @@ export interface HandOverPhase {
   isSilent: boolean;
 }
 
-/** What a hand-over does with the interest of an account at a region. add, remove: all of it as that of the
+/** What a switchover does with the interest of an account at a region. add, remove: all of it as that of the
  *  group. announce: add, with the normal lines. withdraw: remove, with the lines of all other groups. */
 export type GroupChange = "add" | "remove" | "announce" | "withdraw";
 
@@ -40,7 +40,7 @@ export const Lines = {
   Normal: 1,
   /** Each subject as plain interest. */
   Cover: 2,
-  /** Each subject in the hand-over's group. */
+  /** Each subject in the switchover's group. */
   Group: 4,
   /** The same only for the replies of requests that we have given to the hub. */
   Replies: 8,

@@ -29,8 +29,8 @@ export interface GatewayHost {
   resumableOptions(cluster: string): ResumableOptions;
   /** Accounts in which all interest of regions must be advertised to other servers. */
   accountsToAskFor(): Iterable<number>;
-  /** Another server of our region sent an INFO with this value in its beat field. */
-  beatReceived(session: GatewayInbound | GatewayOutbound, beat: unknown, now: Millis): void;
+  /** Another server of our region sent an INFO with this value in its heartbeat field. */
+  heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void;
 
   // ---- inbound connections ----
 
@@ -51,8 +51,8 @@ export interface GatewayHost {
 
   // ---- outbound connections ----
 
-  /** A partner may take over from this server. A connection that closes is then reset: what the system still
-   *  holds of it could arrive behind the partner's messages, and no later step can reach it. */
+  /** A peer may take over from this server. A connection that closes is then reset: what the system still
+   *  holds of it could arrive behind the peer's messages, and no later step can reach it. */
   readonly mayBeReplaced: boolean;
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
   outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;

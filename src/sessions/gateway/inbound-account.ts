@@ -24,7 +24,7 @@ export interface InboundAccount {
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
   readonly transitions: Transitions;
-  /** During a hand-over, we also send each of our subjects under this queue group; 0: none. */
+  /** During a switchover, we also send each of our subjects under this queue group; 0: none. */
   group: number;
   /** The lines of this group are being removed. */
   leavesGroup: boolean;

@@ -1,7 +1,7 @@
 // The handshake of an inbound gateway connection: our INFO, then the peer's CONNECT and INFO. Source:
 // gateway.md §1.2, §1.4.
 
-import { BEAT_FIELD } from "../../failover/heartbeat.ts";
+import { HEARTBEAT_FIELD } from "../../failover/heartbeat.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
@@ -17,7 +17,7 @@ import { rulesOf } from "./rules.ts";
 type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
 
 /** A later CONNECT must be a valid login too, but the first one stays that of the connection. Later INFOs
- *  carry nothing new but beats (gateway.md §1.1). */
+ *  carry nothing new but heartbeats (gateway.md §1.1). */
 const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
   AwaitsConnect: { ...STRANGER, CONNECT: ["AwaitsConnect", "checkLogin"], Admitted: ["AwaitsInfo", "admit"] },
   AwaitsInfo: {
@@ -25,7 +25,7 @@ const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>>
     INFO: ["Done", "identify"],
     Late: ["Closed", "timeOut"],
   },
-  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readBeat"] },
+  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readHeartbeat"] },
 };
 
 export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Admitted"> {
@@ -70,11 +70,11 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     session.requestResumable({ side: "acceptor", owner: ownerOf(login), login: entry, options });
   }
 
-  readBeat(now: Millis): void {
+  readHeartbeat(now: Millis): void {
     const { session } = this;
     if (!isOwnRegion(session.options.identity.gateway, session.gateway)) return;
-    const beat = session.readDocument()?.get(BEAT_FIELD);
-    if (beat !== undefined) session.host.beatReceived(session, beat, now);
+    const heartbeat = session.readDocument()?.get(HEARTBEAT_FIELD);
+    if (heartbeat !== undefined) session.host.heartbeatReceived(session, heartbeat, now);
   }
 
   identify(now: Millis): void {

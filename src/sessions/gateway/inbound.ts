@@ -90,7 +90,7 @@ export class GatewayInbound extends ProtocolSession {
 
   protected override fastPath(now: Millis): number {
     const { core, reader } = this;
-    if (this.isVerbose || core.handOverGroups.size > 0) return 0;
+    if (this.isVerbose || core.switchoverGroups.size > 0) return 0;
     return core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
   }
 
@@ -153,8 +153,8 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   #isSilent(account: number): boolean {
-    const { handOverGroups } = this.core;
-    return handOverGroups.size > 0 && handOverGroups.get(account)?.phase.isSilent === true;
+    const { switchoverGroups } = this.core;
+    return switchoverGroups.size > 0 && switchoverGroups.get(account)?.phase.isSilent === true;
   }
 
   #sendChange(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number) {
@@ -197,7 +197,7 @@ export class GatewayInbound extends ProtocolSession {
     return this.#interestSender.isIdle;
   }
 
-  /** Sends the account's interest also as that of a hand-over's queue group, or stops doing so. */
+  /** Sends the account's interest also as that of a switchover's queue group, or stops doing so. */
   advertiseAs(account: number, group: number, what: GroupChange): void {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);

@@ -15,7 +15,7 @@ import type { GroupChange } from "../common/switchover-group.ts";
 import type { SubjectRules } from "./rules.ts";
 
 /** queues: the queue groups, sent when a connection is registered. plain: the lines between the commands
- *  start and complete. The others are steps of a hand-over. */
+ *  start and complete. The others are steps of a switchover. */
 export type SnapshotContent = "queues" | "plain" | GroupChange;
 
 interface GatewaySnapshot {
@@ -23,7 +23,7 @@ interface GatewaySnapshot {
   readonly content: SnapshotContent;
   /** They decide which interest may be sent. */
   readonly rules: SubjectRules;
-  /** The queue group of a hand-over. */
+  /** The queue group of a switchover. */
   readonly group: number;
   /** Only the subjects with queue groups, or only the others; null: all. */
   readonly hasQueues: boolean | null;
@@ -40,7 +40,7 @@ const HEAD_BYTES = 5;
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** Reused: each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
-  /** The groups of the snapshots. A stalled region may get them after the next hand-over has begun. */
+  /** The groups of the snapshots. A stalled region may get them after the next switchover has begun. */
   readonly #heldGroups: number[] = [];
 
   constructor(
@@ -127,8 +127,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     egress.commitLines(writer.write(name, egress.buf, at));
   }
 
-  /** Repeats a change of interest for the hand-over's `group`. The group keeps the subject while any interest
-   *  in it is left. */
+  /** Repeats a change of interest for the switchover's `group`. The group keeps the subject while any
+   *  interest in it is left. */
   share(
     added: boolean,
     account: number,
@@ -153,8 +153,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
 }
 
 /** A region chooses a server for each queue group separately. A message must name a group of the cluster and
- *  that of the hand-over to the same one. So a server has the first whenever it has the second for a matching
- *  subject, such as `jobs.*` beside a group on `jobs.a`. */
+ *  that of the switchover to the same one. So a server has the first whenever it has the second for a
+ *  matching subject, such as `jobs.*` beside a group on `jobs.a`. */
 function partsOf(content: SnapshotContent): readonly Pick<GatewaySnapshot, "hasQueues" | "isPart">[] {
   if (content !== "announce" && content !== "withdraw") return [{ hasQueues: null, isPart: false }];
   return [

@@ -2,7 +2,7 @@
 // that each later INFO is from the right cluster. Source: gateway.md §1.
 
 import { loginFor } from "../../accounts/passwords.ts";
-import { BEAT_FIELD } from "../../failover/heartbeat.ts";
+import { HEARTBEAT_FIELD } from "../../failover/heartbeat.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
@@ -45,8 +45,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     const { session } = this;
     const fields = session.readDocument();
     if (fields === null) return;
-    if (session.isPartner && fields.has(BEAT_FIELD))
-      return session.host.beatReceived(session, fields.get(BEAT_FIELD), now);
+    if (session.isRegionPeer && fields.has(HEARTBEAT_FIELD))
+      return session.host.heartbeatReceived(session, fields.get(HEARTBEAT_FIELD), now);
     const info = gatewayInfo(fields);
     if (info.command === 1)
       return session.ready ? session.host.urlsReceived(session, info.gateway, info.urls, now) : undefined;

@@ -45,8 +45,8 @@ export class GatewayOutbound extends ProtocolSession {
   isOverdue = false;
   /** Another server of its region has begun to carry, and this one has not answered since. */
   isDoubted = false;
-  /** It leads to another server of our region, and carries only beats. */
-  readonly isPartner: boolean;
+  /** It leads to another server of our region, and carries only heartbeats. */
+  readonly isRegionPeer: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;
   readonly quota: RegionQuota;
@@ -67,7 +67,7 @@ export class GatewayOutbound extends ProtocolSession {
     super(connection, options, core, GATEWAY);
     this.reader.messageFault = "message-from-acceptor";
     this.useServerLimits();
-    this.isPartner = isOwnRegion(options.identity.gateway, gateway);
+    this.isRegionPeer = isOwnRegion(options.identity.gateway, gateway);
     const rules = rulesOf(options, gateway, core);
     this.quota = host.quotaOf(gateway) ?? { id: this.id, rows: 0 };
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.quota));

@@ -4,7 +4,7 @@
 
 import { HubMarks } from "../../failover/hub-presence.ts";
 import { OLD_MARK_PREFIX } from "../../failover/old-mark.ts";
-import { MARK_PREFIX } from "../../failover/presence.ts";
+import { PRESENCE_PREFIX } from "../../failover/presence.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
@@ -158,12 +158,12 @@ export abstract class HubSession extends LeafSession {
   #takesMark({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: LeafInterestLine, isThere: boolean) {
     if (this.isHub || !isLoopSubject(buf, subjectFrom, subjectTo)) return false;
     const subject = textOf(buf, subjectFrom, subjectTo);
-    if (!subject.startsWith(MARK_PREFIX) && !subject.startsWith(OLD_MARK_PREFIX)) return false;
+    if (!subject.startsWith(PRESENCE_PREFIX) && !subject.startsWith(OLD_MARK_PREFIX)) return false;
     if (this.marks !== null && queuesTo === queuesFrom) this.host.sidecar.onMark(this, subject, isThere);
     return true;
   }
 
-  /** Rule 11: the cluster may have such a subject from a partner, for as long as a route is cut. The region
+  /** Rule 11: the cluster may have such a subject from a peer, for as long as a route is cut. The region
    *  that got it back would disconnect from its own cluster. Our own subject still finds loops through us. */
   #isForeignLoopSubject({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
     return isLoopSubject(buf, from, to) && namesServer(this.identity.cluster);

@@ -1,7 +1,7 @@
 // The interest that a leaf node or hub gets: LS+ and LS- in the account of its connection. Source:
 // leafnode.md §3.
 //
-// Normally each subject goes out with its own queue groups. A hand-over has other lines, in addition or
+// Normally each subject goes out with its own queue groups. A switchover has other lines, in addition or
 // instead, see src/failover/switchover.ts.
 
 import type { Cursor } from "../../interest/store.ts";
@@ -38,7 +38,7 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   /** The peer may have interest from before its permissions changed. */
   #removesDenied = false;
   #lines: number = Lines.Normal;
-  /** The queue group of a hand-over; 0: none. */
+  /** The queue group of a switchover; 0: none. */
   #group = 0;
   /** The number of members that we count for in this group. */
   #groupWeight = 1;
@@ -75,14 +75,14 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     this.pump();
   }
 
-  /** Begins a hand-over. Before start(), `lines` may be 0: the peer then gets none until advertiseAs(). */
+  /** Begins a switchover. Before start(), `lines` may be 0: the peer then gets none until advertiseAs(). */
   share(group: number, weight: number, lines: number): void {
     this.#group = group;
     this.#groupWeight = weight;
     this.#lines = lines;
   }
 
-  /** Sets the `Lines` of the hand-over, and sends the difference. */
+  /** Sets the `Lines` of the switchover, and sends the difference. */
   advertiseAs(after: number): void {
     const before = this.#lines;
     this.#lines = after;
@@ -92,7 +92,7 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (has(before ^ after, ~Lines.Replies)) this.#snapshot(before);
   }
 
-  /** In a hand-over, a snapshot is the difference from the one before it, which must therefore go on. */
+  /** In a switchover, a snapshot is the difference from the one before it, which must therefore go on. */
   #snapshot(before: number, wasSent: SubjectTest | null = null): void {
     if (this.#group === 0) this.close();
     this.enqueue({ account: this.session.account, before, after: this.#lines, wasSent });
@@ -150,7 +150,7 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (after === Lines.Normal && this.isIdle) this.#group = 0;
   }
 
-  /** Sends a change of our interest. In a hand-over, a removal covers lines that a snapshot has yet to
+  /** Sends a change of our interest. In a switchover, a removal covers lines that a snapshot has yet to
    *  remove. */
   advertise(
     subject: Uint8Array,

@@ -35,8 +35,8 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
   const { buf, subjectFrom: from, subjectTo: to } = frame;
   if (!mayWant(session, buf, from, to)) return;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
-  // The servers of a hand-over are in these groups, which imports also bring into other accounts.
-  const prefix = core.handOverGroups.get(session.account)?.phase.prefix ?? NOTHING;
+  // The servers of a switchover are in these groups, which imports also bring into other accounts.
+  const prefix = core.switchoverGroups.get(session.account)?.phase.prefix ?? NOTHING;
   const prefixTo = Math.min(frame.queuesTo, frame.queuesFrom + prefix.length);
   if (prefix.length > 0 && rangeEquals(buf, frame.queuesFrom, prefixTo, prefix)) return;
   const queue = hasQueue ? session.groupId(session.account, buf, frame.queuesFrom, frame.queuesTo) : 0;

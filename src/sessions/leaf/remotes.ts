@@ -248,7 +248,7 @@ function pauseOf({ session, outage, urls, options }: LeafRemote): Millis {
 }
 
 /** The added pause when the two ends must not be connected, as with a loop. Some changes look like a loop for
- *  a moment: a takeover, or a start of all servers of a region. They get no added pause; a real loop closes
+ *  a moment: a failover, or a start of all servers of a region. They get no added pause; a real loop closes
  *  the next connection too. */
 function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: LeafSolicited, now: Millis): Millis {
   const mayPass = remote.loopsInRow === 1 || now - startedAt > delayMillis;

@@ -109,8 +109,8 @@ export abstract class LeafSession extends CompressibleSession {
   }
 
   protected override fastPath(now: Millis): number {
-    const { handOverGroups, fastPath } = this.core;
-    return handOverGroups.size > 0 || !this.ready ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
+    const { switchoverGroups, fastPath } = this.core;
+    return switchoverGroups.size > 0 || !this.ready ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
   }
 
   /** @hot */

@@ -10,7 +10,7 @@ import { isServersOwn } from "../../protocol/subject/reserved.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
-import { HAND_OVER_PREFIX } from "../common/switchover-group.ts";
+import { SWITCHOVER_PREFIX } from "../common/switchover-group.ts";
 import type { CertificateNames } from "../common/transport.ts";
 import type { Fence } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
@@ -155,7 +155,7 @@ export class LeafSolicited extends HubSession {
     const { interestSender, rule: old } = this;
     const allowsMore = old.streams.some((subject) => !rule.streams.includes(subject));
     // Interest can only be added to a complete snapshot: the hub would count a repeated line twice.
-    const isBusy = !interestSender.isIdle || this.core.handOverGroups.has(this.account);
+    const isBusy = !interestSender.isIdle || this.core.switchoverGroups.has(this.account);
     if (allowsMore && isBusy) return;
     this.rule = rule;
     const before = this.#setFilters();
@@ -189,9 +189,9 @@ export class LeafSolicited extends HubSession {
       return super.mayReceive(buf, from, to);
     const { queuesFrom, queuesTo } = this.core.frame;
     if (queuesTo === queuesFrom) return false;
-    // The group of a hand-over stands for interest that the exporting account has too.
+    // The group of a switchover stands for interest that the exporting account has too.
     const groups = textOf(buf, queuesFrom, queuesTo).split(" ");
-    const isForGroup = groups.some((name) => !name.startsWith(HAND_OVER_PREFIX));
+    const isForGroup = groups.some((name) => !name.startsWith(SWITCHOVER_PREFIX));
     return isForGroup && this.#permitted.in.allows(buf, from, to);
   }
 }

@@ -20,10 +20,10 @@ setDefaultTimeout(60_000);
 guardProcesses();
 
 const PAUSE_MILLIS = 10;
-/** How much of each kind must work before a takeover, and again after it. */
+/** How much of each kind must work before a failover, and again after it. */
 const ENOUGH = 20;
 const LONG_LIST = 2_000;
-/** The heir leaves the queue group of a hand-over in this time after it has become active. */
+/** The successor leaves the queue group of a switchover in this time after it has become active. */
 const ENDING_MILLIS = 500;
 
 /** How much farther an active server with a standby seems to be. */
@@ -45,8 +45,8 @@ class Tally {
   }
 }
 
-describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () => {
-  const store = mkdtempSync(join(tmpdir(), "isthmus-takeover-"));
+describeWith("a failover between two Isthmus servers", ["isthmus", "2.15"], () => {
+  const store = mkdtempSync(join(tmpdir(), "isthmus-failover-"));
   const { APP, SERVICES, SYS } = accountsOf(["APP", "SERVICES", "SYS"]) as Record<string, JsonObject>;
   const accounts = {
     APP: { ...APP, jetstream: "enabled", imports: [{ service: { account: "SERVICES", subject: "rate" } }] },
@@ -126,7 +126,7 @@ describeWith("a takeover between two Isthmus servers", ["isthmus", "2.15"], () =
     await pair().settled();
     const [home, away] = [await client("EAST"), await client("WEST")];
     const [both, atHome, abroad] = [unique("both"), unique("home"), unique("away")];
-    // The heir reads of the groups long after it has begun to read the list.
+    // The successor reads of the groups long after it has begun to read the list.
     for (let i = 0; i < LONG_LIST; i++) home.subscribe(`other.${i}`, { callback: () => {} });
     const members = await Promise.all([
       ...[both, atHome].map((subject) => collect(home, subject, "workers")),

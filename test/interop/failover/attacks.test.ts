@@ -3,10 +3,10 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Subscription } from "@nats-io/transport-node";
-import { BEAT_FIELD, type Beat } from "../../../src/failover/heartbeat.ts";
+import { HEARTBEAT_FIELD, type Heartbeat } from "../../../src/failover/heartbeat.ts";
 import { OLD_MARK_PREFIX } from "../../../src/failover/old-mark.ts";
-import { isProved, type Mark, markSubject, readMark } from "../../../src/failover/presence.ts";
-import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";
+import { isProved, type Mark, presenceSubject, readPresence } from "../../../src/failover/presence.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { digest } from "../../../src/lib/digest.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -50,10 +50,12 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
   test("a leaf node without rights reads marks, but they are made with a new random key at each start", async () => {
     const spy = await leaf(await addUser("spy", { publish: NOTHING, subscribe: NOTHING }));
     await inTurn(pair(), (server) => server.restart());
-    const beats = direct(pair())
+    const heartbeats = direct(pair())
       .flatMap(([tap, dialer]) => tap.frames("forth", dialer))
-      .filter(({ line }) => line.includes(BEAT_FIELD));
-    const keys = [...new Set(beats.map((frame) => (documentOf(frame)[BEAT_FIELD] as Beat).key))];
+      .filter(({ line }) => line.includes(HEARTBEAT_FIELD));
+    const keys = [
+      ...new Set(heartbeats.map((frame) => (documentOf(frame)[HEARTBEAT_FIELD] as Heartbeat).key)),
+    ];
     expect(keys).toHaveLength(4);
     const marks = marksOn(spy);
     expect(marks).not.toEqual([]);
@@ -63,7 +65,7 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
     spy.close();
   });
 
-  test("a client takes nothing out of a hand-over, not even in the queue groups of earlier ones", async () => {
+  test("a client takes nothing out of a switchover, not even in the queue groups of earlier ones", async () => {
     const thief = await pair().world.client("EAST", { more: await addUser("thief", { publish: NOTHING }) });
     const spy = await leaf();
     for (const _ of pair().servers) await expectKept(pair(), YIELD);
@@ -80,10 +82,10 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
     const [forger, real] = [await leaf(), await markIn(pair())];
     const answered = new Set<string>();
     const timer = setInterval(() => {
-      for (const { term, nonce } of marksOn(forger).map((subject) => readMark(subject)!)) {
+      for (const { term, nonce } of marksOn(forger).map((subject) => readPresence(subject)!)) {
         if (term !== null || answered.has(nonce)) continue;
         answered.add(nonce);
-        forger.send(`LS+ ${markSubject({ ...real, term: 1_000, answers: nonce }, "guessed")}\r\n`);
+        forger.send(`LS+ ${presenceSubject({ ...real, term: 1_000, answers: nonce }, "guessed")}\r\n`);
       }
     }, 20);
     try {
@@ -131,11 +133,11 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
       ...UNNOTICED,
       async act() {
         for (const mark of [...ghosts, ...real])
-          client.subscribe(markSubject({ ...mark, term: 1_000, nonce: "a" }, ""));
+          client.subscribe(presenceSubject({ ...mark, term: 1_000, nonce: "a" }, ""));
         oldMark = client.subscribe(
           OLD_MARK_PREFIX + Array(8).fill(Buffer.from("WEST").toString("base64url")).join("."),
         );
-        await Bun.sleep(PATIENCE_MILLIS);
+        await Bun.sleep(FAILOVER_TIMEOUT_MILLIS);
       },
     });
   });
@@ -148,7 +150,7 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
       changes: 1,
       async act({ active }) {
         await active.restart();
-        // Without a password and without a partner, nothing tells this mark from a real one.
+        // Without a password and without a peer, nothing tells this mark from a real one.
         await active.process.logged(/"WEST" of version 0.3 carries/);
         oldMark.unsubscribe();
       },
@@ -159,10 +161,10 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
 /** The subjects of the marks and questions that a leaf node has got. */
 function marksOn({ frames }: RawLink): string[] {
   return frames.flatMap(({ verb, args: [subject = ""] }) =>
-    verb === "LS+" && readMark(subject) ? [subject] : [],
+    verb === "LS+" && readPresence(subject) ? [subject] : [],
   );
 }
 
 async function markIn(pair: Pair): Promise<Mark> {
-  return readMark((await marksIn(pair))[0]!.subject)!;
+  return readPresence((await marksIn(pair))[0]!.subject)!;
 }

@@ -1,6 +1,6 @@
 // Two pairs that face each other, each beside a cluster with a JetStream domain.
 //
-// Just after a take-over, the cluster still has the interest that the old server had from the other region.
+// Just after a failover, the cluster still has the interest that the old server had from the other region.
 // It must not return there: a nats-server takes that for a loop, and closes the connection for 30 seconds.
 // And a resumable link between two Isthmus servers keeps messages while it is cut. They must not arrive
 // later, behind those that the next server has carried.

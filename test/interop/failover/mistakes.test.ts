@@ -3,7 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { direct } from "../../lab/scenarios/pair/cuts.ts";
 import { withGateways, withName, withRemotes } from "../../lab/scenarios/pair/layout.ts";
@@ -27,7 +27,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
   ])("with %s: the later one carries nothing, and says what to write", async (_, name) => {
     await using pair = await Pair.start({ except: SECOND_STOPPED });
     const { standby: later } = pair;
-    const advice = /so this server carries none: write gateway.name/;
+    const advice = /so this server forwards none: write gateway.name/;
     const act = async (): Promise<void> => {
       const entries = withGateways(() => [
         pair.world.gatewayEntry("WEST"),
@@ -35,7 +35,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
       ]);
       await later.reconfigured((config) => entries(withName(name)(config)));
       await later.process.logged(advice);
-      await Bun.sleep(PATIENCE_MILLIS);
+      await Bun.sleep(FAILOVER_TIMEOUT_MILLIS);
     };
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
     expect(await (await fetch(`${later.monitorUrl}/healthz?details=1`)).text()).toMatch(advice);
@@ -56,7 +56,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
   });
 
-  test("whose clocks differ by a day, and jump, keep their roles and hand over", async () => {
+  test("whose clocks differ by a day, and jump, keep their roles and switch over", async () => {
     await using pair = await Pair.start({ except: SECOND_STOPPED });
     const clock = join(pair.world.dir, "clock.js");
     const ahead = `(Math.floor(now() / 300) % 2 === 0 ? 1 : -1) * ${DAY_MILLIS}`;
@@ -81,7 +81,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
       except: { EAST: { leafnodes: { isolate_leafnode_interest: true } } },
     });
     await pair.settled();
-    await pair.standby.process.logged(/The cluster does not show the marks of/);
+    await pair.standby.process.logged(/The cluster does not show the presence subscriptions of/);
     for (const step of [YIELD, FREEZE, KILL]) await expectKept(pair, step);
   });
 });
@@ -95,7 +95,7 @@ describeWith("two regions with one name", ["2.15"], () => {
     const urls = pair.world.urlsOf({ from: "east/2", to: "NORTH", account: "APP" });
     const act = async ({ standby }: Pair): Promise<void> => {
       await standby.reconfigured(withRemotes(() => [{ account: "APP", urls }]));
-      await standby.process.logged(/The cluster does not show the marks of "east\/1"/);
+      await standby.process.logged(/The cluster does not show the presence subscriptions of "east\/1"/);
     };
     await expectKept(pair, { ...UNNOTICED, act });
   });

@@ -1,8 +1,8 @@
 // A leaf node of one account attacks the election. The other account goes on.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { MARK_PREFIX, type Mark, markSubject, readMark } from "../../../src/failover/presence.ts";
-import { LACK_MILLIS } from "../../../src/failover/times.ts";
+import { type Mark, PRESENCE_PREFIX, presenceSubject, readPresence } from "../../../src/failover/presence.ts";
+import { DEGRADED_MILLIS } from "../../../src/failover/times.ts";
 import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import type { Member } from "../../lab/member.ts";
 import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
@@ -24,7 +24,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
   const leaf = (login: object = {}) =>
     dialAsSpoke(pair().world.member("EAST").ports.leaf!, { ...loginOf("APP"), ...login });
   const activeMark = async (): Promise<Mark> =>
-    readMark((await marksIn(pair())).find(({ account }) => account === "APP")!.subject)!;
+    readPresence((await marksIn(pair())).find(({ account }) => account === "APP")!.subject)!;
   const otherAccountFlows = async (): Promise<void> => {
     const client = (cluster: string) => pair().world.client(cluster, { account: "BILLING" });
     await allReach(await client("EAST"), await client("WEST"));
@@ -36,9 +36,9 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     let read = 0;
     const timer = setInterval(() => {
       for (const { verb, args } of forger.frames.slice(read)) {
-        const question = verb === "LS+" ? readMark(args[0]!) : null;
+        const question = verb === "LS+" ? readPresence(args[0]!) : null;
         if (question?.term === null)
-          forger.send(`LS+ ${markSubject({ ...mark, answers: question.nonce }, "guessed")}\r\n`);
+          forger.send(`LS+ ${presenceSubject({ ...mark, answers: question.nonce }, "guessed")}\r\n`);
       }
       read = forger.frames.length;
     }, 5);
@@ -62,7 +62,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     const limited = await world.client("EAST", { more: login });
     for (const subject of ["$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.SERVER.PING.CONNZ"]) {
       const options = JSON.stringify({ subscriptions: true });
-      expect((await usual.request(subject, options)).string()).toContain(MARK_PREFIX);
+      expect((await usual.request(subject, options)).string()).toContain(PRESENCE_PREFIX);
       await expect(limited.request(subject, options)).rejects.toThrow(/permissions violation/i);
     }
     const link = await dialLeafPort(world.member("EAST").ports.leaf!);
@@ -89,7 +89,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     const { active, servers } = pair();
     for (const server of servers)
       expect(await problemsOfKind(server, "switchovers damped")).toMatchObject([{ about: 'account "APP"' }]);
-    const end = performance.now() + 3 * LACK_MILLIS;
+    const end = performance.now() + 3 * DEGRADED_MILLIS;
     await closeActive("the attack has lasted", () => performance.now() > end);
     await otherAccountFlows();
     await pair().settled();

@@ -79,7 +79,7 @@ function roles(): Promise<{ active: string; standby: string }> {
   return until("east has an active server and a standby", async () => {
     const states = await Promise.all(NAMES.map(stateOf));
     const isWell = states.every(({ gateways, accountsDown, region }) => {
-      const seen = region.servers.flatMap(({ role, lacks }) => [role, ...lacks]);
+      const seen = region.servers.flatMap(({ role, missing }) => [role, ...missing]);
       return gateways.includes("west") && [...seen, ...accountsDown].sort().join() === "active,standby";
     });
     const { active } = states[0]!.region;
@@ -139,7 +139,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
 
   async function byCommand(name: string): Promise<void> {
     const { out } = await isthmus("reload", "--admin", socketOf(name));
-    expect(out).toContain(`Handed over to "${NAMES.find((other) => other !== name)}": the changes have no`);
+    expect(out).toContain(`Switched over to "${NAMES.find((other) => other !== name)}": the changes have no`);
   }
 
   const forHub = ({ leafnodes }: EastSettings) => Object.assign(leafnodes.remotes[0]!, { deny_exports: "b" });
@@ -148,11 +148,11 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     ["a rule, by a signal", forWest({ deny: "a" }), bySignal],
     ["the hub, by the admin socket", forHub, byCommand],
     ["a rule, by the system account", forWest({ import: { deny: "c" } }), bySystemAccount],
-  ])("hands over before a reload of %s", async (_, change, ask) => {
+  ])("switches over before a reload of %s", async (_, change, ask) => {
     const { active, standby } = await roles();
     await edit(active, change);
     await losesNothing(() => ask(active));
-    expect(members.get(active)!.log).toContain(`[WRN] Handed over to "${standby}"`);
+    expect(members.get(active)!.log).toContain(`[WRN] Switched over to "${standby}"`);
     expect((await stateOf(standby)).region).toMatchObject({
       active: standby,
       reason: "it reloads its configuration",
@@ -165,7 +165,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     await losesNothing(async () => expect([await reload(standby), await reload(active)]).toEqual([200, 200]));
   });
 
-  test("does not hand over for a reload that fails", async () => {
+  test("does not switch over for a reload that fails", async () => {
     const { active } = await roles();
     await edit(active, forWest({ deny: "d", tls: { ca_file: pathOf(active, ".yaml") } }));
     expect(await reload(active)).toBe(409);
@@ -230,7 +230,9 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       await edit(name, ({ gateway }) => gateway.gateways.pop());
     }
     const servers = async () => (await stateOf("east/1")).region.servers;
-    await until("both lack it", async () => (await servers()).every(({ lacks }) => lacks.join() === "north"));
+    await until("both lack it", async () =>
+      (await servers()).every(({ missing }) => missing.join() === "north"),
+    );
     expect(await rollout()).toMatchObject({ code: 0, err: "" });
   });
 
@@ -256,7 +258,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       const tool = await ServerProcess.start({ name: "rollout", command, cwd: dir, ready: /restart it now/ });
       for (const name of [standby, active]) {
         await tool.logged(new RegExp(`${name}: restart it now\n$`));
-        // A stop would hand over by itself.
+        // A stop would switch over by itself.
         await members.get(name)!.kill();
         await members.get(name)!.start();
       }

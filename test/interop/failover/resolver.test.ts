@@ -54,7 +54,8 @@ describeWith("a standby beside a cluster with a full resolver", ["2.15"], () => 
     const active = await until("one is active, and has a standby", async () => {
       const { active, servers } = await regionAt(world.member(PAIR[0]!));
       const isWhole =
-        servers.some(({ role }) => role === "standby") && servers.every(({ lacks }) => lacks.length === 0);
+        servers.some(({ role }) => role === "standby") &&
+        servers.every(({ missing }) => missing.length === 0);
       return isWhole && active !== "" && active;
     });
     expect(await isRefused(active)()).toBeFalse();

@@ -1,4 +1,4 @@
-// Kinds of traffic for which an orderly hand-over needs more than one queue group of both servers. Each test
+// Kinds of traffic for which an orderly switchover needs more than one queue group of both servers. Each test
 // widens the moment in which a message of its kind could be lost.
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
@@ -17,7 +17,7 @@ import { allReach, collect, numbers, sortedNumbers, unique } from "../../lab/tra
 setDefaultTimeout(90_000);
 guardProcesses();
 
-/** The heir leaves the queue group of a hand-over in this time after it has become active. */
+/** The successor leaves the queue group of a switchover in this time after it has become active. */
 const ENDING_MILLIS = 500;
 const LONG_LIST = 5_000;
 const SLOW_MILLIS = 1_500;
@@ -34,7 +34,7 @@ const accounts = {
   IMPORTER: { ...IMPORTER, imports: IMPORTS },
 } as JsonObject;
 
-describeWith("a hand-over", ["2.15"], () => {
+describeWith("a switchover", ["2.15"], () => {
   const pair = usePair({
     // Steps measure the first and the last one.
     accounts: ["SYS", "APP", "IMPORTER"],
@@ -47,7 +47,7 @@ describeWith("a hand-over", ["2.15"], () => {
   const client = (cluster: string, account = "APP") => pair().world.client(cluster, { account });
   afterEach(() => pair().world.closeClients());
 
-  /** Calls `send` with one number after the other until the hand-overs are over. Returns the numbers. */
+  /** Calls `send` with one number after the other until the switchovers are over. Returns the numbers. */
   async function during(act: () => Promise<unknown>, send: (number: string) => Promise<unknown>) {
     await pair().settled();
     let isOver = false;
@@ -109,7 +109,7 @@ describeWith("a hand-over", ["2.15"], () => {
     for (let i = 0; i < LONG_LIST; i++) home.subscribe(`other.${i}`, { queue: "others", callback: () => {} });
     got.push(await collect(home, "jobs.a", "workers"), await collect(home, "tasks.a", "second"));
     await allReach(home, away);
-    // The region prefers the nearer server, which is the heir in one of the two.
+    // The region prefers the nearer server, which is the successor in one of the two.
     const twice = () =>
       pair()
         .yield()

@@ -1,7 +1,7 @@
 // What an operator plans loses and duplicates no message, and reorders none by more than a moment.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { PATIENCE_MILLIS } from "../../../src/failover/times.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { describeKind } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -9,12 +9,12 @@ import { CABLED, withGateways, withRemotes } from "../../lab/scenarios/pair/layo
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";
 import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import {
-  HAND_OVER,
   inTurn,
   KILL,
   NEW_RULE,
   RETURN,
   STOP,
+  SWITCHOVER,
   UNNOTICED,
   YIELD,
 } from "../../lab/scenarios/pair/steps.ts";
@@ -46,7 +46,7 @@ describeWith("a pair whose servers get a new configuration one after the other",
         await standby.reload(added);
         await world.member("north").start();
         await pair().settled();
-        await Bun.sleep(PATIENCE_MILLIS);
+        await Bun.sleep(FAILOVER_TIMEOUT_MILLIS);
         await active.reload(added);
       },
     });
@@ -97,7 +97,7 @@ describeWith("three servers of one region", ["2.15"], () => {
     const { servers, active, standby } = pair();
     const before = Date.now();
     const act = async () => expect(await pair().yield()).toEqual({ active: standby.name });
-    await expectKept(pair(), { ...HAND_OVER, act });
+    await expectKept(pair(), { ...SWITCHOVER, act });
     for (const server of servers) {
       const { reason, since } = await regionAt(server);
       expect(reason).toBe("isthmus yield");

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { guardProcesses } from "../../lab/process.ts";
 import { withLogin, withUsers } from "../../lab/scenarios/pair/layout.ts";
 import { expectKept, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
-import { HAND_OVER, YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { SWITCHOVER, YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 
 setDefaultTimeout(90_000);
@@ -20,7 +20,7 @@ describeWith("a pair with a new login", ["2.15"], () => {
     const renewed = withLogin("APP", { user: "new", password_file });
     await world.member("EAST").reload(withUsers("APP", { user: "new", password: "new-password" }));
     await expectKept(pair(), {
-      ...HAND_OVER,
+      ...SWITCHOVER,
       async act() {
         // The password follows later, to see that its file is read again.
         await Bun.write(password_file, "not known yet");

@@ -3,7 +3,7 @@
 
 import { carries } from "../../../src/failover/roles.ts";
 import type { RegionRole } from "../../../src/failover/status.ts";
-import { DOUBT_MILLIS, PATIENCE_MILLIS } from "../../../src/failover/times.ts";
+import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
@@ -31,7 +31,7 @@ export class RegionDeployment extends Deployment {
   changes = 0;
   /** Changes away from a server that no fault had touched. */
   falseChanges = 0;
-  hasHandedOver = false;
+  hasSwitchedOver = false;
   hasWestChanged = false;
   /** For how long replaced servers did not know it, in sum. null: each knew it before it forwarded more. */
   conflictMillis: Millis | null = null;
@@ -40,7 +40,7 @@ export class RegionDeployment extends Deployment {
   /** When the last change was, and to which term. */
   #changedAt: Millis = 0;
   #term = 0;
-  /** When the last hand-over ended, or was given up. */
+  /** When the last switchover ended, or was given up. */
   #leftAt: Millis = 0;
   /** The active server has given up its role for a good reason. */
   #hasResigned = false;
@@ -57,12 +57,12 @@ export class RegionDeployment extends Deployment {
     this.onStart = (server) => this.#watch(server);
   }
 
-  /** A server can take several roles while it reads one chunk of beats, so each step is observed. */
+  /** A server can take several roles while it reads one chunk of heartbeats, so each step is observed. */
   #watch(server: DeployedServer): void {
     const election = server.core.region?.election;
     if (election === undefined) return;
     const observe = (): void => {
-      this.hasHandedOver ||= election.role === "joining";
+      this.hasSwitchedOver ||= election.role === "joining";
       if (this.east.includes(server)) this.#observe(server);
       else this.hasWestChanged = true;
     };
@@ -80,7 +80,7 @@ export class RegionDeployment extends Deployment {
     super.start();
     this.settle();
     this.changes = this.falseChanges = this.#term = 0;
-    this.hasHandedOver = this.hasWestChanged = false;
+    this.hasSwitchedOver = this.hasWestChanged = false;
     this.probes.worst.gapMillis = 0;
   }
 
@@ -129,7 +129,7 @@ export class RegionDeployment extends Deployment {
       const { role, active, servers } = server.core.region!.status;
       if (role !== (server === this.active ? "active" : "standby")) return `${server.host} is ${role}`;
       if (active !== this.active.plan.gateway) return `${server.host} takes "${active}" for active`;
-      const whole = servers.filter(({ link, lacks }) => link !== "down" && lacks.length === 0);
+      const whole = servers.filter(({ link, missing }) => link !== "down" && missing.length === 0);
       if (whole.length < (this.layout.hasFirewall ? 1 : this.east.length))
         return `${server.host} sees ${JSON.stringify(servers)}`;
     }
@@ -142,10 +142,11 @@ export class RegionDeployment extends Deployment {
     if (this.#roles.get(server) === "leaving") this.#leftAt = this.clock.now();
     this.#roles.set(server, role);
     const isInvited =
-      [...this.#roles.values()].includes("leaving") || this.clock.now() - this.#leftAt <= PATIENCE_MILLIS;
+      [...this.#roles.values()].includes("leaving") ||
+      this.clock.now() - this.#leftAt <= FAILOVER_TIMEOUT_MILLIS;
     if (role === "joining" && !isInvited)
-      this.fail(`late join: ${server.host} joins a hand-over that is over`);
-    // A hand-over or a vacancy can outlast its reason.
+      this.fail(`late join: ${server.host} joins a switchover that is over`);
+    // A switchover or a vacancy can outlast its reason.
     if (server === this.active)
       this.#hasResigned = role !== "active" && (this.#hasResigned || this.#isHarmed(server));
     this.#observeConflict(server, role);

@@ -48,7 +48,7 @@ test("a seed always runs the same way", () => {
 });
 
 test.each([0, 300, 700, 3_000])(
-  "two regions hand over %d ms apart, and each message arrives once",
+  "two regions switch over %d ms apart, and each message arrives once",
   (apart) => {
     const world = new RegionDeployment(apart + 1, { ...PAIR, west: 2 }, 25);
     world.start();

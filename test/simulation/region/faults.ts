@@ -1,6 +1,6 @@
 // What can happen to a server of east, or around it.
 
-import { markSubject, readMark } from "../../../src/failover/presence.ts";
+import { presenceSubject, readPresence } from "../../../src/failover/presence.ts";
 import { DOUBT_MILLIS } from "../../../src/failover/times.ts";
 import { textOf } from "../../../src/lib/bytes.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
@@ -95,11 +95,11 @@ export const REGION_FAULTS = {
   "old configuration": { harms: "none", begin: omitRegion },
 } as const satisfies Record<string, RegionFault>;
 
-/** Hands over first, as src/appliance does. */
+/** Switches over first, as src/appliance does. */
 function stop(server: DeployedServer, millis: Millis): void {
   const { core, process } = server;
   const end = (): void => {
-    if (core.region!.isHandingOver) process.after(10, end);
+    if (core.region!.isSwitchingOver) process.after(10, end);
     else server.restart(millis, true);
   };
   server.command(() => {
@@ -150,7 +150,7 @@ function holdMarks(
       const subjects =
         how === "copied"
           ? claims.flatMap((claim) => [...claim.subjects])
-          : [markSubject(invented, "a guess")];
+          : [presenceSubject(invented, "a guess")];
       for (const subject of subjects)
         world.probes.subscribe(host, core.accounts.text(account), subject, millis);
     }
@@ -164,7 +164,7 @@ function forgeAnswers(world: RegionDeployment, server: DeployedServer, millis: M
   const { seat, regions } = session.marks!;
   const account = server.core.accounts.text(session.account);
   const markLine = (answers: string): string =>
-    `LS+ ${markSubject({ ...seat, term: FORGED_TERM, regions, nonce: "x", answers }, "a guess")}\r\n`;
+    `LS+ ${presenceSubject({ ...seat, term: FORGED_TERM, regions, nonce: "x", answers }, "a guess")}\r\n`;
   const opened = (end: End): void => {
     const outlet = new Outlet(world.clock, end);
     let rest = "";
@@ -172,7 +172,7 @@ function forgeAnswers(world: RegionDeployment, server: DeployedServer, millis: M
       const lines = (rest + textOf(chunk)).split("\r\n");
       rest = lines.pop()!;
       for (const line of lines) {
-        const mark = line.startsWith("LS+ ") ? readMark(line.slice("LS+ ".length)) : null;
+        const mark = line.startsWith("LS+ ") ? readPresence(line.slice("LS+ ".length)) : null;
         if (mark?.term === null) outlet.put(markLine(mark.nonce));
       }
     };
@@ -198,7 +198,7 @@ function stallMachine(world: RegionDeployment, _: DeployedServer, millis: Millis
   });
 }
 
-/** The beats of the time in which the server was not sure of its role arrive long after it. */
+/** The heartbeats of the time in which the server was not sure of its role arrive long after it. */
 function resetBehindCutLink(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
   world.stall(server, world.east, millis);
   world.clock.after(Math.min(millis, DOUBT_MILLIS), () => {
@@ -207,7 +207,7 @@ function resetBehindCutLink(world: RegionDeployment, server: DeployedServer, mil
   });
 }
 
-/** The heir reads of the hand-over when the active server has long given it up. */
+/** The successor reads of the switchover when the active server has long given it up. */
 function yieldBehindCutLink(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
   world.stall(server, world.east, millis);
   yieldRole(server);

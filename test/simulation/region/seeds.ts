@@ -53,7 +53,7 @@ const has = ({ faults }: Trial, ...names: RegionFaultName[]): boolean =>
 export const holdsRoutes = (trial: Trial): boolean => has(trial, "routes cut", "sites cut");
 
 /** Messages arrive twice or late only while two servers carry, or if the network holds them. */
-function allowanceOf(trial: Trial, { hasHandedOver, hasWestChanged, conflictMillis }: TrialOutcome) {
+function allowanceOf(trial: Trial, { hasSwitchedOver, hasWestChanged, conflictMillis }: TrialOutcome) {
   const { faults, layout, periodMillis } = trial;
   const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
   if (holdsRoutes(trial)) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
@@ -62,15 +62,15 @@ function allowanceOf(trial: Trial, { hasHandedOver, hasWestChanged, conflictMill
   // system of a frozen one.
   const isUnaware = conflictMillis !== null || has(trial, "freeze", "machine stalls");
   const isHeld = isUnaware && faults.some(({ name }) => name.startsWith("region ") || name === "no network");
-  // A hand-over drops nothing from a link that is only slow.
-  const isBehind = hasHandedOver && has(trial, "region slow for all");
+  // A switchover drops nothing from a link that is only slow.
+  const isBehind = hasSwitchedOver && has(trial, "region slow for all");
   // What has waited passes both servers.
   if (isHeld && conflictMillis !== null) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
   if (isHeld || isBehind) return { twiceMillis, lateMillis: wholeMillis };
-  const isDisturbed = hasHandedOver && (layout.isBusy || faults.length > 1);
+  const isDisturbed = hasSwitchedOver && (layout.isBusy || faults.length > 1);
   const lateMillis = conflictMillis === null ? 0 : conflictMillis + SLEEP_MILLIS;
   // A paused server holds its messages that much longer, and then reads its connections in any order.
-  const pauseMillis = layout.isBusy && (hasHandedOver || hasWestChanged) ? PAUSE_MILLIS_MAX : 0;
+  const pauseMillis = layout.isBusy && (hasSwitchedOver || hasWestChanged) ? PAUSE_MILLIS_MAX : 0;
   return {
     twiceMillis,
     lateMillis: Math.max(lateMillis, (isDisturbed ? SHARED_DELAY_MILLIS : 0) + pauseMillis),

@@ -27,7 +27,7 @@ export interface Trial {
 export interface TrialOutcome extends Disturbance {
   readonly changes: number;
   readonly falseChanges: number;
-  readonly hasHandedOver: boolean;
+  readonly hasSwitchedOver: boolean;
   readonly hasWestChanged: boolean;
   readonly conflictMillis: Millis | null;
   /** Number of deliveries that were missing or duplicated. */
@@ -52,16 +52,16 @@ export function runTrial({ seed, layout, faults, periodMillis }: Trial): TrialOu
   const loop = trace.tail(1, ["Loop detected", "Loop Detected"]);
   if (loop !== "") world.fail(`a loop: ${loop.trim()}`);
   for (const { host, core } of world.east) {
-    if (core.outbounds.some(({ isPartner, interestCount }) => isPartner && interestCount > 0))
-      world.fail(`interest of a partner: at ${host}`);
+    if (core.outbounds.some(({ isRegionPeer, interestCount }) => isRegionPeer && interestCount > 0))
+      world.fail(`interest of a peer: at ${host}`);
   }
-  const { changes, falseChanges, hasHandedOver, hasWestChanged, conflictMillis } = world;
+  const { changes, falseChanges, hasSwitchedOver, hasWestChanged, conflictMillis } = world;
   const strayed = probes.strayed(startedAt, clock.now() - 100).length;
   return {
     ...probes.worst,
     changes,
     falseChanges,
-    hasHandedOver,
+    hasSwitchedOver,
     hasWestChanged,
     conflictMillis,
     strayed,

@@ -94,8 +94,8 @@ export class Pair {
       const active = running.find(({ name }) => views.every((view) => view.active === name));
       const isWhole = (server: Member): boolean =>
         views.every(({ servers }) => {
-          const { role, link, lacks } = servers.find(({ name }) => name === server.name) ?? {};
-          return role === (server === active ? "active" : "standby") && link !== "down" && !lacks?.length;
+          const { role, link, missing } = servers.find(({ name }) => name === server.name) ?? {};
+          return role === (server === active ? "active" : "standby") && link !== "down" && !missing?.length;
         });
       if (active === undefined || !running.every(isWhole)) throw new Error(JSON.stringify(views));
       return active;
@@ -148,7 +148,7 @@ export class Pair {
     return ends;
   }
 
-  /** Kills the servers: stopped together, they would try to hand over to each other. */
+  /** Kills the servers: stopped together, they would try to switch over to each other. */
   async close(): Promise<void> {
     for (const server of [...this.servers, ...(this.facing?.servers ?? [])]) {
       await server.kill();

@@ -1,6 +1,6 @@
 // What an operator does to the servers of a region, and what can happen to their processes.
 
-import { MARK_PREFIX } from "../../../../src/failover/presence.ts";
+import { PRESENCE_PREFIX } from "../../../../src/failover/presence.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
 import { withGateways } from "./layout.ts";
@@ -12,12 +12,12 @@ export const OUTAGE_MILLIS = 3_000;
 export const LONG_OUTAGE_MILLIS = 5_000;
 
 export const UNNOTICED = { isLossless: true, changes: 0 };
-export const HAND_OVER = { isLossless: true, changes: 1 };
+export const SWITCHOVER = { isLossless: true, changes: 1 };
 
-export const YIELD: Step = { name: "`isthmus yield`", ...HAND_OVER, act: (pair) => pair.yield() };
+export const YIELD: Step = { name: "`isthmus yield`", ...SWITCHOVER, act: (pair) => pair.yield() };
 export const STOP: Step = {
   name: "the active server stops",
-  ...HAND_OVER,
+  ...SWITCHOVER,
   act: ({ active }) => active.stop(),
 };
 export const KILL: Step = {
@@ -30,13 +30,13 @@ export const RETURN: Step = { name: "it comes back", ...UNNOTICED, act: ({ stand
 
 export const UPGRADE: Step = {
   name: "both servers restart, the standby first",
-  ...HAND_OVER,
+  ...SWITCHOVER,
   act: (pair) => inTurn(pair, (server) => server.restart()),
 };
 
 export const NEW_RULE: Step = {
   name: "both servers reload with a new rule, the standby first",
-  ...HAND_OVER,
+  ...SWITCHOVER,
   act: (pair) => {
     const change = withGateways((entries) => [...entries, { name: "*", deny: ["internal.>"] }]);
     return inTurn(pair, (server) => server.reload(change));
@@ -110,7 +110,7 @@ export async function marksIn({ world }: Pair): Promise<{ subject: string; accou
     .flatMap(({ account, subscriptions_list = [] }) =>
       subscriptions_list.map((subject) => ({ subject, account })),
     )
-    .filter(({ subject }) => subject.startsWith(MARK_PREFIX));
+    .filter(({ subject }) => subject.startsWith(PRESENCE_PREFIX));
   if (marks.length === 0) throw new Error("the cluster has no mark");
   return marks;
 }

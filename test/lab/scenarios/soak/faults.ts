@@ -24,7 +24,7 @@ export interface Scene {
   readonly millis: number;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "handsOver"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "switchesOver"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
@@ -39,7 +39,7 @@ const ROLES = PAIRS.flatMap((region) => [`${region} active`, `${region} standby`
 const GATEWAY_ROLES = [...ROLES, "north", "bridge"];
 /** Shorter than a write deadline. */
 const SHORT = [0.3, 1.5, 4, 7];
-/** Long enough for a take-over, and some for a write deadline. */
+/** Long enough for a failover, and some for a write deadline. */
 const LONG = [4, 7, 12];
 const DELAY_MILLIS = 80;
 const WAVES = 3;
@@ -124,8 +124,8 @@ const hubsCut =
 const directCut =
   (how: "unplug" | "sever"): Act =>
   (server, { topology, millis }) => {
-    const partners = topology.serversOf(regionOf(server.name) as Part);
-    return cut(how, gatewayCables(topology, [server], partners), Bun.sleep(millis));
+    const peers = topology.serversOf(regionOf(server.name) as Part);
+    return cut(how, gatewayCables(topology, [server], peers), Bun.sleep(millis));
   };
 
 const regionLost: Act = (server, { topology, millis }) =>
@@ -183,7 +183,7 @@ const CUTS: readonly Fault[] = [
   }),
   ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, regionLost, {
     seconds: LONG,
-    handsOver: true,
+    switchesOver: true,
   }),
   ...at(STANDBY, "cut: the direct link is silent", "lossless", directCut("unplug"), { seconds: LONG }),
   ...at(STANDBY, "cut: the direct link is reset", "lossless", directCut("sever"), { seconds: SHORT }),
@@ -251,7 +251,7 @@ async function reload(server: Member, change: Parameters<Member["reload"]>[0]): 
   if (log.includes("Reload failed")) throw new Error(`${server.name}: ${log}`);
 }
 
-/** Unlike `Member.restart`, it never kills a server that is still handing over. */
+/** Unlike `Member.restart`, it never kills a server that is still switching over. */
 async function restart(server: Member): Promise<void> {
   server.process.signal("SIGTERM");
   await until(`${server.name} has stopped`, () => !server.running, WITHIN_MILLIS);

@@ -1,7 +1,7 @@
 // What the guides promise during faults, and which messages break it. Each message must arrive once, in order
 // and on time, unless a fault makes an exception for its path and its time.
 
-import { PATIENCE_MILLIS } from "../../../../src/failover/times.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../../src/failover/times.ts";
 import type { Delivery } from "../../traffic/steady-traffic.ts";
 import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
 import type { Fate, FlowKind } from "./flow.ts";
@@ -38,8 +38,8 @@ export interface Event {
   readonly effect: Effect;
   /** Servers and taps that no other fault may change in the same round. */
   readonly holds: readonly string[];
-  /** Its loss ends with a hand-over, which waits for every gateway. */
-  readonly handsOver?: true;
+  /** Its loss ends with a switchover, which waits for every gateway. */
+  readonly switchesOver?: true;
   readonly from: number;
   readonly to: number;
 }
@@ -76,7 +76,7 @@ export function judge(
 ): [Delivery, broken: string[]] {
   const { machineMillis, begunAt } = round;
   const { delays, losses } = exceptionsOf(path, round);
-  const isHandedOver = round.changed.some((part) => path.parts.includes(part));
+  const isSwitchedOver = round.changed.some((part) => path.parts.includes(part));
   const found = new Map<string, Fate[]>();
   const note = (what: string, fate: Fate): void => void found.getOrInsert(what, []).push(fate);
   const total = {
@@ -104,11 +104,11 @@ export function judge(
     if (copies > 0 && arrivedAt > laterAt && path.kind === "messages") {
       total.reordered++;
       total.reorderedByMillis = Math.max(total.reorderedByMillis, Math.ceil(arrivedAt - laterAt));
-      // In a hand-over, the way through the old server may be the slower one. A server that fails may have
+      // In a switchover, the way through the old server may be the slower one. A server that fails may have
       // written the message already.
       const isBrief = arrivedAt - laterAt < REORDERED_MILLIS_MAX + machineMillis;
       const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
-      if (!isHandedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
+      if (!isSwitchedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
     }
     laterAt = Math.min(laterAt, arrivedAt);
     if (Number.isFinite(laterAt))
@@ -135,14 +135,14 @@ export function disturbing(part: Part, events: readonly Event[]): Event[] {
   return events.filter(({ parts, effect }) => effect !== "nothing" && parts.includes(part));
 }
 
-/** How long a hand-over may wait for a gateway that another fault has silenced. Source:
+/** How long a switchover may wait for a gateway that another fault has silenced. Source:
  *  high-availability.md. */
 function heldUp(event: Event, events: readonly Event[]): number {
   const maySilence = (other: Event): boolean =>
     other !== event && other.effect !== "nothing" && other.effect !== "delay";
   const isDuring = ({ from, to }: Event): boolean => from <= event.from + SILENT_MILLIS && to >= event.from;
-  return event.handsOver && events.some((other) => maySilence(other) && isDuring(other))
-    ? PATIENCE_MILLIS
+  return event.switchesOver && events.some((other) => maySilence(other) && isDuring(other))
+    ? FAILOVER_TIMEOUT_MILLIS
     : 0;
 }
 
