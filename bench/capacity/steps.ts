@@ -7,8 +7,8 @@ import { join } from "node:path";
 import type { Kind, Member } from "../../test/lab/member.ts";
 import { SMALLEST } from "../../test/lab/scenarios/pair/layout.ts";
 import { Pair } from "../../test/lab/scenarios/pair/pair.ts";
-import { type LeafClusterSpec, LeafWorld } from "../../test/lab/topology/leaf-world.ts";
-import { loginOf } from "../../test/lab/topology/world.ts";
+import { type ClusterSpec, loginOf } from "../../test/lab/topology/description.ts";
+import { World } from "../../test/lab/topology/world.ts";
 import { accountName } from "../lib/far-region.ts";
 import { now } from "../lib/probe.ts";
 import { memoryOf, quiet, resetPeak } from "../lib/proc.ts";
@@ -45,7 +45,7 @@ export async function withGateways(size: Size, kind: Kind, costs: Costs): Promis
   const gateways = regions.map(({ name }) => name);
   const accounts = accountsOf(size);
   const own = { name: "EAST", kind, gateways, accounts, leafnodes: LEAFNODES, stopped: true };
-  const world = await LeafWorld.start({ clusters: [own, ...regions], links: [] });
+  const world = await World.start({ clusters: [own, ...regions], links: [] });
   const [east, west] = [world.member("EAST"), world.member("WEST")];
   const load = new Load(
     size,
@@ -177,7 +177,7 @@ class Load {
 
 /** WEST is of this kind. The others are nats-servers, and connect only to `east`: one machine cannot run a
  *  mesh of fifty. */
-function otherRegions(size: Size, kind: Kind, east: readonly string[]): LeafClusterSpec[] {
+function otherRegions(size: Size, kind: Kind, east: readonly string[]): ClusterSpec[] {
   const each = { gateways: east, gateway: { reject_unknown: true }, accounts: accountsOf(size) };
   const other = (i: number) => ({ ...each, name: `REGION${i}`, kind: "2.15" as const });
   return [{ ...each, name: "WEST", kind }, ...Array.from({ length: size.regions - 2 }, (_, i) => other(i))];
@@ -187,7 +187,7 @@ function accountsOf({ accounts }: Size): string[] {
   return Array.from({ length: accounts }, (_, i) => accountName(i));
 }
 
-async function allQuiet(world: LeafWorld): Promise<void> {
+async function allQuiet(world: World): Promise<void> {
   const running = world.members().filter((member) => member.running);
   await Promise.all(running.map(({ process }) => quiet(process.pid)));
 }

@@ -1,7 +1,7 @@
 // Clients and leaf nodes from a generator. They subscribe, connect again like real ones, and find out whether
 // messages reach them.
 
-import { loginOf } from "../../test/lab/topology/world.ts";
+import { loginOf } from "../../test/lab/topology/description.ts";
 import { NUMBER_DIGITS } from "../lib/line-sink.ts";
 import { dialWire, type WireEnd } from "../lib/wire-end.ts";
 import { connectLine } from "../peers/peer.ts";

@@ -3,8 +3,8 @@
 
 import type { Kind } from "../../test/lab/member.ts";
 import { connectRaw } from "../../test/lab/raw/raw-client.ts";
+import { loginOf } from "../../test/lab/topology/description.ts";
 import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
-import { loginOf } from "../../test/lab/topology/world.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
 import type { Measured } from "./situations.ts";
 

@@ -7,7 +7,8 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { table } from "../../src/cli/output.ts";
 import { describeKind, type Kind, type Member } from "../../test/lab/member.ts";
 import { findNatsServer } from "../../test/lab/tools/nats-server.ts";
-import { SuperCluster } from "../../test/lab/topology/peers.ts";
+import { startRegions } from "../../test/lab/topology/clusters.ts";
+import type { World } from "../../test/lab/topology/world.ts";
 import { until } from "../../test/lab/wait.ts";
 import { bold, dim, green, red, Steps } from "../terminal.ts";
 import { showSlowLink } from "./slow-link.ts";
@@ -34,13 +35,13 @@ const output = new Steps();
 async function run(): Promise<void> {
   const hasNorth = findNatsServer("2.15") !== undefined;
   picture(hasNorth);
-  const world = await SuperCluster.start(
+  const world = await startRegions(
     ...(["east", "west", "north"] as const)
       .filter((name) => hasNorth || name !== "north")
       .map((name) => regionSpec(name, name === "north" ? "2.15" : "isthmus")),
   );
   try {
-    const regions = await startRegions(world);
+    const regions = await connectRegions(world);
     const [east, west] = regions as [Region, Region];
     const atWest = await trade(regions, await world.client("west", { account: LAB }));
     await ask(
@@ -70,7 +71,7 @@ function regionSpec(name: string, kind: Kind) {
   return { name, kind, accounts: [SHOP, LAB, system], top: { system_account: system } };
 }
 
-async function startRegions(world: SuperCluster): Promise<Region[]> {
+async function connectRegions(world: World): Promise<Region[]> {
   output.section("Start: each server is configured with the gateways of the others");
   const regions: Region[] = [];
   for (const member of world.members()) {

@@ -147,7 +147,7 @@ describeInBrowser("the dashboard", () => {
       await open("Timeline");
       await page.locator(".event-failed").filter({ hasText: "virginia" }).first().waitFor();
       await virginia.start();
-      await regions.world.linked("frankfurt", "virginia");
+      await regions.world.gatewayLinked("frankfurt", "virginia");
       await page.locator(".event-up").filter({ hasText: "virginia" }).nth(1).waitFor();
       await open("Map");
       await card("virginia").getByText("Connected").waitFor();

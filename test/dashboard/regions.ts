@@ -5,7 +5,9 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { Member } from "../lab/member.ts";
 import { leafsLinked } from "../lab/monitoring/leafz.ts";
 import { freePort } from "../lab/ports.ts";
-import { type ClusterSpec, SuperCluster } from "../lab/topology/peers.ts";
+import { startRegions } from "../lab/topology/clusters.ts";
+import type { ClusterSpec } from "../lab/topology/description.ts";
+import type { World } from "../lab/topology/world.ts";
 
 const HOME = "frankfurt";
 const ACCOUNTS = ["ORDERS", "SENSORS", "BILLING"] as const;
@@ -65,7 +67,7 @@ export class Regions {
   readonly #timers: Timer[] = [];
 
   private constructor(
-    readonly world: SuperCluster,
+    readonly world: World,
     private readonly spokes: readonly Member[],
   ) {}
 
@@ -89,7 +91,7 @@ export class Regions {
       top: { leafnodes },
     };
     const all = [home, ...regions.map((spec) => ({ accounts: ACCOUNTS, ...spec }))];
-    const world = await SuperCluster.start(...all);
+    const world = await startRegions(...all);
     const members = spokes.map(({ name, account }) => spokeOf(name, account, leafPort, world.dir));
     const regionsUp = new Regions(world, members);
     try {

@@ -1,7 +1,7 @@
 // Two regions with two sidecars each, and a region of nats-servers; for screenshots.
 
 import { regionOf } from "../../src/lib/region-name.ts";
-import { LeafWorld } from "../lab/topology/leaf-world.ts";
+import { World } from "../lab/topology/world.ts";
 import { reaches } from "../lab/traffic/messages.ts";
 import { SteadyTraffic } from "../lab/traffic/steady-traffic.ts";
 
@@ -18,7 +18,7 @@ export interface Scene {
 /** The dashboard is that of the active server of frankfurt. The standby of singapore has stopped. */
 export async function sidecarsUp(): Promise<Scene> {
   const gateways = ["frankfurt", "singapore", "virginia"];
-  const world = await LeafWorld.start({
+  const world = await World.start({
     clusters: [
       { ...COMMON, name: "frankfurt-nats", kind: "2.15", servers: 3 },
       { ...COMMON, name: "singapore-nats", kind: "2.15" },

@@ -50,12 +50,17 @@ export class Member {
   readonly #dir: string;
   #process: ServerProcess | undefined;
 
-  constructor(name: string, kind: Kind, ports: MemberPorts, config: JsonObject, dir: string) {
+  /** `config`: a document, or a text, which `reload` and `reconfigured` cannot change. */
+  constructor(name: string, kind: Kind, ports: MemberPorts, config: JsonObject | string, dir: string) {
     this.name = name;
     this.kind = kind;
     this.ports = ports;
     this.#dir = dir;
-    this.#config = `${JSON.stringify(config, undefined, 2)}\n`;
+    this.#config = typeof config === "string" ? config : `${JSON.stringify(config, undefined, 2)}\n`;
+  }
+
+  get config(): JsonObject {
+    return JSON.parse(this.#config) as JsonObject;
   }
 
   get clientUrl(): string {
@@ -84,7 +89,7 @@ export class Member {
   /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log
    *  lines. */
   async reload(change: (config: JsonObject) => JsonObject, withinMillis = 10_000): Promise<string> {
-    this.#config = `${JSON.stringify(change(JSON.parse(this.#config) as JsonObject), undefined, 2)}\n`;
+    this.#config = `${JSON.stringify(change(this.config), undefined, 2)}\n`;
     await Bun.write(this.#file, this.#config);
     const from = this.log.length;
     this.process.signal("SIGHUP");
@@ -94,7 +99,7 @@ export class Member {
 
   /** Rewrites the configuration file and restarts the process. */
   async reconfigured(change: (config: JsonObject) => JsonObject): Promise<void> {
-    this.#config = `${JSON.stringify(change(JSON.parse(this.#config) as JsonObject), undefined, 2)}\n`;
+    this.#config = `${JSON.stringify(change(this.config), undefined, 2)}\n`;
     await this.start();
   }
 

@@ -21,6 +21,21 @@ export function freePort(): number {
   throw new Error(`no free port between ${FIRST} and ${LAST}`);
 }
 
+/** The listeners that a server can have. */
+export type Ports = Readonly<
+  Record<"client" | "monitor" | "gateway" | "leaf" | "websocket" | "route", number>
+>;
+
+export function freePorts(): Ports {
+  const [client, monitor, gateway] = [freePort(), freePort(), freePort()];
+  return { client, monitor, gateway, leaf: freePort(), websocket: freePort(), route: freePort() };
+}
+
+/** The address of a port, by default of a free one. */
+export function loopback(port = freePort()): string {
+  return `127.0.0.1:${port}`;
+}
+
 function isFree(port: number): boolean {
   try {
     Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } }).stop(true);

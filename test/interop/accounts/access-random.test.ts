@@ -5,8 +5,9 @@
 
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { replay } from "./access-replay.ts";
 import { Draw, drawScene, drawSteps, type Scene, type Step } from "./access-scene.ts";
 
@@ -19,7 +20,7 @@ setDefaultTimeout(20_000 + ROUNDS * 20_000);
 guardProcesses();
 
 describeWith("Isthmus and nats-server 2.15 with the same accounts and users", ["isthmus", "2.15"], () => {
-  let world: SuperCluster | undefined;
+  let world: World | undefined;
   afterAll(() => world?.close());
 
   /** The first step with different results, and what was received; null if there is none. */
@@ -60,9 +61,9 @@ describeWith("Isthmus and nats-server 2.15 with the same accounts and users", ["
       const scenes = Array.from({ length: SCENES }, (_, i) => drawScene(draw, `S${i}`));
       const top = { accounts: Object.assign({}, ...scenes.map(({ accounts }) => accounts)) };
       await world?.close();
-      world = await SuperCluster.start(
-        { name: "ISTHMUS", kind: "isthmus", knows: [], top },
-        { name: "REAL", kind: "2.15", knows: [], top },
+      world = await startRegions(
+        { name: "ISTHMUS", kind: "isthmus", gateways: [], top },
+        { name: "REAL", kind: "2.15", gateways: [], top },
       );
       const done = scenes.map((scene) => ({ scene, steps: drawSteps(draw, scene, STEPS) }));
       const found = await Promise.all(done.map(({ steps }) => difference(steps)));

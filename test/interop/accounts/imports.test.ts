@@ -6,12 +6,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, te
 import { createInbox, type NatsConnection } from "@nats-io/transport-node";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
+import { accountsOf } from "../../lab/topology/description.ts";
 import { acrossLeafs, type LeafPair, newest } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
 import { againstPeers, DIRECTIONS, describeWith } from "../../lab/topology/sides.ts";
-import type { ServerWorld } from "../../lab/topology/world.ts";
-import { accountsOf } from "../../lab/topology/world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -59,7 +58,7 @@ function answers(client: NatsConnection): void {
 
 /** The tests for what crosses a link. `isTold`: a request without a responder fails immediately. */
 function crossing(
-  world: () => ServerWorld,
+  world: () => World,
   from: string,
   to: string,
   accounts: readonly string[],
@@ -161,13 +160,12 @@ function crossing(
 
 againstPeers(
   (peer) => {
-    let world: SuperCluster;
+    let world: World;
     beforeAll(async () => {
-      world = await SuperCluster.start(
+      world = await meshRegions(
         { name: "ISTHMUS", kind: "isthmus", top: TOP },
         { name: "PEER", kind: peer.kind, top: TOP },
       );
-      await world.meshed();
     });
     afterEach(() => world?.closeClients());
     afterAll(() => world?.close());
@@ -183,9 +181,9 @@ againstPeers(
  *  nats-servers. */
 function leafs(pair: LeafPair, accounts: readonly string[], spokeTop: JsonObject): void {
   describe(`with links for ${accounts.join(" and ")}`, () => {
-    let world: LeafWorld;
+    let world: World;
     beforeAll(async () => {
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           { name: "HUB", kind: pair.hub, accounts: ["EXP", "IMP", "OTHER"], top: TOP },
           { name: "SPOKE", kind: pair.spoke, accounts: ["EXP", "IMP", "OTHER"], top: spokeTop },
@@ -211,7 +209,7 @@ acrossLeafs((pair) => {
 describeWith("imports that a reload adds", ["isthmus"], () => {
   test("apply to existing subscriptions, without closing connections", async () => {
     const before = { accounts: { EXP: EXP!, IMP: IMP!, OTHER: OTHER! } };
-    const world = await SuperCluster.start({ name: "ISTHMUS", kind: "isthmus", top: before });
+    const world = await startRegions({ name: "ISTHMUS", kind: "isthmus", top: before });
     try {
       const [exp, imp] = [
         await world.client("ISTHMUS", { account: "EXP" }),
@@ -250,7 +248,7 @@ describeWith("50 accounts over a gateway and a leaf", ["isthmus", "2.15"], () =>
     });
     const top = { accounts: Object.fromEntries([...accounts, ["SYS", {}]]) };
     const more = { accounts: names, top };
-    const world = await LeafWorld.up({
+    const world = await World.up({
       // nats-server requires a system account if it has gateways and leaf nodes.
       clusters: [
         { name: "HUB", kind: "isthmus", gateways: ["FAR"], ...more },

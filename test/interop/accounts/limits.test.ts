@@ -9,14 +9,14 @@ import { documentOf } from "../../lab/raw/gateway-frames.ts";
 import { connectRaw, dialRaw } from "../../lab/raw/raw-client.ts";
 import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -38,7 +38,7 @@ const accountsOf = (limits: JsonObject, permissions?: JsonObject): JsonObject =>
 
 describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) => {
   const start = async (top: JsonObject): Promise<void> => {
-    world = await LeafWorld.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
+    world = await World.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
   };
   const port = (): number => world!.member("HUB").ports.client;
   const comes = async (user: string): Promise<RawLink> =>
@@ -151,7 +151,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
   const spoke = (name: string) => ({ from: name, to: "HUB", login: "a:a" });
 
   test("max_leafs: limits leaf nodes and not clients", async () => {
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         { name: "HUB", kind, top: accountsOf({ max_leafnodes: 1 }) },
         { name: "ONE", kind: "2.15" },
@@ -166,7 +166,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
   });
 
   test("max_subs and max_payload also apply to leaf nodes", async () => {
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "HUB", kind, top: accountsOf({ max_payload: 10, max_subs: 8 }) },
         { name: "ONE", kind: "2.15" },

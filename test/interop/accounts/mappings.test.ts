@@ -8,8 +8,9 @@ import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
 import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { DIRECTIONS, describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { type Collector, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -54,13 +55,12 @@ const topOf = (leafPort: number): JsonObject => ({
 });
 
 describeWith("Isthmus and nats-server 2.15, with the same mappings", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", top: topOf(LEAF_PORTS.ISTHMUS) },
       { name: "PEER", kind: "2.15", top: topOf(LEAF_PORTS.PEER) },
     );
-    await world.meshed();
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());

@@ -11,7 +11,7 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject, Kind } from "../../lab/member.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach, collect } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -21,7 +21,7 @@ guardProcesses();
 let dir: string;
 let operator: Operator;
 let [red, blue]: AccountKeys[] = [];
-let world: LeafWorld | undefined;
+let world: World | undefined;
 beforeAll(async () => {
   dir = mkdtempSync(join(tmpdir(), "isthmus-operator-"));
   operator = await Operator.create(dir);
@@ -59,7 +59,7 @@ const VIOLATION = /Authorization Violation/;
 
 describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
   const start = async (top: JsonObject = operator.config()): Promise<void> => {
-    world = await LeafWorld.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
+    world = await World.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
   };
 
   test("credentials log in to the account of their user, and other accounts receive none of its messages", async () => {
@@ -289,7 +289,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
   test("a leaf node remote can name its account by its public key", async () => {
     const top = operator.config();
     const credentials = await operator.credentialsFile(red!, "spoke");
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "HUB", kind: "2.15", top },
         { name: "SPOKE", kind, top },
@@ -302,7 +302,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
   test("accounts have their public keys as names across gateways", async () => {
     const top = operator.config();
     const cluster = (name: string, of: Kind, other: string) => ({ name, kind: of, top, gateways: [other] });
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [cluster("HUB", kind, "FAR"), cluster("FAR", "2.15", "HUB")],
       links: [],
     });

@@ -7,8 +7,9 @@ import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -62,7 +63,7 @@ const CASES: readonly Case[] = Array.from({ length: USERS }, (_, i) => ({
 const isWide = (of: string): boolean => of.split(" ")[0]!.split(".").includes(">");
 
 describeWith("Isthmus and nats-server 2.15, with the same permissions", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
     const users = CASES.map(({ user, subscribe }) => ({
       user,
@@ -70,9 +71,9 @@ describeWith("Isthmus and nats-server 2.15, with the same permissions", ["isthmu
       permissions: { publish: ">", subscribe },
     }));
     const top = { accounts: { A: { users: [...users, { user: "all", password: "all" }] } } };
-    world = await SuperCluster.start(
-      { name: "ISTHMUS", kind: "isthmus", knows: [], top },
-      { name: "REAL", kind: "2.15", knows: [], top },
+    world = await startRegions(
+      { name: "ISTHMUS", kind: "isthmus", gateways: [], top },
+      { name: "REAL", kind: "2.15", gateways: [], top },
     );
   });
   afterAll(() => world?.close());

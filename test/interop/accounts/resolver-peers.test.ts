@@ -9,7 +9,8 @@ import { credsAuthenticator, type NatsConnection } from "@nats-io/transport-node
 import type { Kind } from "../../lab/member.ts";
 import { Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(40_000);
@@ -17,7 +18,7 @@ guardProcesses();
 
 let dir: string;
 let operator: Operator;
-let world: SuperCluster | undefined;
+let world: World | undefined;
 beforeAll(async () => {
   dir = mkdtempSync(join(tmpdir(), "isthmus-resolvers-"));
   operator = await Operator.create(dir);
@@ -35,11 +36,10 @@ describe.each<[Kind, Kind]>([
 ])("%s and %s", (east, west) => {
   const start = async (more: object = {}): Promise<{ east: string; west: string }> => {
     const dirs = { east: mkdtempSync(join(dir, "east-")), west: mkdtempSync(join(dir, "west-")) };
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "EAST", kind: east, top: operator.keptIn(dirs.east, { ...more }) },
       { name: "WEST", kind: west, top: operator.keptIn(dirs.west, { ...more }) },
     );
-    await world.meshed();
     return dirs;
   };
   const comes = async (cluster: string, account = operator.system): Promise<NatsConnection> => {

@@ -13,7 +13,7 @@ import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { findNatsCli } from "../../lab/tools/nats-cli.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -23,7 +23,7 @@ guardProcesses();
 let dir: string;
 let jwts: string;
 let operator: Operator;
-let world: LeafWorld | undefined;
+let world: World | undefined;
 beforeAll(async () => {
   dir = mkdtempSync(join(tmpdir(), "isthmus-resolver-"));
   operator = await Operator.create(dir);
@@ -42,7 +42,7 @@ const VIOLATION = /Authorization Violation/;
 describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kind) => {
   const start = async (more: JsonObject = {}, of = operator): Promise<void> => {
     jwts = mkdtempSync(join(dir, "jwt-"));
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [{ name: "HUB", kind, top: of.keptIn(jwts, more) }],
       links: [],
     });
@@ -229,7 +229,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
         resolver: { type: "full", dir: jwts },
         resolver_preload: { [id]: system },
       };
-      world = await LeafWorld.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
+      world = await World.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
       const bob = readFileSync(creds("bob"), "utf8");
       expect(await refusal(comesWith(bob))).toMatch(VIOLATION);
       const at = ["--server", world.member("HUB").clientUrl, "--creds", creds("admin"), "--timeout", "2s"];
@@ -247,7 +247,7 @@ test("an invalid account file is logged, and the others are used", async () => {
   writeFileSync(join(jwts, `${createAccount().getPublicKey()}.jwt`), red.jwt);
   writeFileSync(join(jwts, `${createAccount().getPublicKey()}.jwt`), "\0".repeat(10_000));
   writeFileSync(join(jwts, "evil.jwt"), "x");
-  world = await LeafWorld.start({
+  world = await World.start({
     clusters: [{ name: "HUB", kind: "isthmus", top: operator.keptIn(jwts) }],
     links: [],
   });

@@ -5,8 +5,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, te
 import { inbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import type { Frame } from "../../lab/raw/gateway-frames.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { againstPeers, DIRECTIONS, type PeerSpec } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -17,9 +18,9 @@ guardProcesses();
 const ONLY: Readonly<Record<string, string>> = { ISTHMUS: "ISTHMUSONLY", PEER: "PEERONLY" };
 
 againstPeers((peer) => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", tapped: true, accounts: ["RED", "BLUE", ONLY["ISTHMUS"]!] },
       {
         name: "PEER",
@@ -29,14 +30,13 @@ againstPeers((peer) => {
         accounts: ["RED", "BLUE", ONLY["PEER"]!],
       },
     );
-    await world.meshed();
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());
   describe.each([...DIRECTIONS])("from %s to %s", (from, to) => separation(() => world, from, to, peer));
 });
 
-function separation(world: () => SuperCluster, from: string, to: string, peer: PeerSpec): void {
+function separation(world: () => World, from: string, to: string, peer: PeerSpec): void {
   const messagesOf = (account: string) =>
     world()
       .members(to)
@@ -149,7 +149,7 @@ function separation(world: () => SuperCluster, from: string, to: string, peer: P
 }
 
 /** The connection ids of a pair; if they stay the same, no connection was lost in between. */
-async function cids(world: SuperCluster, from: string, to: string): Promise<number[]> {
+async function cids(world: World, from: string, to: string): Promise<number[]> {
   const all = await Promise.all(world.members(to).map((member) => inbound(member, from)));
   return all
     .flat()

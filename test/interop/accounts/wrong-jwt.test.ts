@@ -13,7 +13,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { documentOf } from "../../lab/raw/gateway-frames.ts";
 import { leafConnect } from "../../lab/raw/raw-leaf.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
@@ -77,9 +77,9 @@ const CASES: readonly (readonly [string, () => Promise<string> | string, KeyPair
 ];
 
 describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [{ name: "HUB", kind, top: operator.config() }],
       links: [],
     });

@@ -6,7 +6,8 @@ import { connect, type Socket } from "node:net";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { HAS_STAND_IN, type Member } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -24,16 +25,16 @@ const LATE_MILLIS = 1_500;
 const GROWTH_BYTES = 400 * 1024 * 1024;
 
 describe.skipIf(HAS_STAND_IN)("Isthmus between two regions whose monitoring port is", () => {
-  let world: SuperCluster;
+  let world: World;
   let isthmus: Member;
   const sockets = new Set<Socket>();
   beforeAll(async () => {
-    world = await SuperCluster.start(
-      { name: "A", kind: "isthmus", accounts: ["ONE"], knows: ["B"] },
-      { name: "B", kind: "2.15", accounts: ["ONE"], knows: ["A"] },
+    world = await startRegions(
+      { name: "A", kind: "isthmus", accounts: ["ONE"], gateways: ["B"] },
+      { name: "B", kind: "2.15", accounts: ["ONE"], gateways: ["A"] },
     );
     isthmus = world.member("A");
-    await Promise.all([world.linked("A", "B"), world.linked("B", "A")]);
+    await Promise.all([world.gatewayLinked("A", "B"), world.gatewayLinked("B", "A")]);
   });
   afterEach(() => {
     for (const socket of sockets) socket.destroy();

@@ -4,8 +4,9 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { guardProcesses } from "../../lab/process.ts";
 import { dialRaw } from "../../lab/raw/raw-client.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(20_000);
@@ -60,11 +61,11 @@ const SCRIPTS: readonly (readonly [string, Record<string, unknown> | null, strin
 ];
 
 describeWith("Isthmus and nats-server 2.15, told the same", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start(
-      { name: "ISTHMUS", kind: "isthmus", knows: [] },
-      { name: "REAL", kind: "2.15", knows: [] },
+    world = await startRegions(
+      { name: "ISTHMUS", kind: "isthmus", gateways: [] },
+      { name: "REAL", kind: "2.15", gateways: [] },
     );
   });
   afterAll(() => world?.close());

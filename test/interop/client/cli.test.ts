@@ -3,8 +3,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { guardProcesses } from "../../lab/process.ts";
 import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { DIRECTIONS, describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 
 setDefaultTimeout(30_000);
@@ -15,10 +16,9 @@ if (cli === undefined) console.error("SKIPPED nats command line: no nats in $NAT
 
 describe.skipIf(cli === undefined)("the nats command line", () => {
   describeWith("between Isthmus and nats-server 2.15", ["isthmus", "2.15"], () => {
-    let world: SuperCluster;
+    let world: World;
     beforeAll(async () => {
-      world = await SuperCluster.start({ name: "ISTHMUS", kind: "isthmus" }, { name: "PEER", kind: "2.15" });
-      await world.meshed();
+      world = await meshRegions({ name: "ISTHMUS", kind: "isthmus" }, { name: "PEER", kind: "2.15" });
     });
     afterEach(() => world?.closeClients());
     afterAll(() => world?.close());
@@ -26,7 +26,7 @@ describe.skipIf(cli === undefined)("the nats command line", () => {
   });
 });
 
-function commands(world: () => SuperCluster, from: string, to: string): void {
+function commands(world: () => World, from: string, to: string): void {
   const run = (cluster: string, ...args: string[]) => nats(cli!, world().member(cluster).clientUrl, args);
 
   test("nats pub reaches a subscriber in the other region, with headers", async () => {

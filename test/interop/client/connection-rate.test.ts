@@ -7,13 +7,13 @@ import { HAS_STAND_IN } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -31,7 +31,7 @@ const refusedAt = async (): Promise<Record<string, number>> => {
 
 describe.skipIf(HAS_STAND_IN)("Isthmus with connection_rate", () => {
   const start = async (): Promise<void> => {
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         {
           name: "ISTHMUS",
@@ -73,7 +73,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus with connection_rate", () => {
   test("a WebSocket connection over the limit gets status 429", async () => {
     await start();
     const { url } = {
-      url: world!.urlsOf({ from: "ISTHMUS", to: "ISTHMUS", scheme: "ws" })[0]!.replace("ws:", "http:"),
+      url: world!.wiring.urlsOf({ from: "ISTHMUS", to: "ISTHMUS", scheme: "ws" })[0]!.replace("ws:", "http:"),
     };
     const answers = await Promise.all(Array.from({ length: FLOOD }, () => fetch(url)));
     const away = answers.filter(({ status }) => status === 429);

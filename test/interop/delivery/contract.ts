@@ -4,7 +4,7 @@
 import { afterAll, afterEach, beforeAll, describe, test } from "bun:test";
 import { losesNothing } from "../../lab/faults/cut-link.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import type { ServerWorld } from "../../lab/topology/world.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { Crossing } from "./crossing.ts";
 import { everywhere } from "./everywhere.ts";
 import { interest } from "./interest.ts";
@@ -15,7 +15,7 @@ import { oldInboxes, requests } from "./requests.ts";
 
 export function keepsContract(link: TestedLink): void {
   describeWith(link.title, link.kinds, () => {
-    let world: ServerWorld;
+    let world: World;
     beforeAll(async () => {
       world = await link.start();
     });

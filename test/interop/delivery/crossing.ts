@@ -4,7 +4,7 @@ import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { groupsOf, messagesOn, replyOf } from "../../lab/raw/gateway-frames.ts";
 import { leafGroups, leafInterest, leafMessages, leafReply } from "../../lab/raw/leaf-frames.ts";
-import type { ServerWorld } from "../../lab/topology/world.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { ROUTED, type TestedLink } from "./links.ts";
 
 interface MessageLine {
@@ -21,7 +21,7 @@ export class Crossing {
     readonly link: TestedLink,
     /** From the near end to the far one. */
     readonly places: readonly string[],
-    private readonly world: () => ServerWorld,
+    private readonly world: () => World,
   ) {
     this.from = places[0]!;
     this.to = places.at(-1)!;

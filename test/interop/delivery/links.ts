@@ -6,6 +6,7 @@ import { describeKind, HAS_STAND_IN, type Kind } from "../../lab/member.ts";
 import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import type { Frame } from "../../lab/raw/gateway-frames.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import {
   armFrames,
   HUB_PATHS,
@@ -16,9 +17,8 @@ import {
   startPath,
 } from "../../lab/topology/leaf-paths.ts";
 import { LEAF_PAIRS, type LeafPair, newest, startPair, titleOfPair } from "../../lab/topology/leaf-sides.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
 import { PEERS, type PeerSpec, peer } from "../../lab/topology/sides.ts";
-import type { ServerWorld } from "../../lab/topology/world.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 export interface TestedLink {
@@ -34,14 +34,14 @@ export interface TestedLink {
   /** Absent if no tap can read the link. */
   readonly wire?: TappedWire;
   /** Only for a link that continues after a cut: the taps before all its connections. */
-  taps?(world: ServerWorld): LinkTap[];
-  start(): Promise<ServerWorld>;
+  taps?(world: World): LinkTap[];
+  start(): Promise<World>;
 }
 
 interface TappedWire {
   readonly protocol: "gateway" | "leaf";
   /** The lines of the connections that take messages away from this end: those that it sent, or received. */
-  frames(world: ServerWorld, end: string, way: "sent" | "received"): Frame[];
+  frames(world: World, end: string, way: "sent" | "received"): Frame[];
   /** The number of these connections; absent: one for each server of the end. */
   connections?(end: string): number | undefined;
 }
@@ -100,7 +100,7 @@ function gateway({ title, kind, servers }: PeerSpec): TestedLink {
       },
     },
     start: () =>
-      SuperCluster.up(
+      meshRegions(
         { name: "ISTHMUS", kind: "isthmus", tapped: true },
         { name: "PEER", kind, servers, tapped: true },
       ),
@@ -142,7 +142,8 @@ function cluster(title: string, kinds: readonly Kind[], hasSeed = false): Tested
     places: kinds.map((_, i) => `${ROUTED}${i + 1}`),
     shape: "cluster",
     account: "ACC",
-    start: () => SuperCluster.up({ name: ROUTED, kind: kinds, accounts: ["ACC"], hasSeed }),
+    start: () =>
+      meshRegions({ name: ROUTED, kind: kinds, accounts: ["ACC"], ...(hasSeed ? { seeds: () => [0] } : {}) }),
   };
 }
 
@@ -153,7 +154,7 @@ function mesh(kinds: readonly [Kind, Kind, Kind]): TestedLink {
     kinds,
     places,
     shape: "mesh",
-    start: () => SuperCluster.up(...places.map((name, i) => ({ name, kind: kinds[i]! }))),
+    start: () => meshRegions(...places.map((name, i) => ({ name, kind: kinds[i]! }))),
   };
 }
 
@@ -183,7 +184,7 @@ function resumableGateway(other: Kind): TestedLink {
     shape: "line",
     taps: (world) => places.map((name) => world.tap(name)),
     async start() {
-      const world = await SuperCluster.up(
+      const world = await meshRegions(
         ...places.map((name, i) => ({ name, kind: kinds[i]!, tapped: true, gateway: RESUMABLE })),
       );
       for (const member of world.members()) {

@@ -5,10 +5,9 @@ import { headers, type NatsConnection } from "@nats-io/transport-node";
 import { describeKind } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { OLD_LINES } from "../../lab/tools/nats-server.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeIfInstalled } from "../../lab/topology/sides.ts";
-import type { ServerWorld } from "../../lab/topology/world.ts";
+import { World } from "../../lab/topology/world.ts";
 import {
   allReach,
   collect,
@@ -25,14 +24,14 @@ guardProcesses();
 
 const COUNT = 50;
 
-let world: ServerWorld | undefined;
+let world: World | undefined;
 afterEach(() => world?.close());
 
 for (const kind of OLD_LINES) {
-  const region = () => SuperCluster.up({ name: "ISTHMUS", kind: "isthmus" }, { name: "OLD", kind });
-  const cluster = () => SuperCluster.up({ name: "BOTH", kind: ["isthmus", kind] });
+  const region = () => meshRegions({ name: "ISTHMUS", kind: "isthmus" }, { name: "OLD", kind });
+  const cluster = () => meshRegions({ name: "BOTH", kind: ["isthmus", kind] });
   const hubAndSpoke = () =>
-    LeafWorld.up({
+    World.up({
       clusters: [
         { name: "HUB", kind },
         { name: "ISTHMUS", kind: "isthmus" },
@@ -49,7 +48,7 @@ for (const kind of OLD_LINES) {
       // The suites of 2.8 are those of gateways: it is the last release with optimistic interest.
       for (const start of kind === "2.8" ? [region] : [region, cluster, hubAndSpoke]) {
         world = await start();
-        const clients = await world.clientsEverywhere();
+        const clients = await world.clients();
         for (const from of clients)
           await exchange(
             from,

@@ -3,8 +3,8 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -15,9 +15,9 @@ const SMALL = { top: { max_payload: 100_000 } };
 const LARGE = "x".repeat(200_000);
 
 describeWith("a large message", ["isthmus", "2.15"], () => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "H", kind: "2.15", ...SMALL },
         { name: "L", kind: "isthmus", gateways: ["W", "V"] },

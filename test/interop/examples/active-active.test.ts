@@ -22,7 +22,7 @@ function activeActive(): void {
   const REGIONS = ["region-a", "region-b", "region-c"] as const;
   let world: PatternWorld;
   beforeAll(async () => {
-    world = await PatternWorld.up("active-active", {
+    world = await PatternWorld.open("active-active", {
       gateways: [
         ["region-a", "region-b"],
         ["region-b", "region-c"],

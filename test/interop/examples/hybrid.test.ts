@@ -24,7 +24,7 @@ else
   describeWith("the pattern hybrid", ["isthmus", "2.15"], () => {
     let world: PatternWorld;
     beforeAll(async () => {
-      world = await PatternWorld.up("hybrid", {
+      world = await PatternWorld.open("hybrid", {
         leafs: [["east-gw", EAST], ...EDGES.map((edge) => [edge, ["east-gw"]] as const)],
         gateways: [["east-gw", "west"]],
       });

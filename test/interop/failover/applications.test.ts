@@ -11,8 +11,8 @@ import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor, outbound, rttMillis } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/pair-suite.ts";
+import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { accountsOf } from "../../lab/topology/world.ts";
 import { allReach, collect, serve, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 

@@ -26,8 +26,8 @@ import {
   UNNOTICED,
   YIELD,
 } from "../../lab/scenarios/pair/steps.ts";
+import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { loginOf } from "../../lab/topology/world.ts";
 import { collect } from "../../lab/traffic/messages.ts";
 
 setDefaultTimeout(90_000);

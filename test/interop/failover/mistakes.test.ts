@@ -30,8 +30,8 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     const advice = /so this server forwards none: write gateway.name/;
     const act = async (): Promise<void> => {
       const entries = withGateways(() => [
-        pair.world.gatewayEntry("WEST"),
-        { ...pair.world.gatewayEntry("east"), name: name.split("/")[0]! },
+        pair.world.wiring.gatewayEntry("WEST"),
+        { ...pair.world.wiring.gatewayEntry("east"), name: name.split("/")[0]! },
       ]);
       await later.reconfigured((config) => entries(withName(name)(config)));
       await later.process.logged(advice);
@@ -92,7 +92,7 @@ describeWith("two regions with one name", ["2.15"], () => {
       except: SECOND_STOPPED,
       others: [{ name: "NORTH", kind: "2.15" }],
     });
-    const urls = pair.world.urlsOf({ from: "east/2", to: "NORTH", account: "APP" });
+    const urls = pair.world.wiring.urlsOf({ from: "east/2", to: "NORTH", account: "APP" });
     const act = async ({ standby }: Pair): Promise<void> => {
       await standby.reconfigured(withRemotes(() => [{ account: "APP", urls }]));
       await standby.process.logged(/The cluster does not show the presence subscriptions of "east\/1"/);

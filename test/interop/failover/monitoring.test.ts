@@ -7,8 +7,8 @@ import { isthmus } from "../../lab/admin.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -22,7 +22,7 @@ const account = "APP";
 if (PROMTOOL === undefined) console.error(`SKIPPED the alerts of real servers: ${NO_PROMTOOL}`);
 
 describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
-  let world: LeafWorld;
+  let world: World;
   const phases: Scrapes[] = [];
 
   const ask = <T = Gatewayz>(name: string, path = "/gatewayz") => monitor<T>(world.member(name), path);
@@ -47,7 +47,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
 
   beforeAll(async () => {
     const accounts = [account];
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         ...REGIONS.map((name) => ({ name: `${name}-nats`, kind: "2.15", accounts }) as const),
         ...SERVERS.map(

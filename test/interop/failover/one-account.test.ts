@@ -11,8 +11,8 @@ import { dialAsSpoke, dialLeafPort, leafConnect } from "../../lab/raw/raw-leaf.t
 import { withUsers } from "../../lab/scenarios/pair/layout.ts";
 import { expectKept, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import { marksIn, YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { loginOf } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 

@@ -9,8 +9,8 @@ import type { JsonObject } from "../../lab/member.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -20,7 +20,7 @@ const PAIR = ["east/1", "east/2"];
 
 describeWith("a standby beside a cluster with a full resolver", ["2.15"], () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-standby-"));
-  let world: LeafWorld;
+  let world: World;
   afterEach(() => world.close());
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -34,7 +34,7 @@ describeWith("a standby beside a cluster with a full resolver", ["2.15"], () => 
     const topOf = (more: JsonObject = {}) =>
       ({ ...operator.keptIn(mkdtempSync(join(dir, "accounts-")), more), resolver_preload }) as JsonObject;
     const remote = { credentials: await operator.credentialsFile(operator.system, "sidecar") };
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         { name: "EAST", kind: "2.15", top: topOf() },
         ...PAIR.map((name) => ({ name, kind: "isthmus" as const, gateways: ["east"], top: topOf({ type }) })),

@@ -10,8 +10,8 @@ import { connectRaw } from "../../lab/raw/raw-client.ts";
 import { socketOf } from "../../lab/scenarios/pair/layout.ts";
 import { testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import { YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { accountsOf, loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { accountsOf, loginOf } from "../../lab/topology/world.ts";
 import { allReach, collect, numbers, sortedNumbers, unique } from "../../lab/traffic/messages.ts";
 
 setDefaultTimeout(90_000);

@@ -39,7 +39,7 @@ describeWith("a pair whose servers get a new configuration one after the other",
 
   test("keeps its roles when a region is added, also while only the standby has it", async () => {
     const { world } = pair();
-    const added = withGateways((entries) => [...entries, world.gatewayEntry("north")]);
+    const added = withGateways((entries) => [...entries, world.wiring.gatewayEntry("north")]);
     await expectKept(pair(), {
       ...UNNOTICED,
       async act({ active, standby }) {

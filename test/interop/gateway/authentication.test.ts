@@ -8,8 +8,9 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { inbound, outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
 import { againstPeers, DIRECTIONS, type PeerSpec } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -21,7 +22,7 @@ const single = (peer: PeerSpec) => peer.servers === 1;
 const thorough = (peer: PeerSpec) => peer.kind === "2.15" || peer.kind === "2.8" || peer.kind === "isthmus";
 const pair = (user: string, password: string): JsonObject => ({ authorization: { user, password } });
 
-let world: SuperCluster | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -29,25 +30,23 @@ afterEach(async () => {
 
 againstPeers((peer) => {
   test("two regions with the same user and password connect", async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", gateway: pair("gate", "s3cret") },
       { name: "PEER", kind: peer.kind, gateway: pair("gate", "s3cret") },
     );
-    await world.meshed();
     await allReach(await world.client("ISTHMUS"), await world.client("PEER"));
   });
 
   test("each region accepts the credentials in the URL of the other region", async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", gateway: pair("isthmus", "b1"), credentials: { PEER: "peer:p1" } },
       { name: "PEER", kind: peer.kind, gateway: pair("peer", "p1"), credentials: { ISTHMUS: "isthmus:b1" } },
     );
-    await world.meshed();
     await allReach(await world.client("ISTHMUS"), await world.client("PEER"));
   });
 
   test("a wrong password is rejected in both directions and does not affect other connections", async () => {
-    world = await SuperCluster.start(
+    world = await startRegions(
       { name: "ISTHMUS", kind: "isthmus", gateway: pair("gate", "right"), tapped: true },
       { name: "PEER", kind: peer.kind, gateway: pair("gate", "wrong"), tapped: true },
     );
@@ -71,9 +70,9 @@ againstPeers((peer) => {
   describe.each([...DIRECTIONS])("reject_unknown, with %s not known by %s", (stranger, host) => {
     test("an unknown gateway is rejected by its name and not dialed", async () => {
       const kinds = { ISTHMUS: "isthmus", PEER: peer.kind } as const;
-      world = await SuperCluster.start(
-        { name: stranger, kind: kinds[stranger], knows: [host], tapped: true },
-        { name: host, kind: kinds[host], knows: [], gateway: { reject_unknown: true }, tapped: true },
+      world = await startRegions(
+        { name: stranger, kind: kinds[stranger], gateways: [host], tapped: true },
+        { name: host, kind: kinds[host], gateways: [], gateway: { reject_unknown: true }, tapped: true },
       );
       const refusal = `-ERR 'Connection to gateway "${host}" rejected'`;
       await until("the stranger is refused twice", () => {
@@ -87,11 +86,10 @@ againstPeers((peer) => {
 
   test("reject_unknown accepts configured gateways", async () => {
     const strict = { reject_unknown: true };
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", gateway: strict },
       { name: "PEER", kind: peer.kind, gateway: strict },
     );
-    await world.meshed();
     await allReach(await world.client("ISTHMUS"), await world.client("PEER"));
   });
 }, single);
@@ -112,7 +110,7 @@ describe.skipIf(noCertificates !== undefined)(`gateways with TLS ${noCertificate
 
   againstPeers((peer) => {
     const regions = (isthmus: JsonObject, other: JsonObject) =>
-      SuperCluster.start(
+      startRegions(
         { name: "ISTHMUS", kind: "isthmus", gateway: isthmus, tapped: true },
         { name: "PEER", kind: peer.kind, gateway: other, tapped: true },
       );
@@ -160,7 +158,7 @@ describe.skipIf(noCertificates !== undefined)(`gateways with TLS ${noCertificate
 });
 
 /** Neither side has a connection to or from the other, except while a new attempt is refused. */
-async function expectApart(regions: SuperCluster): Promise<void> {
+async function expectApart(regions: World): Promise<void> {
   await until("both are apart", async () => {
     for (const [from, to] of DIRECTIONS) {
       if ((await outbound(regions.member(from), to)) !== undefined) return false;
@@ -172,7 +170,7 @@ async function expectApart(regions: SuperCluster): Promise<void> {
 
 /** Waits until each side has dialed this many times and was refused; there must be no link, and both must
  *  keep running. */
-async function dialsInVain(regions: SuperCluster, times: number): Promise<void> {
+async function dialsInVain(regions: World, times: number): Promise<void> {
   for (const [from, to] of DIRECTIONS) {
     const vain = () => regions.tap(to).connections.filter(({ closed }) => closed).length;
     await until(`${from} is turned away ${times} times by ${to}`, () => vain() >= times, 15_000);

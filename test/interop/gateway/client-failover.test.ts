@@ -4,8 +4,9 @@
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { againstPeers, DIRECTIONS } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -14,18 +15,17 @@ guardProcesses();
 
 againstPeers(
   (peer) => {
-    let world: SuperCluster | undefined;
+    let world: World | undefined;
     afterEach(async () => {
       await world?.close();
       world = undefined;
     });
 
     const start = async () => {
-      world = await SuperCluster.start(
+      world = await meshRegions(
         { name: "ISTHMUS", kind: "isthmus" },
         { name: "PEER", kind: peer.kind, servers: peer.servers },
       );
-      await world.meshed();
       return world;
     };
 
@@ -95,7 +95,7 @@ againstPeers(
 );
 
 /** A client that prefers one region and knows the servers of both. */
-function roamer(regions: SuperCluster, home: string, other: string): Promise<NatsConnection> {
+function roamer(regions: World, home: string, other: string): Promise<NatsConnection> {
   const servers = [...regions.members(home), ...regions.members(other)];
   return regions.client(home, {
     more: { servers: servers.map(({ ports }) => `127.0.0.1:${ports.client}`), noRandomize: true },

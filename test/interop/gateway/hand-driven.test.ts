@@ -17,8 +17,9 @@ import {
   wholeInterest,
 } from "../../lab/raw/raw-gateway.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -29,7 +30,7 @@ const crashes = "a nats-server 2.15 ends when it is told this, so a stand-in can
 if (HAS_STAND_IN) console.error(`SKIPPED two lines from the wrong side: ${crashes}`);
 
 describeWith("a scripted gateway", ["isthmus"], () => {
-  let world: SuperCluster;
+  let world: World;
   let acceptor: RawAcceptor;
   let old: RawAcceptor;
   let dialed: RawLink[] = [];
@@ -40,7 +41,7 @@ describeWith("a scripted gateway", ["isthmus"], () => {
       { name: "RAW", urls: [`nats://127.0.0.1:${acceptor.port}`] },
       { name: "OLD", urls: [`nats://127.0.0.1:${old.port}`] },
     ];
-    world = await SuperCluster.start({ name: "ISTHMUS", kind: "isthmus", gateway: { gateways } });
+    world = await startRegions({ name: "ISTHMUS", kind: "isthmus", gateway: { gateways } });
   });
   afterEach(async () => {
     for (const link of dialed) link.close();

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { jetstreamManager } from "@nats-io/jetstream";
 import { guardProcesses } from "../../lab/process.ts";
 import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
 import { unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -19,12 +19,12 @@ const NUMBERS = Array.from({ length: COUNT }, (_, i) => String(i));
 
 describeWith("Isthmus and a region with JetStream", ["isthmus", "2.15"], () => {
   describe.each([undefined, "APP"])("in account %p", (account) => {
-    let world: LeafWorld;
+    let world: World;
     const login = account === undefined ? {} : { account };
     beforeAll(async () => {
       const accounts = account === undefined ? {} : { accounts: [account] };
       const region = { kind: "2.15", servers: 3, jetstream: true, gateways: ["E"] } as const;
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           { name: "W", ...region, ...accounts },
           { name: "E", kind: "isthmus", gateways: ["W"], ...accounts, jetstream: "accounts" },

@@ -5,8 +5,8 @@ import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { HAS_STAND_IN } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -48,24 +48,23 @@ class Publisher {
 }
 
 describe.skipIf(HAS_STAND_IN)("lame duck mode under load", () => {
-  let world: SuperCluster | undefined;
+  let world: World | undefined;
   afterEach(async () => {
     await world?.close();
     world = undefined;
   });
 
   /** Isthmus, a cluster for the clients that it disconnects, and one on the other side. */
-  async function started(): Promise<SuperCluster> {
-    world = await SuperCluster.start(
+  async function started(): Promise<World> {
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", top: SOON },
       { name: "NEXT", kind: "2.15" },
       { name: "FAR", kind: "2.15" },
     );
-    await world.meshed();
     return world;
   }
 
-  const both = (all: SuperCluster) => ({
+  const both = (all: World) => ({
     more: {
       servers: ["ISTHMUS", "NEXT"].map((name) => `127.0.0.1:${all.member(name).ports.client}`),
       noRandomize: true,
@@ -113,7 +112,7 @@ describe.skipIf(HAS_STAND_IN)("lame duck mode under load", () => {
   }
 
   test("leaf nodes are notified, connect to another server, and receive messages of the other region again", async () => {
-    const leafs = await LeafWorld.up({
+    const leafs = await World.up({
       clusters: [
         { name: "ISTHMUS", kind: "isthmus", gateways: ["FAR"], top: SOON },
         { name: "NEXT", kind: "2.15", gateways: ["FAR"] },

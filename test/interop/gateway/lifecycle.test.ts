@@ -4,8 +4,9 @@ import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { againstPeers, DIRECTIONS } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -17,18 +18,14 @@ const LOAD_BURST = 50;
 
 againstPeers(
   (peer) => {
-    let world: SuperCluster | undefined;
+    let world: World | undefined;
     afterEach(async () => {
       await world?.close();
       world = undefined;
     });
 
     test("both directions work again after each side restarts", async () => {
-      world = await SuperCluster.start(
-        { name: "ISTHMUS", kind: "isthmus" },
-        { name: "PEER", kind: peer.kind },
-      );
-      await world.meshed();
+      world = await meshRegions({ name: "ISTHMUS", kind: "isthmus" }, { name: "PEER", kind: peer.kind });
       for (const restarted of ["PEER", "ISTHMUS"]) {
         const stays = restarted === "ISTHMUS" ? "PEER" : "ISTHMUS";
         const staying = await world.client(stays);
@@ -45,11 +42,7 @@ againstPeers(
 
     describe.each([...DIRECTIONS])("from %s to %s, which is killed under load", (from, to) => {
       test("the publisher's region continues, and receives messages again from the restarted region", async () => {
-        world = await SuperCluster.start(
-          { name: "ISTHMUS", kind: "isthmus" },
-          { name: "PEER", kind: peer.kind },
-        );
-        await world.meshed();
+        world = await meshRegions({ name: "ISTHMUS", kind: "isthmus" }, { name: "PEER", kind: peer.kind });
         const subject = unique("load");
         const publisher = await world.client(from);
         const home = await collect(await world.client(from), subject);
@@ -90,15 +83,14 @@ againstPeers(
 
 againstPeers(
   (peer) => {
-    let world: SuperCluster | undefined;
+    let world: World | undefined;
     afterEach(() => world?.close());
 
     test("a killed server of the remote cluster does not affect the others, and reconnects after its restart", async () => {
-      world = await SuperCluster.start(
+      world = await meshRegions(
         { name: "ISTHMUS", kind: "isthmus" },
         { name: "PEER", kind: peer.kind, servers: peer.servers },
       );
-      await world.meshed();
       const publisher = await world.client("ISTHMUS");
       const first = await collect(await world.client("PEER", { index: 1 }), unique("carry"));
       const subject = unique("load");
@@ -111,11 +103,11 @@ againstPeers(
         // chosen.
         for (const index of [0, 2]) {
           await world.member("PEER", index).kill();
-          await world.linked("ISTHMUS", "PEER");
+          await world.gatewayLinked("ISTHMUS", "PEER");
           const before = kept.count;
           await until("messages arrive by another server", () => kept.count > before + 500, 20_000);
           await world.member("PEER", index).start();
-          await world.linked("PEER", "ISTHMUS");
+          await world.gatewayLinked("PEER", "ISTHMUS");
         }
       } finally {
         await load.stop();
@@ -133,15 +125,14 @@ againstPeers(
 // running.
 againstPeers(
   (peer) => {
-    let world: SuperCluster | undefined;
+    let world: World | undefined;
     afterEach(() => world?.close());
 
     test("a lost connection is dialed again, and a blocked one does not affect local clients", async () => {
-      world = await SuperCluster.start(
+      world = await meshRegions(
         { name: "ISTHMUS", kind: "isthmus", tapped: true },
         { name: "PEER", kind: peer.kind, tapped: true },
       );
-      await world.meshed();
       const [isthmus, far] = [await world.client("ISTHMUS"), await world.client("PEER")];
       await reaches(isthmus, far);
       world.tap("PEER").cut();

@@ -5,8 +5,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, te
 import type { Kind } from "../../lab/member.ts";
 import { inbound, outbound, rttMillis } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -18,7 +19,7 @@ const COUNT = 200;
 const NUMBERS = numbers(COUNT);
 
 describe("gossip", () => {
-  let world: SuperCluster | undefined;
+  let world: World | undefined;
   afterEach(async () => {
     await world?.close();
     world = undefined;
@@ -34,12 +35,11 @@ describe("gossip", () => {
   for (const [title, first, second, third] of cases) {
     describeWith(title, [first, second, third], () => {
       test("and all three become a full mesh", async () => {
-        world = await SuperCluster.start(
-          { name: "A", kind: first, knows: ["B"] },
-          { name: "B", kind: second, knows: ["A"] },
-          { name: "C", kind: third, knows: ["A"] },
+        world = await meshRegions(
+          { name: "A", kind: first, gateways: ["B"] },
+          { name: "B", kind: second, gateways: ["A"] },
+          { name: "C", kind: third, gateways: ["A"] },
         );
-        await world.meshed();
         const clients = await Promise.all(NAMES.map((name) => world!.client(name)));
         await allReach(...clients);
         const found = await outbound(world.member("C"), "B");
@@ -50,11 +50,10 @@ describe("gossip", () => {
 
   describeWith("Isthmus without configured gateways", ["isthmus", "2.15"], () => {
     test("is dialed back when it dials", async () => {
-      world = await SuperCluster.start(
-        { name: "A", kind: "isthmus", knows: ["B"] },
-        { name: "B", kind: "2.15", knows: [] },
+      world = await meshRegions(
+        { name: "A", kind: "isthmus", gateways: ["B"] },
+        { name: "B", kind: "2.15", gateways: [] },
       );
-      await world.meshed();
       const [a, b] = [await world.client("A"), await world.client("B")];
       await allReach(a, b);
       await world.member("A").restart();
@@ -62,11 +61,10 @@ describe("gossip", () => {
       await allReach(await world.client("A"), b);
     });
     test("dials the gateways that connect to it", async () => {
-      world = await SuperCluster.start(
-        { name: "A", kind: "isthmus", knows: [] },
-        { name: "B", kind: "2.15", knows: ["A"], servers: 3 },
+      world = await meshRegions(
+        { name: "A", kind: "isthmus", gateways: [] },
+        { name: "B", kind: "2.15", gateways: ["A"], servers: 3 },
       );
-      await world.meshed();
       for (const index of [0, 1, 2])
         await allReach(await world.client("A"), await world.client("B", { index }));
       await world.member("A").restart();
@@ -79,13 +77,13 @@ describe("gossip", () => {
 
 // With reject_unknown at both ends the two outer regions can't connect, so only Isthmus could join them.
 describeWith("two regions that are connected only to Isthmus", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
     const strict = { reject_unknown: true };
-    world = await SuperCluster.start(
-      { name: "LEFT", kind: "2.15", knows: ["ISTHMUS"], gateway: strict },
-      { name: "ISTHMUS", kind: "isthmus", knows: ["LEFT", "RIGHT"] },
-      { name: "RIGHT", kind: "2.15", knows: ["ISTHMUS"], gateway: strict },
+    world = await startRegions(
+      { name: "LEFT", kind: "2.15", gateways: ["ISTHMUS"], gateway: strict },
+      { name: "ISTHMUS", kind: "isthmus", gateways: ["LEFT", "RIGHT"] },
+      { name: "RIGHT", kind: "2.15", gateways: ["ISTHMUS"], gateway: strict },
     );
     await world.meshed("LEFT", "ISTHMUS");
     await world.meshed("RIGHT", "ISTHMUS");
@@ -115,14 +113,13 @@ describeWith("two regions that are connected only to Isthmus", ["isthmus", "2.15
 
 // The publisher's own server chooses the nearest region, so Isthmus publishes here.
 describeWith("three regions", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus" },
       { name: "NEAR", kind: "2.15", tapped: true },
       { name: "FAR", kind: "2.15", tapped: { delayMillis: 150, bytesPerSecond: Number.POSITIVE_INFINITY } },
     );
-    await world.meshed();
     await until("the round-trip times are known", async () => {
       const [near, far] = [
         await outbound(world.member("ISTHMUS"), "NEAR"),

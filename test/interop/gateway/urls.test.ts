@@ -5,20 +5,21 @@ import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
 describeWith("a gateway URL that was listed for a while", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   afterEach(() => world?.close());
 
   test("does not come back from a nats-server that has learned it", async () => {
     const kinds = { A: "isthmus", B: "2.15", C: "2.15" } as const;
-    world = await SuperCluster.start(...Object.entries(kinds).map(([name, kind]) => ({ name, kind })));
+    world = await startRegions(...Object.entries(kinds).map(([name, kind]) => ({ name, kind })));
     const [a, b, c] = [world.member("A"), world.member("B"), world.member("C")];
     const [right, wrong] = [`127.0.0.1:${b.ports.gateway}`, `127.0.0.1:${freePort()}`];
     const list = (...urls: string[]) =>

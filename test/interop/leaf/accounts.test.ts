@@ -6,14 +6,14 @@ import { leafs, leafsTo } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import type { Frame } from "../../lab/raw/gateway-frames.ts";
 import { acrossLeafs, mixed, newest } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(40_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -23,7 +23,7 @@ acrossLeafs((pair) => {
   test("64 accounts over one hub: each has its own connection, and receives no messages of the others", async () => {
     const accounts = Array.from({ length: 64 }, (_, i) => `ACC${i}`);
     const links = accounts.map((account) => ({ from: "SPOKE", to: "HUB", account }));
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "HUB", kind: pair.hub, accounts },
         { name: "SPOKE", kind: pair.spoke, accounts },
@@ -53,7 +53,7 @@ acrossLeafs((pair) => {
 
 acrossLeafs((pair) => {
   test("accounts may have other names at the hub, and two accounts of a spoke stay separate", async () => {
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "HUB", kind: pair.hub, accounts: ["RED", "BLUE"] },
         { name: "SPOKE", kind: pair.spoke, accounts: ["ONE", "TWO"] },
@@ -74,7 +74,7 @@ acrossLeafs((pair) => {
       { user: "edge1", password: "p1", account: "RED" },
       { user: "edge2", password: "p2", account: "BLUE" },
     ];
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         {
           name: "HUB",
@@ -101,7 +101,7 @@ acrossLeafs((pair) => {
 
   test("a single user for all leaf nodes is in the account of the leafnodes block", async () => {
     const authorization = { user: "leaf", password: "s3cret", account: "RED" };
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "HUB", kind: pair.hub, accounts: ["RED", "BLUE"], leafnodes: { authorization } },
         { name: "SPOKE", kind: pair.spoke },
@@ -115,7 +115,7 @@ acrossLeafs((pair) => {
 acrossLeafs(
   (pair) => {
     test("a leaf node with wrong or missing credentials is rejected, and retries after a second", async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           {
             name: "HUB",
@@ -135,7 +135,7 @@ acrossLeafs(
     });
 
     test("a rejected remote does not affect the other remotes of the same server", async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "HUB", kind: pair.hub, accounts: ["RED", "BLUE"], tapped: true },
           { name: "SPOKE", kind: pair.spoke, accounts: ["RED", "BLUE"] },
@@ -157,7 +157,7 @@ acrossLeafs(
 acrossLeafs(
   (pair) => {
     test("without users, leaf nodes are in the account of the leafnodes block", async () => {
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           {
             name: "HUB",
@@ -179,7 +179,7 @@ acrossLeafs(
     });
 
     test("a leaf node without credentials uses no_auth_user, like clients", async () => {
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           { name: "HUB", kind: pair.hub, accounts: ["RED", "BLUE"], top: { no_auth_user: "BLUE-user" } },
           { name: "SPOKE", kind: pair.spoke },
@@ -194,7 +194,7 @@ acrossLeafs(
 );
 
 /** Waits until a spoke was refused twice, with the normal delay, and checks that it is not connected. */
-async function refusedTwice(refusing: LeafWorld, name: string): Promise<void> {
+async function refusedTwice(refusing: World, name: string): Promise<void> {
   const begun = performance.now();
   await until("the spoke is refused twice", () => refusals(refusing, name).length >= 2);
   expect(performance.now() - begun).toBeGreaterThan(500);
@@ -202,14 +202,14 @@ async function refusedTwice(refusing: LeafWorld, name: string): Promise<void> {
   expect(await leafsTo(refusing.member("HUB"), [refusing.member(name)])).toEqual([]);
 }
 
-function refusals(refusing: LeafWorld, spoke = "SPOKE"): Frame[] {
+function refusals(refusing: World, spoke = "SPOKE"): Frame[] {
   const said = refusing.tap("HUB").frames("back", spoke);
   return said.filter(({ line }) => line === "-ERR 'Authorization Violation'");
 }
 
 /** Checks that exactly these pairs of accounts at the spoke and the hub are connected. */
 async function pairsUp(
-  joined: LeafWorld,
+  joined: World,
   pairs: readonly (readonly [string | undefined, string])[],
 ): Promise<void> {
   const client = (place: string, account: string | undefined) =>

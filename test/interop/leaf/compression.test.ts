@@ -6,7 +6,7 @@ import { HAS_STAND_IN, type JsonObject, type Kind } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, type LeafPair, newest, startPair } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/leaf-traffic.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 
@@ -38,7 +38,7 @@ function loadFor(pair: LeafPair): readonly Uint8Array[] {
 acrossLeafs(
   (pair) => {
     describe.each([...hubModesOf(pair)])("the hub has %s", (hub) => {
-      let world: LeafWorld;
+      let world: World;
       beforeAll(async () => {
         world = await linkOfEachMode(pair, hub);
       });
@@ -108,8 +108,8 @@ const TEXT = Buffer.from(
 const TEXT_COUNT = 50;
 const TEXT_BYTES = TEXT.length * TEXT_COUNT;
 
-function linkOfEachMode(pair: LeafPair, mode: Mode): Promise<LeafWorld> {
-  return LeafWorld.up({
+function linkOfEachMode(pair: LeafPair, mode: Mode): Promise<World> {
+  return World.up({
     clusters: [
       { name: "HUB", kind: pair.hub, accounts: modesOf(pair.spoke), leafnodes: { compression: mode } },
       { name: "SPOKE", kind: pair.spoke, accounts: modesOf(pair.spoke) },

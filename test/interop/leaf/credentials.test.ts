@@ -11,14 +11,14 @@ import { leafs } from "../../lab/monitoring/leafz.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 let dir: string;
 beforeAll(() => {
   dir = mkdtempSync(join(tmpdir(), "isthmus-creds-"));
@@ -37,7 +37,7 @@ acrossLeafs(
       const accounts = {
         RED: { users: [{ nkey: known.getPublicKey() }, { user: "RED-user", password: "RED-pass" }] },
       };
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "HUB", kind: pair.hub, top: { accounts }, tapped: true },
           { name: "KNOWN", kind: pair.spoke },
@@ -58,7 +58,7 @@ acrossLeafs(
     test("only the nkey in the leafnodes block is accepted", async () => {
       const [known, unknown] = [createUser(), createUser()];
       const seed = (keys: ReturnType<typeof createUser>) => new TextDecoder().decode(keys.getSeed());
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           {
             name: "HUB",
@@ -102,7 +102,7 @@ acrossLeafs((pair) => {
   test("renewed credentials files are used for the next connection without a reload", async () => {
     const over = Math.floor(Date.now() / 1_000) - 60;
     const credentials = await operator.credentialsFile(account, "renewed", { expires: over });
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [hub(), { name: "SPOKE", kind: pair.spoke }],
       links: [{ from: "SPOKE", to: "HUB", remote: { credentials } }],
     });
@@ -115,7 +115,7 @@ acrossLeafs((pair) => {
     const stranger = await Operator.create(dir);
     const theirs = await stranger.account("STRANGE");
     const expires = Math.floor(Date.now() / 1_000) - 60;
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [hub(), spoke("GOOD"), spoke("LATE"), spoke("STRANGE")],
       links: [
         link("GOOD", await operator.credentialsFile(account, "good")),
@@ -138,7 +138,7 @@ acrossLeafs((pair) => {
     test("a leaf node is disconnected when its user expires, and rejected afterwards", async () => {
       // Enough seconds for the servers to start on a busy machine.
       const expires = Math.floor(Date.now() / 1_000) + 6;
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [hub(), spoke("SHORT")],
         links: [link("SHORT", await operator.credentialsFile(account, "short", { expires }))],
       });
@@ -153,7 +153,7 @@ acrossLeafs((pair) => {
 
   test("a leaf node over the limit of the account is rejected, and the others stay connected", async () => {
     const bounded = await operator.account("BOUNDED", 1);
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [hub(), spoke("FIRST"), spoke("SECOND")],
       links: [
         link("FIRST", await operator.credentialsFile(bounded, "first")),
@@ -168,7 +168,7 @@ acrossLeafs((pair) => {
   });
 });
 
-function errorsTo(refusing: LeafWorld, spoke: string): string[] {
+function errorsTo(refusing: World, spoke: string): string[] {
   const said = refusing.tap("HUB").frames("back", spoke);
   return said.filter(({ verb }) => verb === "-ERR").map(({ line }) => line);
 }

@@ -6,8 +6,8 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { Kind, Member } from "../../lab/member.ts";
 import { leafs, leafsTo } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach, type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -18,7 +18,7 @@ guardProcesses();
 const BATCH = 10;
 const BATCH_MILLIS = 10;
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -28,7 +28,7 @@ for (const kind of ["2.15", "2.10", "2.9"] as const) {
   describeWith(`Isthmus as spoke of a cluster of three ${kind}`, ["isthmus", kind], () => {
     if (kind === "2.15")
       test("connects to another configured hub when its hub is killed", async () => {
-        world = await LeafWorld.up({
+        world = await World.up({
           clusters: [
             { name: "HUB", kind, servers: 3 },
             { name: "SPOKE", kind: "isthmus" },
@@ -39,12 +39,12 @@ for (const kind of ["2.15", "2.10", "2.9"] as const) {
       });
 
     test("connects to another announced hub when its hub is killed", async () => {
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           { name: "HUB", kind, servers: 3 },
           { name: "SPOKE", kind: "isthmus" },
         ],
-        links: [{ from: "SPOKE", to: "HUB", firstOnly: true }],
+        links: [{ from: "SPOKE", to: "HUB", only: () => 0 }],
       });
       await survivesKill(world, "HUB");
     });
@@ -73,7 +73,7 @@ describeWith("Isthmus as spoke of two nats-servers that are joined by gateways",
 
 describeWith("Isthmus whose only hub is killed again and again", ["isthmus", "2.15"], () => {
   test("sends its current interest to the hub after each reconnect", async () => {
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "HUB", kind: "2.15" },
         { name: "SPOKE", kind: "isthmus" },
@@ -103,8 +103,8 @@ describeWith("Isthmus whose only hub is killed again and again", ["isthmus", "2.
   });
 });
 
-function regions(spoke: Kind, hub: Kind = "isthmus"): Promise<LeafWorld> {
-  return LeafWorld.up({
+function regions(spoke: Kind, hub: Kind = "isthmus"): Promise<World> {
+  return World.up({
     clusters: [
       { name: "EAST", kind: hub, gateways: ["WEST"] },
       { name: "WEST", kind: hub, gateways: ["EAST"] },
@@ -116,7 +116,7 @@ function regions(spoke: Kind, hub: Kind = "isthmus"): Promise<LeafWorld> {
 
 /** Kills the hub to which the spoke is connected, with load in both directions between the spoke and a hub
  *  that keeps running. */
-async function survivesKill(joined: LeafWorld, ...clusters: readonly string[]): Promise<void> {
+async function survivesKill(joined: World, ...clusters: readonly string[]): Promise<void> {
   const spoke = joined.member("SPOKE");
   const hubs = clusters.flatMap((name) => joined.members(name));
   const victim = await linkedTo(spoke, hubs);
@@ -158,7 +158,7 @@ async function linkedTo(spoke: Member, hubs: readonly Member[]): Promise<Member>
   return hub;
 }
 
-function clientOf(joined: LeafWorld, clusters: readonly string[], at: Member): Promise<NatsConnection> {
+function clientOf(joined: World, clusters: readonly string[], at: Member): Promise<NatsConnection> {
   for (const cluster of clusters) {
     const index = joined.members(cluster).indexOf(at);
     if (index >= 0) return joined.client(cluster, { index });

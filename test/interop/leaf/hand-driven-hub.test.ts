@@ -9,8 +9,8 @@ import { leafGroups, leafInterest, leafMessages, leafReply } from "../../lab/raw
 import { connectLine, infoLine } from "../../lab/raw/raw-gateway.ts";
 import { dialAsSpoke, dialLeafPort, leafConnect } from "../../lab/raw/raw-leaf.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -107,10 +107,10 @@ const AFTER: readonly Script[] = [
 
 for (const kind of ["isthmus", "2.15"] as const) {
   describeWith(`a spoke moved by hand and a ${kind} as hub`, [kind], () => {
-    let world: LeafWorld;
+    let world: World;
     let links: RawLink[] = [];
     beforeAll(async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           {
             name: "HUB",

@@ -8,8 +8,8 @@ import { dialLeafPort, leafConnect, leafInfo } from "../../lab/raw/raw-leaf.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
 import { RawListener } from "../../lab/raw/raw-listener.ts";
 import { checksum, S2_IDENTIFIER, s2Bomb, s2Chunk, s2Plain } from "../../lab/raw/s2.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -42,10 +42,10 @@ const BROKEN: readonly (readonly [string, Buffer])[] = [
 
 for (const kind of ["isthmus", "2.15"] as const) {
   describeWith(`a spoke moved by hand and a ${kind} as hub with compression`, [kind], () => {
-    let world: LeafWorld;
+    let world: World;
     let links: RawLink[] = [];
     beforeAll(async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [{ name: "HUB", kind, leafnodes: { compression: "accept" } }],
         links: [],
       });
@@ -120,7 +120,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
   });
 
   describeWith(`a hub moved by hand and a ${kind} as spoke with compression`, [kind], () => {
-    let world: LeafWorld;
+    let world: World;
     const hubs = new Map<string, RawListener>();
     beforeAll(async () => {
       for (const [title, stream] of BROKEN) hubs.set(account(title), breakingHub(stream));
@@ -129,7 +129,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
         account: name,
         compression: "s2_fast",
       }));
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [{ name: "SPOKE", kind, accounts: [...hubs.keys()], remotes }],
         links: [],
       });
@@ -177,7 +177,7 @@ function breakingHub(stream: Buffer): RawListener {
 }
 
 /** Resident memory of the hub's process in bytes. */
-function memoryOf(world: LeafWorld): number {
+function memoryOf(world: World): number {
   const status = Bun.spawnSync(["ps", "-o", "rss=", "-p", String(world.member("HUB").process.pid)]);
   return Number(`${status.stdout}`) * 1_024;
 }

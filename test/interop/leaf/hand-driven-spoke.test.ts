@@ -10,8 +10,8 @@ import { leafInterest, leafMessages } from "../../lab/raw/leaf-frames.ts";
 import { leafInfo, RawHub } from "../../lab/raw/raw-leaf.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
 import { RawListener } from "../../lab/raw/raw-listener.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -36,7 +36,7 @@ const DISMISSALS = [
 
 for (const kind of ["isthmus", "2.15"] as const) {
   describeWith(`hubs moved by hand and a ${kind} as spoke`, [kind], () => {
-    let world: LeafWorld;
+    let world: World;
     const hubs = new Map<string, RawListener>();
     beforeAll(async () => {
       for (const [account, hub] of cast()) hubs.set(account, hub);
@@ -44,7 +44,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
         urls: [`nats-leaf://127.0.0.1:${port}`],
         account,
       }));
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           {
             name: "SPOKE",

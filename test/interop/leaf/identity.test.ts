@@ -6,8 +6,8 @@ import type { Kind } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, mixed, newest } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -16,7 +16,7 @@ guardProcesses();
 
 const COUNT = 100;
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -35,14 +35,14 @@ describeWith("a loop", ["isthmus", "2.15"], () => loopsOf(LOOPS));
 describeWith("a loop", ["isthmus", "2.10", "2.9"], () => loopsOf([["isthmus", "2.10", "2.9"]]));
 
 function loopsOf(all: readonly Loop[]): void {
-  const loops: LeafWorld[] = [];
+  const loops: World[] = [];
   /** The time at which all loops had been reported and closed. */
   let told = 0;
   beforeAll(async () => {
     for (const kinds of all) {
       const clusters = CORNERS.map((name, i) => ({ name, kind: kinds[i]!, tapped: true }));
       const links = CORNERS.map((from, i) => ({ from, to: CORNERS[(i + 1) % 3]! }));
-      loops.push(await LeafWorld.start({ clusters, links }));
+      loops.push(await World.start({ clusters, links }));
     }
     for (const loop of loops) await cutCorner(loop);
     told = performance.now();
@@ -82,7 +82,7 @@ function loopsOf(all: readonly Loop[]): void {
 
 /** Waits until a loop is reported on the link to one of the corners and that link is closed; returns the
  *  corner. */
-function cutCorner(loop: LeafWorld): Promise<(typeof CORNERS)[number]> {
+function cutCorner(loop: World): Promise<(typeof CORNERS)[number]> {
   const text = `-ERR 'Loop detected for leafnode account="$G". Delaying attempt to reconnect for 30s'`;
   const isTold = (name: string) => {
     const tap = loop.tap(name);
@@ -97,7 +97,7 @@ acrossLeafs(
   (pair) => {
     test("two leaf nodes with the same name replace each other", async () => {
       const twin = (name: string) => ({ name, kind: pair.spoke, top: { server_name: "TWIN" } });
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [{ name: "HUB", kind: pair.hub, tapped: true }, twin("LEFT"), twin("RIGHT")],
         links: [
           { from: "LEFT", to: "HUB" },
@@ -119,7 +119,7 @@ acrossLeafs(
 
 acrossLeafs((pair) => {
   test("a leaf node with the hub's cluster name is rejected, and retries after a delay", async () => {
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         { name: "HUB", kind: pair.hub, top: { cluster: { name: "SAME" } }, tapped: true },
         { name: "SPOKE", kind: pair.spoke, top: { cluster: { name: "SAME" } } },
@@ -148,7 +148,7 @@ describe("one cluster of spokes", () => {
   for (const kind of ["2.15", "2.10", "2.9"] as const) {
     describeWith(`of three nats-servers ${kind} with Isthmus as hub`, ["isthmus", kind], () => {
       test("receives every message once, and shares the messages of queue groups", async () => {
-        world = await LeafWorld.up({
+        world = await World.up({
           clusters: [
             { name: "HUB", kind: "isthmus" },
             { name: "SPOKE", kind, servers: 3 },
@@ -188,7 +188,7 @@ describe("one cluster of spokes", () => {
 acrossLeafs((pair) => {
   test("two leaf nodes of one cluster without a route do not receive each other's messages through the hub", async () => {
     const member = (name: string) => ({ name, kind: pair.spoke, top: { cluster: { name: "TOGETHER" } } });
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [{ name: "HUB", kind: pair.hub }, member("LEFT"), member("RIGHT")],
       links: [
         { from: "LEFT", to: "HUB" },

@@ -10,7 +10,7 @@ import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { alongPaths, HUB_PATHS, SIDECAR_PATHS, startPath } from "../../lab/topology/leaf-paths.ts";
 import { acrossLeafs, startPair } from "../../lab/topology/leaf-sides.ts";
-import type { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { DistantBucket, DistantStream } from "../../lab/traffic/jetstream.ts";
 import { allReach, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -36,7 +36,7 @@ acrossLeafs(
   (pair) => {
     const home = pair.hub === "isthmus" ? "SPOKE" : "HUB";
     const away = pair.hub === "isthmus" ? "HUB" : "SPOKE";
-    let world: LeafWorld;
+    let world: World;
     beforeAll(async () => {
       const top = domain("home");
       world = await startPair(pair, home === "HUB" ? { hub: { top } } : { spoke: { top } });
@@ -58,7 +58,7 @@ acrossLeafs(
 
 // The single server at B has JetStream.
 alongPaths([HUB_PATHS[0]!, ...SIDECAR_PATHS.slice(0, 3)], (path) => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
     world = await startPath(path, { B: { top: domain("home") } });
   });

@@ -6,8 +6,8 @@ import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from 
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { leafInterest } from "../../lab/raw/leaf-frames.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -20,9 +20,9 @@ const NUMBERS = Array.from({ length: COUNT }, (_, i) => String(i));
 for (const isSidecar of [false, true]) {
   const title = isSidecar ? "Isthmus as sidecar of a 2.15" : "Isthmus as hub of a 2.15";
   describeWith(`${title}, with a gateway to a 2.8`, ["isthmus", "2.15", "2.8"], () => {
-    let world: LeafWorld;
+    let world: World;
     beforeAll(async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "ISTHMUS", kind: "isthmus", gateways: ["OLD"], tapped: !isSidecar },
           { name: "OLD", kind: "2.8", gateways: ["ISTHMUS"] },

@@ -8,14 +8,14 @@ import { documentOf } from "../../lab/raw/gateway-frames.ts";
 import { leafInterest, leafMessages } from "../../lab/raw/leaf-frames.ts";
 import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
 import { acrossLeafs, type LeafPair } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -64,7 +64,7 @@ acrossLeafs((pair) => {
   });
 
   test("subjects that the leaf node denies are not sent, whatever the hub allows", async () => {
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "HUB", kind: pair.hub, accounts: ["ACC"], tapped: true },
         { name: "SPOKE", kind: pair.spoke },
@@ -136,12 +136,12 @@ acrossLeafs((pair) => {
 });
 
 /** The user of the leaf node has these permissions; clients of the hub have all. */
-function restricted(pair: LeafPair, permissions: JsonObject): Promise<LeafWorld> {
+function restricted(pair: LeafPair, permissions: JsonObject): Promise<World> {
   const users = [
     { user: "ACC-user", password: "ACC-pass" },
     { user: "edge", password: "edge", permissions },
   ];
-  return LeafWorld.up({
+  return World.up({
     clusters: [
       { name: "HUB", kind: pair.hub, top: { accounts: { ACC: { users } } }, tapped: true },
       { name: "SPOKE", kind: pair.spoke },
@@ -150,7 +150,7 @@ function restricted(pair: LeafPair, permissions: JsonObject): Promise<LeafWorld>
   });
 }
 
-function clientOf(restricting: LeafWorld, place: "HUB" | "SPOKE") {
+function clientOf(restricting: World, place: "HUB" | "SPOKE") {
   return restricting.client(place, place === "HUB" ? { account: "ACC" } : {});
 }
 
@@ -159,7 +159,7 @@ const SUBJECTS = ["up.open", "up.secret", "down.open", "down.secret", "side.open
 /** Both ends subscribe to everything, by wildcards and by name. Exactly these subjects must pass, and no
  *  connection may be closed. */
 async function onlyAllowed(
-  restricting: LeafWorld,
+  restricting: World,
   passes: { readonly up: readonly string[]; readonly down: readonly string[] },
 ): Promise<void> {
   const [hub, spoke] = [await clientOf(restricting, "HUB"), await clientOf(restricting, "SPOKE")];
@@ -202,7 +202,7 @@ describe.each<Kind>(["isthmus", "2.15"])(
         { user: "c", password: "c" },
       ];
       const top = { accounts: { A: { users } } };
-      world = await LeafWorld.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
+      world = await World.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
       const link = await dialAsSpoke(world.member("HUB").ports.leaf!, { user: "l", pass: "l" });
       link.send("LS+ svc\r\n");
       await link.barrier();

@@ -11,7 +11,7 @@ import {
   type LeafPair,
   startPair,
 } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import {
   allReach,
   type Collector,
@@ -30,7 +30,7 @@ guardProcesses();
 const COUNT = 200;
 
 acrossLeafs((pair) => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
     world = await startPair(pair, { hub: { tapped: true } });
   });
@@ -41,7 +41,7 @@ acrossLeafs((pair) => {
 
 acrossLeafs((pair) => twoSpokes(pair));
 
-function weights(world: () => LeafWorld, from: LeafEnd, to: LeafEnd): void {
+function weights(world: () => World, from: LeafEnd, to: LeafEnd): void {
   test("the weight of a queue group is updated for each new and removed member", async () => {
     const [near, far] = [await world().client(from), await world().client(to)];
     const subject = unique("weight");
@@ -64,9 +64,9 @@ function weights(world: () => LeafWorld, from: LeafEnd, to: LeafEnd): void {
 
 function twoSpokes(pair: LeafPair): void {
   describe("two spokes of the hub", () => {
-    let world: LeafWorld;
+    let world: World;
     beforeAll(async () => {
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           { name: "HUB", kind: pair.hub },
           { name: "ONE", kind: pair.spoke },
@@ -122,6 +122,6 @@ function twoSpokes(pair: LeafPair): void {
 }
 
 /** The frames that one end has sent on the link. */
-function said(world: LeafWorld, by: LeafEnd): Frame[] {
+function said(world: World, by: LeafEnd): Frame[] {
   return world.tap("HUB").frames(by === "SPOKE" ? "forth" : "back");
 }

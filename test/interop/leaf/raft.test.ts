@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { HAS_STAND_IN, type Member, whyAbsent } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -31,7 +31,7 @@ describeWith(
   "two clusters with JetStream, joined by Isthmus servers beside them",
   ["isthmus", "2.15"],
   () => {
-    let world: LeafWorld;
+    let world: World;
     const sides = ["A", "B"] as const;
     const beside = { A: "L", B: "R" } as const;
     const groups = () => Promise.all(sides.flatMap((side) => world.members(side).map(groupOf)));
@@ -40,7 +40,7 @@ describeWith(
     beforeAll(async () => {
       const cluster = { kind: "2.15", servers: 3, jetstream: true, accounts: ACCOUNTS } as const;
       const isthmus = { kind: "isthmus", accounts: ACCOUNTS } as const;
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           ...sides.map((name) => ({ name, ...cluster, top: SYSTEM })),
           { name: "L", ...isthmus, gateways: ["R"] },
@@ -94,7 +94,7 @@ describeWith(
 test.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)(
   "a cluster with a leaf node connection in the system account elects its own leader",
   async () => {
-    const world = await LeafWorld.up({
+    const world = await World.up({
       clusters: [
         { name: "A", kind: "2.15", servers: 3, jetstream: true, accounts: ACCOUNTS, top: SYSTEM },
         { name: "L", kind: "isthmus", accounts: ACCOUNTS, top: SYSTEM },

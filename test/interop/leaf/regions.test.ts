@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -17,14 +17,14 @@ guardProcesses();
 const COUNT = 20;
 
 describeWith("a cluster linked to two regions", ["isthmus", "2.15"], () => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
     const ports = [freePort(), freePort()];
     const routes = ports.map((port) => `nats-route://127.0.0.1:${port}`);
     const routed = ports.map((port) => ({
       cluster: { name: "C", listen: `127.0.0.1:${port}`, routes },
     }));
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "A", kind: "isthmus", gateways: ["B"] },
         { name: "B", kind: "isthmus", gateways: ["A"] },

@@ -7,8 +7,8 @@ import type { JsonObject } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, type LeafPair, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/leaf-traffic.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -16,7 +16,7 @@ import { until } from "../../lab/wait.ts";
 setDefaultTimeout(30_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 let proxy: HttpProxy | undefined;
 afterEach(async () => {
   await world?.close();
@@ -28,7 +28,7 @@ afterEach(async () => {
 acrossLeafs((pair) => {
   test("a dialing server with hub: true forwards messages between all its leaf nodes", async () => {
     // Here the dialing server is the hub; it is Isthmus if the pair says so.
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "EDGE", kind: pair.spoke },
         { name: "OTHER", kind: pair.spoke },
@@ -52,7 +52,7 @@ acrossLeafs((pair) => {
 acrossLeafs(
   (pair) => {
     test("a disabled remote is not dialed, and the next one is", async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "OFF", kind: pair.hub, tapped: true },
           { name: "ON", kind: pair.hub },
@@ -77,7 +77,7 @@ acrossLeafs(
 
     test("a connection that the proxy rejects is retried, and never made directly", async () => {
       proxy = new HttpProxy("walker:s3cret");
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "HUB", kind: pair.hub, tapped: true },
           { name: "SPOKE", kind: pair.spoke },
@@ -90,7 +90,7 @@ acrossLeafs(
 
     test("s2_auto selects the compression level by round-trip time", async () => {
       const auto = { compression: "s2_auto" };
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "HUB", kind: pair.hub, tapped: true, leafnodes: auto },
           { name: "SPOKE", kind: pair.spoke },
@@ -121,7 +121,7 @@ for (const [hub, spoke, least] of [
 ] as const) {
   describeWith(`a ${spoke} at a ${hub} that requires ${least}`, [hub, spoke], () => {
     test("is rejected with the reason", async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "HUB", kind: hub, tapped: true, leafnodes: { min_version: least } },
           { name: "SPOKE", kind: spoke },

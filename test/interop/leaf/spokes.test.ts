@@ -8,8 +8,9 @@ import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { leafInterest } from "../../lab/raw/leaf-frames.ts";
 import { hasNewestRelease } from "../../lab/tools/nats-server.ts";
+import type { ClusterSpec, LeafLink } from "../../lab/topology/description.ts";
 import { acrossLeafs, type LeafPair, newest } from "../../lab/topology/leaf-sides.ts";
-import { type LeafClusterSpec, type LeafLink, LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import {
   allReach,
   type Collector,
@@ -26,11 +27,11 @@ const COUNT = 100;
 const NUMBERS = Array.from({ length: COUNT }, (_, i) => String(i));
 
 acrossLeafs((pair) => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
     // The middle server is a spoke of the top one and a hub of both edges, so the hub of the pair has both
     // roles.
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "TOP", kind: pair.spoke },
         { name: "MIDDLE", kind: pair.hub },
@@ -89,7 +90,7 @@ acrossLeafs(
 
 acrossLeafs((pair) => {
   test("an isolated remote sends the hub the interest of clients, but not of leaf nodes", async () => {
-    const world = await LeafWorld.up({
+    const world = await World.up({
       clusters: [
         { name: "TOP", kind: pair.hub, tapped: true },
         { name: "MIDDLE", kind: pair.spoke },
@@ -128,7 +129,7 @@ function isolatesMessages(kind: Kind): boolean {
   return kind === "isthmus" || (kind === "2.15" && hasNewestRelease());
 }
 
-function everyoneHearsEveryone(world: () => LeafWorld, names: readonly string[]): void {
+function everyoneHearsEveryone(world: () => World, names: readonly string[]): void {
   test("messages published in any place arrive in all others, once and in order", async () => {
     const clients = await Promise.all(names.map((name) => world().client(name)));
     const subject = unique("all");
@@ -165,7 +166,7 @@ function everyoneHearsEveryone(world: () => LeafWorld, names: readonly string[])
   });
 }
 
-async function isolatedBothWays(world: LeafWorld): Promise<void> {
+async function isolatedBothWays(world: World): Promise<void> {
   const [hub, one, two] = await threeClients(world);
   const subject = unique("apart");
   const collectors: Collector[] = [];
@@ -188,16 +189,12 @@ async function isolatedBothWays(world: LeafWorld): Promise<void> {
   expect([atOne.count, atTwo.count]).toEqual([COUNT, 0]);
 }
 
-function threeClients(world: LeafWorld): Promise<[NatsConnection, NatsConnection, NatsConnection]> {
+function threeClients(world: World): Promise<[NatsConnection, NatsConnection, NatsConnection]> {
   return Promise.all([world.client("HUB"), world.client("ONE"), world.client("TWO")]);
 }
 
-function star(
-  pair: LeafPair,
-  hub: Partial<LeafClusterSpec> = {},
-  one: Partial<LeafLink> = {},
-): Promise<LeafWorld> {
-  return LeafWorld.up({
+function star(pair: LeafPair, hub: Partial<ClusterSpec> = {}, one: Partial<LeafLink> = {}): Promise<World> {
+  return World.up({
     clusters: [
       { name: "HUB", kind: pair.hub, ...hub },
       { name: "ONE", kind: pair.spoke },

@@ -9,8 +9,9 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import type { LeafLink } from "../../lab/topology/description.ts";
 import { acrossLeafs, type LeafPair, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
-import { type LeafLink, LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/leaf-traffic.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -28,7 +29,7 @@ describe.skipIf(noCertificates !== undefined)(`leafs with TLS ${noCertificates ?
   let theirs: Authority;
   let certificate: { hub: JsonObject; spoke: JsonObject; stranger: JsonObject };
   let trust: JsonObject;
-  let world: LeafWorld | undefined;
+  let world: World | undefined;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-leaf-tls-"));
     ours = new Authority(dir, "ours");
@@ -61,7 +62,7 @@ describe.skipIf(noCertificates !== undefined)(`leafs with TLS ${noCertificates ?
   /** A link that must not connect, however often it is tried. */
   const refused = async (pair: LeafPair, hub: JsonObject, ...remotes: readonly JsonObject[]) => {
     const spokes = remotes.map((tls, i) => ({ name: `SPOKE${i}`, tls }));
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         { name: "HUB", kind: pair.hub, tapped: true, leafnodes: { tls: hub } },
         ...spokes.map(({ name }) => ({ name, kind: pair.spoke })),
@@ -144,7 +145,7 @@ describe.skipIf(noCertificates !== undefined)(`leafs with TLS ${noCertificates ?
 });
 
 /** The verbs of this protocol that are readable on the wire, each once: a link may need a second attempt. */
-function readable(linked: LeafWorld): string[] {
+function readable(linked: World): string[] {
   const verbs = new Set(["INFO", "CONNECT", "PING", "PONG", "LS+", "LS-", "LMSG", "HMSG", "-ERR"]);
   const tap = linked.tap("HUB");
   const read = [...tap.frames("forth"), ...tap.frames("back")].filter(

@@ -9,7 +9,7 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, newest, startPair } from "../../lab/topology/leaf-sides.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/leaf-traffic.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -19,7 +19,7 @@ guardProcesses();
 
 const BODIES = bodiesOf(300);
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -37,7 +37,7 @@ const CHOICES = {
 acrossLeafs((pair) => {
   test("messages arrive complete, whichever end compresses, also with no_masking", async () => {
     const accounts = Object.keys(CHOICES);
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "DENSE", kind: pair.hub, accounts, websocket: { no_tls: true, compression: true } },
         { name: "PLAIN", kind: pair.hub, accounts, websocket: { no_tls: true } },
@@ -79,7 +79,7 @@ acrossLeafs(
 
 acrossLeafs((pair) => {
   test("users, accounts and rejections are the same as without WebSocket", async () => {
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         { name: "HUB", kind: pair.hub, accounts: ["RED"], websocket: { no_tls: true } },
         { name: "GOOD", kind: pair.spoke },
@@ -129,7 +129,7 @@ describe.skipIf(noCertificates !== undefined)(`over wss ${noCertificates ?? ""}`
   acrossLeafs((pair) => {
     test("messages arrive complete with and without compression", async () => {
       const accounts = ["DENSE", "PLAIN"];
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           { name: "HUB", kind: pair.hub, accounts, websocket: { tls: ours.tls("hub"), compression: true } },
           { name: "SPOKE", kind: pair.spoke, accounts },
@@ -156,7 +156,7 @@ describe.skipIf(noCertificates !== undefined)(`over wss ${noCertificates ?? ""}`
 
   acrossLeafs((pair) => {
     test("a hub with a certificate of an unknown CA is rejected", async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [
           { name: "HUB", kind: pair.hub, websocket: { tls: theirs.tls("strange") } },
           { name: "SPOKE", kind: pair.spoke },

@@ -8,15 +8,15 @@ import type { Kind } from "../../lab/member.ts";
 import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 const taps: LinkTap[] = [];
 afterEach(async () => {
   await world?.close();
@@ -33,7 +33,7 @@ const MEETINGS: readonly (readonly [Kind, Kind])[] = [
 for (const [guest, host] of MEETINGS) {
   describeWith(`a ${guest} at the ports of a ${host}`, [guest, host], () => {
     test("a leaf node cannot connect to the client, gateway and monitoring ports, and retries", async () => {
-      const there = await LeafWorld.start({
+      const there = await World.start({
         clusters: [{ name: "HOST", kind: host, gateways: [] }],
         links: [],
       });
@@ -43,7 +43,7 @@ for (const [guest, host] of MEETINGS) {
         taps.push(...doors);
         const accounts = ["TO_CLIENTS", "TO_GATEWAYS", "TO_MONITORING", "RIGHT"];
         const ports = [...doors.map(({ port }) => port), leaf!];
-        world = await LeafWorld.start({
+        world = await World.start({
           clusters: [
             {
               name: "GUEST",
@@ -67,7 +67,7 @@ for (const [guest, host] of MEETINGS) {
     });
 
     test("clients and gateways are rejected on the leaf node port", async () => {
-      world = await LeafWorld.start({
+      world = await World.start({
         clusters: [{ name: "HOST", kind: host }],
         links: [],
       });
@@ -81,7 +81,7 @@ for (const [guest, host] of MEETINGS) {
       const door = new LinkTap(leaf!);
       taps.push(door);
       const gateways = [{ name: "HOST", urls: [`nats://127.0.0.1:${door.port}`] }];
-      const there = await LeafWorld.start({
+      const there = await World.start({
         clusters: [
           {
             name: "GUEST",

@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { losesNothing } from "../../lab/faults/cut-link.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -17,7 +18,7 @@ guardProcesses();
 
 const NAMES = ["EAST", "WEST"] as const;
 
-let regions: SuperCluster | undefined;
+let regions: World | undefined;
 afterEach(async () => {
   await regions?.close();
   regions = undefined;
@@ -25,17 +26,16 @@ afterEach(async () => {
 
 async function linked(
   gatewayOf: (name: string) => object = () => ({ link: { resume: true } }),
-): Promise<SuperCluster> {
-  regions = await SuperCluster.start(
+): Promise<World> {
+  regions = await meshRegions(
     ...NAMES.map(
       (name) => ({ name, kind: "isthmus", tapped: true, gateway: { ...gatewayOf(name) } }) as const,
     ),
   );
-  await regions.meshed();
   return regions;
 }
 
-async function carriesAll(all: SuperCluster): Promise<void> {
+async function carriesAll(all: World): Promise<void> {
   const [east, west] = await Promise.all(NAMES.map((name) => all.client(name)));
   await losesNothing(
     [east!, west!],
@@ -76,7 +76,7 @@ test("almost no interest is sent again after a cut, although the regions have 50
   expect(resumed_lately).toMatchObject([{ kind: "gateway", peer: "WEST", count: 1 }]);
 });
 
-async function remoteOf(all: SuperCluster): Promise<{ state: string; resumptions?: number }> {
+async function remoteOf(all: World): Promise<{ state: string; resumptions?: number }> {
   const response = await fetch(`http://127.0.0.1:${all.member("EAST").ports.monitor}/gatewayz`);
   const { outbound_gateways: remotes } = (await response.json()) as {
     outbound_gateways: Record<string, { state: string; resumptions?: number }>;

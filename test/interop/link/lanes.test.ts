@@ -5,8 +5,9 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { HAS_STAND_IN } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -25,14 +26,13 @@ const BODY = "x".repeat(1_000);
 
 describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
   if (HAS_STAND_IN) return; // A nats-server has no lanes.
-  let regions: SuperCluster;
+  let regions: World;
   beforeAll(async () => {
     const accounts = ["ONE", "TWO"];
-    regions = await SuperCluster.start(
+    regions = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", accounts, gateway: { link: LINK } },
       { name: "PEER", kind: "2.15", accounts, tapped: SLOW },
     );
-    await regions.meshed();
   });
   afterAll(() => regions.close());
 

@@ -12,28 +12,28 @@ import { losesNothing } from "../../lab/faults/cut-link.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
-let world: LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
 });
 
 interface Pair {
-  readonly all: LeafWorld;
+  readonly all: World;
   readonly hub: NatsConnection;
   readonly edge: NatsConnection;
 }
 
 async function linked(hub: JsonObject = {}, remote: JsonObject = {}): Promise<Pair> {
   const link = { resume: true };
-  world = await LeafWorld.up({
+  world = await World.up({
     clusters: [
       { name: "HUB", kind: "isthmus", tapped: true, accounts: ["APP"], leafnodes: { link, ...hub } },
       { name: "EDGE", kind: "isthmus", accounts: ["APP"], leafnodes: { link: hub["link"] ?? link } },
@@ -45,18 +45,18 @@ async function linked(hub: JsonObject = {}, remote: JsonObject = {}): Promise<Pa
 }
 
 /** What EDGE says of its hub. */
-async function remoteOf(all: LeafWorld): Promise<{ state: string; resumptions?: number }> {
+async function remoteOf(all: World): Promise<{ state: string; resumptions?: number }> {
   const response = await fetch(`${all.member("EDGE").monitorUrl}/leafz`);
   const { remotes } = (await response.json()) as { remotes: { state: string; resumptions?: number }[] };
   return remotes[0]!;
 }
 
-async function away(all: LeafWorld): Promise<void> {
+async function away(all: World): Promise<void> {
   all.tap("HUB").sever();
   await until("the hub is disconnected", async () => (await remoteOf(all)).state !== "connected");
 }
 
-async function back(all: LeafWorld): Promise<void> {
+async function back(all: World): Promise<void> {
   all.tap("HUB").restore();
   await until("the link is resumed", async () => (await remoteOf(all)).resumptions === 1, 20_000);
 }
@@ -156,7 +156,7 @@ test("a hub that is started again gets a new session", async () => {
 });
 
 test("a leaf node with a wrong password learns why it is refused", async () => {
-  world = await LeafWorld.start({
+  world = await World.start({
     clusters: [
       { name: "HUB", kind: "isthmus", accounts: ["APP"] },
       { name: "EDGE", kind: "isthmus", accounts: ["APP"] },
@@ -176,7 +176,7 @@ test("a leaf node that reaches only another server of the hub's cluster goes on 
     cluster: { name: "HUB", listen: `127.0.0.1:${port}`, routes },
   }));
   const leafnodes = { link: { resume: true } };
-  world = await LeafWorld.start({
+  world = await World.start({
     clusters: [
       { name: "HUB", kind: "isthmus", tapped: true, leafnodes, top: first! },
       { name: "OTHER", kind: "isthmus", leafnodes, top: second! },

@@ -7,18 +7,19 @@ import { ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectLine, infoLine, type RawIdentity } from "../../lab/raw/raw-gateway.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
 
 const RAW = { gateway: "RAW" };
-let region: SuperCluster;
+let region: World;
 let serial = 0;
 const newId = (): string => (++serial).toString(16).padStart(32, "0");
 
 beforeAll(async () => {
-  region = await SuperCluster.start({
+  region = await startRegions({
     name: "ISTHMUS",
     kind: "isthmus",
     gateway: { link: { compression: "off" } },

@@ -8,10 +8,9 @@ import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { Way } from "../../lab/faults/link-tap.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import type { ServerWorld } from "../../lab/topology/world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -27,14 +26,14 @@ const BODY_BYTES = 60_000;
 const NOISE = randomBytes(50 * BODY_BYTES);
 
 describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
-  let world: ServerWorld | undefined;
+  let world: World | undefined;
   afterEach(async () => {
     await world?.close();
     world = undefined;
   });
 
   /** Sends the messages from ISTHMUS to PEER through the tap of the cluster `tapped`. */
-  async function outlasts(all: ServerWorld, tapped: string, way: Way): Promise<void> {
+  async function outlasts(all: World, tapped: string, way: Way): Promise<void> {
     const [near, far] = [await all.client("ISTHMUS"), await all.client("PEER")];
     let count = 0;
     far.subscribe("bulk", { callback: () => void count++ });
@@ -50,7 +49,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
   }
 
   async function gateways(tls: (name: string) => object): Promise<void> {
-    const regions = await SuperCluster.start(
+    const regions = await startRegions(
       { name: "ISTHMUS", kind: "isthmus", gateway: { ...tls("isthmus") } },
       { name: "PEER", kind: "2.15", gateway: { ...tls("peer") }, top: PINGS, tapped: true },
     );
@@ -75,7 +74,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
   });
 
   test.each(["off", "s2_fast"])("a leaf node with the compression %s is not stale", async (compression) => {
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { name: "ISTHMUS", kind: "isthmus", leafnodes: { compression }, tapped: true },
         { name: "PEER", kind: "2.15", top: PINGS },

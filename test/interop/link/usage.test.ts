@@ -3,7 +3,8 @@
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -19,14 +20,14 @@ interface Usage {
   readonly days: Readonly<Record<string, Sent>>;
 }
 
-let world: SuperCluster | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
 });
 
 test("each account has the bytes that it sent to a nats-server, and their cost", async () => {
-  world = await SuperCluster.start(
+  world = await meshRegions(
     {
       name: "ISTHMUS",
       kind: "isthmus",
@@ -36,7 +37,6 @@ test("each account has the bytes that it sent to a nats-server, and their cost",
     },
     { name: "PEER", kind: "2.15", accounts: ["SHOP", "LAB"], tapped: true },
   );
-  await world.meshed();
   for (const [account, messages] of [
     ["SHOP", 300],
     ["LAB", 100],

@@ -5,17 +5,17 @@ import { PRODUCT_VERSION } from "../../../src/lib/version.ts";
 import { type Reply, SYSTEM_ACCOUNTS, shown } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { findNatsServer } from "../../lab/tools/nats-server.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
 describeWith("/serversz", ["isthmus", "2.15"], () => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
-    world = await LeafWorld.up({
+    world = await World.up({
       clusters: [
         { ...SYSTEM_ACCOUNTS, name: "east", kind: "isthmus", gateways: ["west-gw", "north"] },
         { ...SYSTEM_ACCOUNTS, name: "west-gw", kind: "isthmus", gateways: ["east", "north"] },

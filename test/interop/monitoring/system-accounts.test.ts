@@ -18,16 +18,16 @@ import {
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { OLD_LINES } from "../../lab/tools/nats-server.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(40_000);
 guardProcesses();
 
-let world: SuperCluster | LeafWorld | undefined;
+let world: World | undefined;
 afterEach(async () => {
   await world?.close();
   world = undefined;
@@ -51,7 +51,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
   };
 
   test("the operator's system account can send requests, and users receive the permissions in their JWT", async () => {
-    world = await LeafWorld.start({ clusters: [{ name: "HUB", kind, top: operator.config() }], links: [] });
+    world = await World.start({ clusters: [{ name: "HUB", kind, top: operator.config() }], links: [] });
     const sys = await comes(operator.system);
     expect((await asked(sys, "$SYS.REQ.SERVER.PING.VARZ")).data).toMatchObject({
       system_account: operator.system.id,
@@ -81,7 +81,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
 
 describe.each<Kind>(["isthmus", "2.15"])("%s without a configured system account", (kind) => {
   test("has $SYS without users, and answers requests for user information", async () => {
-    world = await LeafWorld.start({ clusters: [{ name: "HUB", kind }], links: [] });
+    world = await World.start({ clusters: [{ name: "HUB", kind }], links: [] });
     expect(await shown(world, "HUB", "accountz")).toMatchObject({ system_account: "$SYS" });
     const client = await world.client("HUB");
     const { data } = await asked(client, "$SYS.REQ.USER.INFO");
@@ -94,11 +94,11 @@ describe.each<Kind>(["isthmus", "2.15"])("%s without a configured system account
 for (const line of OLD_LINES) {
   describeWith(`Isthmus and a nats-server ${line}`, ["isthmus", line], () => {
     test("answer each other's requests over their gateways", async () => {
-      world = await SuperCluster.start(
+      world = await startRegions(
         { name: "ISTHMUS", kind: "isthmus", ...SYSTEM_ACCOUNTS },
         { name: "OLD", kind: line, ...SYSTEM_ACCOUNTS },
       );
-      await (world as SuperCluster).meshed();
+      await world.meshed();
       for (const at of ["ISTHMUS", "OLD"]) {
         const client = await world.client(at, { account: "SYS" });
         await until(
@@ -119,17 +119,17 @@ describeWith(
   ["isthmus", "2.15"],
   () => {
     test("the system accounts are separate", async () => {
-      world = await SuperCluster.start(
+      world = await startRegions(
         { name: "ISTHMUS", kind: "isthmus", ...SYSTEM_ACCOUNTS },
         { name: "EAST", kind: "2.15", ...SYSTEM_ACCOUNTS },
       );
-      await (world as SuperCluster).meshed();
+      await world.meshed();
       await world.member("ISTHMUS").reload((config) => {
         const gateway = config["gateway"] as { gateways: JsonObject[] };
         const gateways = gateway.gateways.map((remote) => ({ ...remote, accounts: { APP: {} } }));
         return { ...config, gateway: { ...gateway, gateways } };
       });
-      await (world as SuperCluster).meshed();
+      await world.meshed();
       const [near, far] = [
         await world.client("ISTHMUS", { account: "APP" }),
         await world.client("EAST", { account: "APP" }),

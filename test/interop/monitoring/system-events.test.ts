@@ -5,8 +5,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, te
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { asked, idOf, type Reply, SYSTEM_ACCOUNTS, shape } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -18,13 +19,12 @@ interface Event extends Reply {
 }
 
 describeWith("events of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", ...SYSTEM_ACCOUNTS },
       { name: "EAST", kind: "2.15", ...SYSTEM_ACCOUNTS },
     );
-    await world.meshed();
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());

@@ -5,8 +5,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, te
 import { asked, askedAll, idOf, rows, SYSTEM_ACCOUNTS, tool } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { findNatsCli } from "../../lab/tools/nats-cli.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -19,9 +19,9 @@ for (const [hub, spoke] of [
   ["isthmus", "isthmus"],
 ] as const) {
   describeWith(`a ${spoke} spoke and a ${hub} hub`, [hub, spoke], () => {
-    let world: LeafWorld;
+    let world: World;
     beforeAll(async () => {
-      world = await LeafWorld.up({
+      world = await World.up({
         clusters: [
           { name: "HUB", kind: hub, ...SYSTEM_ACCOUNTS },
           { name: "SPOKE", kind: spoke, ...SYSTEM_ACCOUNTS },

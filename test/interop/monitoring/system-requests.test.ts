@@ -14,8 +14,9 @@ import {
 } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -51,14 +52,13 @@ const labelled = (name: string) => ({
 });
 
 describeWith("requests in the system account of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   const ids = new Map<string, string>();
   beforeAll(async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", top: labelled("ISTHMUS"), accounts: ["APP", "OTHER", "SYS"] },
       { name: "EAST", kind: "2.15", top: labelled("EAST"), accounts: ["APP", "OTHER", "SYS"] },
     );
-    await world.meshed();
     for (const name of ["ISTHMUS", "EAST"]) ids.set(name, await idOf(world, name));
   });
   afterEach(() => world?.closeClients());

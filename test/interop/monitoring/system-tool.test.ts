@@ -13,8 +13,9 @@ import {
 } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { findNatsCli } from "../../lab/tools/nats-cli.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -41,18 +42,17 @@ describe.skipIf(cli === undefined)("the nats tool over the system account", () =
   });
 });
 
-function worldOf(...clusters: readonly { name: string; kind: "isthmus" | "2.15" }[]): () => SuperCluster {
-  let world: SuperCluster;
+function worldOf(...clusters: readonly { name: string; kind: "isthmus" | "2.15" }[]): () => World {
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start(...clusters.map((each) => ({ ...each, ...SYSTEM_ACCOUNTS })));
-    await world.meshed();
+    world = await meshRegions(...clusters.map((each) => ({ ...each, ...SYSTEM_ACCOUNTS })));
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());
   return () => world;
 }
 
-function alone(world: () => SuperCluster): void {
+function alone(world: () => World): void {
   const run = (...args: string[]) => tool(world(), "ISTHMUS", "SYS", ...args);
 
   test("shows the only server", async () => {
@@ -72,7 +72,7 @@ function alone(world: () => SuperCluster): void {
   });
 }
 
-function together(world: () => SuperCluster, at: string): void {
+function together(world: () => World, at: string): void {
   const run = (...args: string[]) => tool(world(), at, "SYS", ...args);
   const clusters = ["ISTHMUS", "EAST", "WEST"];
 

@@ -6,8 +6,9 @@ import { headers, type NatsConnection } from "@nats-io/transport-node";
 import { type Reply, SYSTEM_ACCOUNTS, shape, tool } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { findNatsCli } from "../../lab/tools/nats-cli.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 
 setDefaultTimeout(40_000);
@@ -21,13 +22,12 @@ interface Told {
 }
 
 describeWith("traces of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", ...SYSTEM_ACCOUNTS },
       { name: "EAST", kind: "2.15", ...SYSTEM_ACCOUNTS },
     );
-    await world.meshed();
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());

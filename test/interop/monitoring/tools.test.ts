@@ -9,7 +9,8 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { isthmus } from "../../lab/admin.ts";
 import { HAS_STAND_IN, type JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { meshRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { type Collector, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -17,7 +18,7 @@ setDefaultTimeout(60_000);
 guardProcesses();
 
 describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
-  let world: SuperCluster;
+  let world: World;
   let url: string;
   let admin: string;
   const dir = mkdtempSync(join(tmpdir(), "isthmus-interop-tools-"));
@@ -27,12 +28,11 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
   beforeAll(async () => {
     const rules = { export: { allow: ["orders.>"] }, import: { deny: ["private.>"] } };
     admin = join(dir, "admin.sock");
-    world = await SuperCluster.start(
+    world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", accounts: ["EU"], top: { admin } },
       { name: "EAST", kind: "2.15", accounts: ["EU"] },
       { name: "WEST", kind: "2.15", accounts: ["EU"] },
     );
-    await world.meshed();
     const server = world.member("ISTHMUS");
     await server.reload((config) => {
       const block = config["gateway"] as JsonObject & { gateways: readonly JsonObject[] };

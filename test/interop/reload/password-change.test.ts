@@ -10,7 +10,8 @@ import { HAS_STAND_IN, Member, whyAbsent } from "../../lab/member.ts";
 import { readPage } from "../../lab/page.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -27,7 +28,7 @@ const REGIONS = ["EAST", "WEST"] as const;
 type Region = (typeof REGIONS)[number];
 
 describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("a password is changed in its files", () => {
-  let world: SuperCluster;
+  let world: World;
   let edge: Member;
   const clients: NatsConnection[] = [];
   const leafPort = freePort();
@@ -84,7 +85,7 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("a password is 
             }),
       },
     });
-    world = await SuperCluster.start(cluster("EAST"), cluster("WEST"));
+    world = await startRegions(cluster("EAST"), cluster("WEST"));
     const ports = { client: freePort(), monitor: freePort(), gateway: freePort() };
     const leafnodes = { remotes: [{ url: `nats-leaf://edge:old@127.0.0.1:${leafPort}` }] };
     edge = new Member("EDGE", "2.15", ports, { listen: `127.0.0.1:${ports.client}`, leafnodes }, dir);

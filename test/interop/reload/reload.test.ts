@@ -6,7 +6,8 @@ import { connect } from "@nats-io/transport-node";
 import { HAS_STAND_IN, type JsonObject, type Member } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -37,23 +38,23 @@ const gatewayz = async (member: Member): Promise<Gatewayz> =>
 
 // nats-server reloads no gateway settings, so it can't run in place of Isthmus.
 describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
-  let world: SuperCluster;
+  let world: World;
   let isthmus: Member;
   beforeAll(async () => {
-    world = await SuperCluster.start(
+    world = await startRegions(
       {
         name: "A",
         kind: "isthmus",
         accounts: ["ONE", "TWO"],
-        knows: ["B"],
+        gateways: ["B"],
         gateway: { reject_unknown: true },
       },
-      { name: "B", kind: "2.15", accounts: ["ONE", "TWO"], knows: ["A"] },
-      { name: "C", kind: "2.15", accounts: ["ONE", "TWO"], knows: ["A"] },
+      { name: "B", kind: "2.15", accounts: ["ONE", "TWO"], gateways: ["A"] },
+      { name: "C", kind: "2.15", accounts: ["ONE", "TWO"], gateways: ["A"] },
     );
     isthmus = world.member("A");
-    await world.linked("A", "B");
-    await world.linked("B", "A");
+    await world.gatewayLinked("A", "B");
+    await world.gatewayLinked("B", "A");
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());
@@ -82,8 +83,8 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
     );
     expect(said).toContain("added   gateway.gateways[C]");
     expect(said).toContain("Reloaded configuration: 1 change");
-    await world.linked("A", "C");
-    await world.linked("C", "A");
+    await world.gatewayLinked("A", "C");
+    await world.gatewayLinked("C", "A");
     const middle = down.count;
     await until("the load went on", () => down.count > middle + 500);
     clearInterval(load);

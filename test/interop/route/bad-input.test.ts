@@ -6,8 +6,9 @@ import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from 
 import { connect } from "@nats-io/transport-node";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -25,21 +26,21 @@ describeWith(
   "a server with three nats-servers in its list, one of which is right",
   ["isthmus", "2.15"],
   () => {
-    let world: RouteWorld;
+    let world: World;
     beforeAll(async () => {
       const cluster = (at: number): JsonObject => {
         if (at === OWN) return { ping_interval: "300ms", ping_max: 2 };
         return at === STRANGER ? { name: "other" } : {};
       };
       const top = (at: number): JsonObject => (at === NAMESAKE ? { server_name: "M1" } : {});
-      const knows = (at: number): readonly number[] =>
+      const seeds = (at: number): readonly number[] =>
         at === OWN ? [OWN, RIGHT, STRANGER, NAMESAKE] : [OWN];
-      world = await RouteWorld.start({
+      world = await startRouted({
         name: "M",
-        kinds: ["isthmus", "2.15", "2.15", "2.15"],
+        kind: ["isthmus", "2.15", "2.15", "2.15"],
         cluster,
         top,
-        knows,
+        seeds,
       });
     });
     afterEach(() => world?.closeClients());
@@ -69,7 +70,7 @@ describeWith(
     });
 
     test("it does not connect to itself", async () => {
-      const own = `127.0.0.1:${world.routes.get("M")![OWN]}`;
+      const own = `127.0.0.1:${world.wiring.site("M").ports[OWN]!.route}`;
       await until("it knows itself", async () =>
         (await routez()).remotes.some(({ url, state }) => url === own && state === "itself"),
       );
@@ -83,7 +84,7 @@ describeWith(
       });
       const advice = "is not a route port: write the other server's cluster.port";
       await until(advice, () => world.member("M", OWN).log.includes(advice));
-      const servers = `127.0.0.1:${world.routes.get("M")![OWN]}`;
+      const servers = `127.0.0.1:${world.wiring.site("M").ports[OWN]!.route}`;
       expect(connect({ servers, maxReconnectAttempts: 0, timeout: 5_000 })).rejects.toThrow();
       await until("the log has the client", () =>
         world.member("M", OWN).log.includes("attempted to connect to route port"),

@@ -6,9 +6,10 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { JsonObject, Kind } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { RouteWorld } from "../../lab/topology/route-world.ts";
+import { startRouted } from "../../lab/topology/clusters.ts";
+import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { accountsOf } from "../../lab/topology/world.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -23,7 +24,7 @@ const FEWER = { accounts: accountsOf(["ONE", "SYS"]) };
 const BRIDGES = [2, 3];
 
 describeWith("two bridges between two nats-servers and a region", ["isthmus", HOME, "2.15"], () => {
-  let world: RouteWorld;
+  let world: World;
   beforeAll(async () => {
     const far = freePort();
     const gateways = [{ name: "R", url: `nats://127.0.0.1:${far}` }];
@@ -36,11 +37,11 @@ describeWith("two bridges between two nats-servers and a region", ["isthmus", HO
     const top = (at: number): JsonObject =>
       BRIDGES.includes(at) ? { ...ACCOUNTS, ...FEWER, gateway: gateway() } : ACCOUNTS;
     const cluster = (at: number): JsonObject => (BRIDGES.includes(at) ? { bridge: true } : {});
-    world = await RouteWorld.start(
-      { name: "M", kinds: [HOME, HOME, "isthmus", "isthmus"], top, cluster },
+    world = await startRouted(
+      { name: "M", kind: [HOME, HOME, "isthmus", "isthmus"], top, cluster },
       // Leaf nodes of a nats-server and of both bridges.
-      { name: "E", kinds: [HOME, HOME, HOME], leafOf: "M", leafAt: 1 },
-      { name: "R", kinds: ["2.15"], top: () => region },
+      { name: "E", kind: [HOME, HOME, HOME], leafOf: "M", leafAt: 1 },
+      { name: "R", kind: ["2.15"], top: () => region },
     );
   });
   afterEach(() => world?.closeClients());

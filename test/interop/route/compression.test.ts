@@ -6,7 +6,7 @@ import { LinkTap } from "../../lab/faults/link-tap.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -28,9 +28,9 @@ const SUBJECT_COUNT = 2_000;
 async function pair(acceptor: Kind, dialer: Kind, accepts: JsonObject, dials: JsonObject) {
   const port = freePort();
   const tap = new LinkTap(port);
-  const world = await RouteWorld.start({
+  const world = await startRouted({
     name: "M",
-    kinds: [acceptor, dialer],
+    kind: [acceptor, dialer],
     cluster: (index) =>
       index === 0
         ? { listen: `127.0.0.1:${port}`, routes: [], ...accepts }
@@ -127,7 +127,7 @@ describeWith("2.15 dials isthmus again", ["isthmus", "2.15"], () => {
 describeWith("three servers that dial each other", ["isthmus", "2.15"], () => {
   test("have one compressed route to each other", async () => {
     const cluster = () => ({ compression: "s2_fast" });
-    const world = await RouteWorld.start({ name: "M", kinds: ["isthmus", "2.15", "isthmus"], cluster });
+    const world = await startRouted({ name: "M", kind: ["isthmus", "2.15", "isthmus"], cluster });
     try {
       await allReach(
         ...(await Promise.all([0, 1, 2].map((index) => world.client("M", { index, account: ACCOUNT })))),

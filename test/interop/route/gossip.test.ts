@@ -5,8 +5,9 @@ import { afterEach, setDefaultTimeout, test } from "bun:test";
 import type { Kind } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
-import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -16,7 +17,7 @@ guardProcesses();
 const LOGIN = { user: `${ACCOUNT}-user`, pass: `${ACCOUNT}-pass` };
 
 /** The addresses of the cluster that a server tells a new client. */
-async function told(world: RouteWorld, index: number): Promise<string[]> {
+async function told(world: World, index: number): Promise<string[]> {
   const { link, info } = await connectRaw(world.member("M", index).ports.client, LOGIN);
   link.close();
   return ((info["connect_urls"] ?? []) as string[]).toSorted();
@@ -28,11 +29,11 @@ const ORDERS: readonly (readonly Kind[])[] = [
 ];
 
 describeWith("servers that know only the first one", ["isthmus", "2.15"], () => {
-  let world: RouteWorld;
+  let world: World;
   afterEach(() => world?.close());
 
   test.each(ORDERS.map((kinds) => [kinds.join(", "), kinds] as const))("%s", async (_, kinds) => {
-    world = await RouteWorld.start({ name: "M", kinds, knows: (index) => (index === 0 ? [] : [0]) });
+    world = await startRouted({ name: "M", kind: kinds, seeds: (index) => (index === 0 ? [] : [0]) });
     const clients = await Promise.all(
       kinds.map((_, index) => world.client("M", { index, account: ACCOUNT })),
     );

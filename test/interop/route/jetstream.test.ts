@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { guardProcesses } from "../../lab/process.ts";
-import { RouteWorld } from "../../lab/topology/route-world.ts";
+import { startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -18,7 +19,7 @@ const ISTHMUS = 3;
 
 describeWith("a cluster with JetStream and no gateway", ["isthmus", "2.15"], () => {
   const store = mkdtempSync(join(tmpdir(), "isthmus-jetstream-"));
-  let world: RouteWorld;
+  let world: World;
   let client: NatsConnection;
   afterAll(async () => {
     await client?.close();
@@ -27,10 +28,10 @@ describeWith("a cluster with JetStream and no gateway", ["isthmus", "2.15"], () 
   });
 
   test("a client of Isthmus creates, fills and reads a stream", async () => {
-    world = await RouteWorld.start({
+    world = await startRouted({
       name: "C",
-      kinds: ["2.15", "2.15", "2.15", "isthmus"],
-      knows: () => [0, 1, 2],
+      kind: ["2.15", "2.15", "2.15", "isthmus"],
+      seeds: () => [0, 1, 2],
       top: (at) => ({
         accounts: {},
         ...(at === ISTHMUS ? {} : { jetstream: { store_dir: join(store, String(at)) } }),

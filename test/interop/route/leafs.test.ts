@@ -4,8 +4,9 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { guardProcesses } from "../../lab/process.ts";
-import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -15,14 +16,14 @@ guardProcesses();
 const COUNT = 50;
 
 describeWith("leaf nodes at three servers of a cluster", ["isthmus", "2.15"], () => {
-  let world: RouteWorld;
+  let world: World;
   beforeAll(async () => {
-    world = await RouteWorld.start(
-      { name: "M", kinds: ["isthmus", "2.15", "isthmus"] },
+    world = await startRouted(
+      { name: "M", kind: ["isthmus", "2.15", "isthmus"] },
       // One cluster of leaf nodes, each at another server of M.
-      { name: "E", kinds: ["2.15", "2.15", "2.15"], leafOf: "M" },
+      { name: "E", kind: ["2.15", "2.15", "2.15"], leafOf: "M" },
       // Another one, at the first server only.
-      { name: "F", kinds: ["2.15"], leafOf: "M" },
+      { name: "F", kind: ["2.15"], leafOf: "M" },
     );
   });
   afterEach(() => world?.closeClients());

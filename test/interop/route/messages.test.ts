@@ -3,8 +3,9 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -14,9 +15,9 @@ guardProcesses();
 const COUNT = 300;
 
 describeWith("a cluster of three servers", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
-    world = await SuperCluster.start({ name: "M", kind: ["isthmus", "2.15", "isthmus"], accounts: ["ONE"] });
+    world = await startRegions({ name: "M", kind: ["isthmus", "2.15", "isthmus"], accounts: ["ONE"] });
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());

@@ -3,8 +3,9 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Member } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { differences } from "../monitoring/differences.ts";
@@ -24,11 +25,11 @@ interface Routez {
 
 describeWith("monitoring in a cluster", ["isthmus", "2.15"], () => {
   const subject = unique("seen");
-  let world: SuperCluster;
+  let world: World;
   let own: Member;
   let real: Member;
   beforeAll(async () => {
-    world = await SuperCluster.start({ name: "M", kind: ["isthmus", "2.15", "2.15"], accounts: ["ONE"] });
+    world = await startRegions({ name: "M", kind: ["isthmus", "2.15", "2.15"], accounts: ["ONE"] });
     [own, real] = [world.member("M", 0), world.member("M", 1)];
     const clients = await Promise.all([0, 1, 2].map((index) => world.client("M", { index, account: "ONE" })));
     for (const client of clients) client.subscribe(subject, { queue: "q" });

@@ -7,9 +7,10 @@ import type { JsonObject, Kind } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
-import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
+import { accountsOf, loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { accountsOf, loginOf } from "../../lab/topology/world.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -25,7 +26,7 @@ const SLOW = { delayMillis: 100, bytesPerSecond: Number.POSITIVE_INFINITY };
 
 for (const kind of KINDS) {
   describeWith(`a nats-server ${kind} between two appliances, beside a region`, ["isthmus", kind], () => {
-    let world: RouteWorld;
+    let world: World;
     let taps: LinkTap[];
     beforeAll(async () => {
       // The first server dials the nats-server, which dials the second one.
@@ -47,9 +48,9 @@ for (const kind of KINDS) {
       });
       // The region connects to the nats-server, which gets all responses.
       const top = (at: number): JsonObject => gateway("M", at === 1 ? home : freePort(), "R", far);
-      world = await RouteWorld.start(
-        { name: "M", kinds: ["isthmus", kind, "isthmus"], top, cluster },
-        { name: "R", kinds: [kind], top: () => gateway("R", far, "M", home) },
+      world = await startRouted(
+        { name: "M", kind: ["isthmus", kind, "isthmus"], top, cluster },
+        { name: "R", kind: [kind], top: () => gateway("R", far, "M", home) },
       );
     });
     afterAll(async () => {
@@ -106,12 +107,12 @@ describeWith("an account in cluster.accounts of only the server that is dialed",
   test("is named in the log, whichever server that is", async () => {
     const cluster = (name: string, kinds: readonly Kind[], having: readonly number[]) => ({
       name,
-      kinds,
+      kind: kinds,
       top: () => SYSTEM,
-      knows: (at: number) => (at === 0 ? [] : [0]),
+      seeds: (at: number) => (at === 0 ? [] : [0]),
       cluster: (at: number) => (having.includes(at) ? { accounts: [DEDICATED] } : {}),
     });
-    const world = await RouteWorld.start(
+    const world = await startRouted(
       cluster("SAME", ["2.15", "isthmus"], [0, 1]),
       cluster("OURS", ["isthmus", "2.15"], [0]),
       cluster("THEIRS", ["2.15", "2.15", "isthmus"], [0, 1]),

@@ -6,8 +6,9 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -18,14 +19,14 @@ const COUNT = 100;
 const SYSTEM = { accounts: ["ONE", "SYS"], top: { system_account: "SYS" } };
 
 describeWith("a cluster of three servers beside a region", ["isthmus", "2.15"], () => {
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
     // The cluster is told of the region by whoever connects, and its servers tell each other.
-    world = await SuperCluster.start(
-      { name: "M", kind: ["isthmus", "2.15", "isthmus"], knows: [], ...SYSTEM },
+    world = await startRegions(
+      { name: "M", kind: ["isthmus", "2.15", "isthmus"], gateways: [], ...SYSTEM },
       { name: "R", kind: ["2.15", "2.15"], ...SYSTEM },
     );
-    await world.linked("M", "R");
+    await world.gatewayLinked("M", "R");
   });
   afterEach(() => world?.closeClients());
   afterAll(() => world?.close());

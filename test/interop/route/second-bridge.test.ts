@@ -5,8 +5,8 @@ import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from 
 import type { Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { type Delivery, SteadyTraffic } from "../../lab/traffic/steady-traffic.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -17,7 +17,7 @@ const BRIDGES = ["bridge-1", "bridge-2"];
 const WITHIN_MILLIS = 30_000;
 
 describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
     const bridge = {
       kind: "isthmus",
@@ -25,7 +25,7 @@ describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
       bridgeOf: "HOME",
       cabled: true,
     } as const;
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         { name: "HOME", kind: "2.15", servers: 2, top: { accounts: { SYS: {} }, system_account: "SYS" } },
         { name: "WEST", kind: "2.15" },

@@ -7,8 +7,9 @@ import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -21,13 +22,13 @@ if (why !== undefined) console.error(`SKIPPED TLS on routes: ${why}`);
 describeWith("routes with TLS", ["isthmus", "2.15"], () => {
   let dir: string;
   let authority: Authority;
-  let world: SuperCluster;
+  let world: World;
   beforeAll(async () => {
     if (why !== undefined) return;
     dir = mkdtempSync(join(tmpdir(), "isthmus-route-tls-"));
     authority = new Authority(dir, "authority");
     const cluster = { tls: authority.tls("member") };
-    world = await SuperCluster.start({ name: "M", kind: ["isthmus", "2.15", "isthmus"], cluster });
+    world = await startRegions({ name: "M", kind: ["isthmus", "2.15", "isthmus"], cluster });
   });
   afterAll(async () => {
     await world?.close();

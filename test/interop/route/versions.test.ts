@@ -3,8 +3,9 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject, Kind } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { ACCOUNT, RouteWorld } from "../../lab/topology/route-world.ts";
+import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -27,11 +28,11 @@ const PEERS: readonly (readonly [what: string, kind: Kind, cluster: JsonObject, 
 
 for (const [what, kind, cluster, own = {}] of PEERS) {
   describeWith(`two nats-servers ${what}, and an appliance`, ["isthmus", kind], () => {
-    let world: RouteWorld;
+    let world: World;
     beforeAll(async () => {
-      world = await RouteWorld.start(
-        { name: "M", kinds: [kind, "isthmus", kind], cluster: (index) => (index === 1 ? own : cluster) },
-        { name: "E", kinds: [kind, kind], leafOf: "M" },
+      world = await startRouted(
+        { name: "M", kind: [kind, "isthmus", kind], cluster: (index) => (index === 1 ? own : cluster) },
+        { name: "E", kind: [kind, kind], leafOf: "M" },
       );
     });
     afterEach(() => world?.closeClients());

@@ -3,12 +3,12 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
-import { type LeafClusterSpec, LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { accountsOf, type ClusterSpec } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { accountsOf } from "../../lab/topology/world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
-const sidecar = (name: string, more: Partial<LeafClusterSpec> = {}): LeafClusterSpec => ({
+const sidecar = (name: string, more: Partial<ClusterSpec> = {}): ClusterSpec => ({
   name,
   kind: "isthmus",
   gateways: ["east", "west"],
@@ -50,10 +50,10 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
     const accounts = Object.entries(accountsOf([...names, "SYS"]) as Record<string, JsonObject>);
     return Object.fromEntries(accounts.map(([name, users]) => [name, { ...users, ...settings[name] }]));
   };
-  let world: LeafWorld;
+  let world: World;
   beforeAll(async () => {
     const top = { accounts: accountsWith(SETTINGS), system_account: "SYS" };
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         { name: "EAST", kind: "2.15", servers: 2, accounts: names, jetstream: true, domain: "east", top },
         { name: "EDGE", kind: "2.15", accounts: ["FINE"], stopped: true },
@@ -107,7 +107,7 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
 
 describeWith("the topology of the clusters", ["2.15"], () => {
   test("two clusters that become leaf nodes of one hub are listed as a loop", async () => {
-    const world = await LeafWorld.start({
+    const world = await World.start({
       clusters: [
         { name: "HUB", kind: "2.15", stopped: true },
         ...["EAST", "WEST"].map((name) => ({ name, kind: "2.15" as const })),
@@ -135,7 +135,7 @@ describeWith("the topology of the clusters", ["2.15"], () => {
 
   test("a cluster that isolates its leaf nodes is listed by the standby", async () => {
     const names = ["east/1", "east/2"];
-    const world = await LeafWorld.start({
+    const world = await World.start({
       clusters: [
         { name: "EAST", kind: "2.15", leafnodes: { isolate_leafnode_interest: true } },
         ...names.map((name) => sidecar(name, { gateways: ["east"] })),

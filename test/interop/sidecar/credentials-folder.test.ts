@@ -14,8 +14,8 @@ import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { logFromNow, regionAt } from "../../lab/scenarios/pair/pair.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { SteadyTraffic } from "../../lab/traffic/steady-traffic.ts";
 import { until } from "../../lab/wait.ts";
@@ -32,7 +32,7 @@ const ELECTION_MILLIS = 2_000;
 const dir = mkdtempSync(join(tmpdir(), "isthmus-folder-"));
 const pathOf = (server: string, rest: string): string => join(dir, server.replace("/", "-") + rest);
 const fileOf = (server: string, account: string): string => pathOf(server, `/${account}.creds`);
-let world: LeafWorld;
+let world: World;
 let operator: Operator;
 let main: AccountKeys;
 let added: AccountKeys;
@@ -116,7 +116,7 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     for (const name of PAIR) await give(name, main);
     // Member writes the file as JSON, which omits a key without a value.
     const noAccounts = { accounts: undefined, system_account: undefined } as unknown as JsonObject;
-    world = await LeafWorld.start({
+    world = await World.start({
       clusters: [
         ...["EAST", "WEST"].map((name) => ({ name, kind: "2.15" as const, top: topOf(name) })),
         ...SIDECARS.map((name) => ({

@@ -13,9 +13,9 @@ import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { descriptionOf, type Layout, SMALLEST, socketOf } from "../../lab/scenarios/pair/layout.ts";
 import { logFromNow, Pair } from "../../lab/scenarios/pair/pair.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
+import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { loginOf } from "../../lab/topology/world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -62,11 +62,8 @@ async function start(dir: string): Promise<Pair> {
       "west/1": { gateway, top: { admin: socketOf("west/1"), accounts: { SYS: {}, ...limited } } },
     },
   };
-  const { clusters, links } = descriptionOf(layout);
-  return new Pair(
-    await LeafWorld.start({ clusters, links: links.map((link) => ({ ...link, remote })) }),
-    layout,
-  );
+  const { clusters, links = [] } = descriptionOf(layout);
+  return new Pair(await World.start({ clusters, links: links.map((link) => ({ ...link, remote })) }), layout);
 }
 
 async function problemsAt(server: Member): Promise<string[]> {

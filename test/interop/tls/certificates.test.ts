@@ -10,7 +10,8 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { inbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 const why = whyNoCertificates();
@@ -21,7 +22,7 @@ guardProcesses();
 describe.skipIf(why !== undefined)("certificates as identity", () => {
   let dir: string;
   let authority: Authority;
-  let world: SuperCluster | undefined;
+  let world: World | undefined;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-certificates-"));
     authority = new Authority(dir, "authority");
@@ -32,8 +33,8 @@ describe.skipIf(why !== undefined)("certificates as identity", () => {
     world = undefined;
   }, TEST_MILLIS);
 
-  async function start(isthmus: JsonObject, more: JsonObject = {}): Promise<SuperCluster> {
-    world = await SuperCluster.start(
+  async function start(isthmus: JsonObject, more: JsonObject = {}): Promise<World> {
+    world = await startRegions(
       {
         name: "ISTHMUS",
         kind: "isthmus",
@@ -45,13 +46,13 @@ describe.skipIf(why !== undefined)("certificates as identity", () => {
     return world;
   }
 
-  async function refused(regions: SuperCluster): Promise<void> {
+  async function refused(regions: World): Promise<void> {
     const vain = () => regions.tap("ISTHMUS").connections.filter(({ closed }) => closed).length;
     await until("the peer was turned away twice", () => vain() >= 2, 15_000);
     expect(await inbound(regions.member("ISTHMUS"), "PEER")).toEqual([]);
   }
 
-  const accepted = (regions: SuperCluster): Promise<true> =>
+  const accepted = (regions: World): Promise<true> =>
     until(
       "the peer is let in",
       async () => (await inbound(regions.member("ISTHMUS"), "PEER")).length > 0,

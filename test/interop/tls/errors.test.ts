@@ -12,9 +12,8 @@ import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { leafConnect } from "../../lab/raw/raw-leaf.ts";
 import { acceptsPlainText, acceptsTls } from "../../lab/raw/tls-caller.ts";
-import { LeafWorld } from "../../lab/topology/leaf-world.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
-import type { ServerWorld } from "../../lab/topology/world.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(40_000);
@@ -66,7 +65,7 @@ describe.skipIf(why !== undefined)(`wrong TLS ${why ?? ""}`.trim(), () => {
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  let world: ServerWorld | undefined;
+  let world: World | undefined;
   afterEach(async () => {
     await world?.close();
     world = undefined;
@@ -76,7 +75,7 @@ describe.skipIf(why !== undefined)(`wrong TLS ${why ?? ""}`.trim(), () => {
   async function listeners(secure: boolean): Promise<(listener: Listener) => number> {
     const tls = { ...blocks.get("good"), timeout: 1 };
     const verified = { tls: { ...tls, verify: true } };
-    const started = await LeafWorld.start({
+    const started = await World.start({
       clusters: [
         {
           name: "ISTHMUS",
@@ -92,7 +91,7 @@ describe.skipIf(why !== undefined)(`wrong TLS ${why ?? ""}`.trim(), () => {
     const member = started.member("ISTHMUS");
     const { client, leaf = 0, gateway, monitor } = member.ports;
     const websocket = Number(
-      new URL(started.urlsOf({ from: "ISTHMUS", to: "ISTHMUS", scheme: "ws" })[0]!).port,
+      new URL(started.wiring.urlsOf({ from: "ISTHMUS", to: "ISTHMUS", scheme: "ws" })[0]!).port,
     );
     if (!secure) return ({ name }) => ({ client, leaf, gateway, websocket, https: monitor })[name];
     await member.stop();
@@ -154,9 +153,9 @@ describe.skipIf(why !== undefined)(`wrong TLS ${why ?? ""}`.trim(), () => {
   };
 
   describe.each(["nats-leaf", "wss"] as const)("a hub dialled by %s", (scheme) => {
-    const dial = async (hub: JsonObject, spoke: JsonObject | null): Promise<LeafWorld> => {
+    const dial = async (hub: JsonObject, spoke: JsonObject | null): Promise<World> => {
       const block = { tls: hub };
-      const started = await LeafWorld.start({
+      const started = await World.start({
         clusters: [
           {
             name: "HUB",
@@ -195,7 +194,7 @@ describe.skipIf(why !== undefined)(`wrong TLS ${why ?? ""}`.trim(), () => {
 
   describe("a gateway that is dialled", () => {
     test.each(BAD)("with a certificate %s is rejected, and the log has the reason", async (bad) => {
-      const started = await SuperCluster.start(
+      const started = await startRegions(
         { name: "ISTHMUS", kind: "isthmus", gateway: { tls: blocks.get("good")! } },
         { name: "PEER", kind: "2.15", gateway: { tls: { ...blocks.get(bad), ca_file: ours.certificate } } },
       );

@@ -12,9 +12,9 @@ import { inbound, monitor } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
 import { acrossLeafs, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
-import type { LeafWorld } from "../../lab/topology/leaf-world.ts";
-import { SuperCluster } from "../../lab/topology/peers.ts";
+import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(40_000);
@@ -76,7 +76,7 @@ describe.skipIf(why !== undefined)("a certificate without a subject", () => {
 
   test("is accepted from gateways at both ends, and /gatewayz shows them", async () => {
     const tls = { ...server, verify_and_map: true };
-    const regions = await SuperCluster.start(
+    const regions = await startRegions(
       { name: "ISTHMUS", kind: "isthmus", gateway: { tls, authorization: { user: SPIFFE } } },
       { name: "PEER", kind: "2.15", gateway: { tls: peer } },
     );
@@ -89,7 +89,7 @@ describe.skipIf(why !== undefined)("a certificate without a subject", () => {
     (pair) => {
       for (const scheme of ["tls", "wss"] as const) {
         test(`is accepted from leaf nodes at both ends over ${scheme}`, async () => {
-          const world: LeafWorld = await startPair(pair, {
+          const world: World = await startPair(pair, {
             hub: { leafnodes: { tls: { ...server, verify: true } }, websocket: { tls: server } },
             link: { scheme, remote: { tls: peer } },
           });

@@ -3,7 +3,7 @@
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { JsonObject } from "../member.ts";
 import { findNatsCli, nats } from "../tools/nats-cli.ts";
-import type { ServerWorld } from "../topology/world.ts";
+import type { World } from "../topology/world.ts";
 
 /** Options for every cluster of such a topology: an account for applications and the system account. */
 export const SYSTEM_ACCOUNTS = { accounts: ["APP", "SYS"], top: { system_account: "SYS" } } as const;
@@ -55,19 +55,19 @@ export async function askedAll(
 }
 
 /** The server id of a cluster's server, from its monitoring. */
-export async function idOf(world: ServerWorld, cluster: string): Promise<string> {
+export async function idOf(world: World, cluster: string): Promise<string> {
   return (await shown(world, cluster, "varz"))["server_id"] as string;
 }
 
 /** The response of a monitoring endpoint. */
-export async function shown(world: ServerWorld, cluster: string, path: string): Promise<Reply> {
+export async function shown(world: World, cluster: string, path: string): Promise<Reply> {
   const response = await fetch(`${world.member(cluster).monitorUrl}/${path}`);
   return (await response.json()) as Reply;
 }
 
 /** Runs the nats tool as the user of an account. If it fails, throws an error with its output. */
 export async function tool(
-  world: ServerWorld,
+  world: World,
   cluster: string,
   account: string,
   ...args: string[]

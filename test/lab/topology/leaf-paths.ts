@@ -2,9 +2,9 @@
 // appliance is L, R or both, as hub of the outer cluster or as its spoke (sidecar).
 
 import { HAS_STAND_IN, type Kind } from "../member.ts";
-import { type LeafClusterSpec, type LeafLink, LeafWorld } from "./leaf-world.ts";
+import type { ClusterSpec, LeafLink } from "./description.ts";
 import { describeWith } from "./sides.ts";
-import type { ServerWorld } from "./world.ts";
+import { World } from "./world.ts";
 
 export interface Size {
   readonly kind: Kind;
@@ -96,9 +96,9 @@ export function kindsOnPath({ left, right }: Path): Kind[] {
  *  that is dialed (`tapOf`). `more` is added to the description of a cluster. */
 export function startPath(
   { left, right }: Path,
-  more: { readonly [P in Place]?: Partial<LeafClusterSpec> } = {},
+  more: { readonly [P in Place]?: Partial<ClusterSpec> } = {},
   account?: string,
-): Promise<LeafWorld> {
+): Promise<World> {
   const accounts = account === undefined ? {} : { accounts: [account] };
   const cluster = (name: Place, size: Size, tapped: boolean, gateways?: readonly string[]) => ({
     name,
@@ -108,7 +108,7 @@ export function startPath(
     tapped,
     ...more[name],
   });
-  return LeafWorld.up({
+  return World.up({
     clusters: [
       cluster("A", left.outer, left.sidecar === true),
       cluster("L", left.inner, left.sidecar !== true, ["R"]),
@@ -120,7 +120,7 @@ export function startPath(
 }
 
 /** All lines on the leaf links of an arm, out of the inner cluster or into it. */
-export function armFrames(world: ServerWorld, path: Path, outer: "A" | "B", way: "in" | "out") {
+export function armFrames(world: World, path: Path, outer: "A" | "B", way: "in" | "out") {
   const arm = outer === "A" ? path.left : path.right;
   const inner = outer === "A" ? "L" : "R";
   const dialed = arm.sidecar === true ? outer : inner;

@@ -2,8 +2,9 @@
 // and two servers.
 
 import { describeKind, type Kind } from "../member.ts";
-import { type LeafClusterSpec, type LeafLink, LeafWorld } from "./leaf-world.ts";
+import type { ClusterSpec, LeafLink } from "./description.ts";
 import { describeWith } from "./sides.ts";
+import { World } from "./world.ts";
 
 /** The servers at the two ends of a leaf link. The spoke dials. */
 export interface LeafPair {
@@ -52,12 +53,12 @@ export function mixed({ hub, spoke }: LeafPair): boolean {
 export function startPair(
   pair: LeafPair,
   more: {
-    readonly hub?: Partial<LeafClusterSpec>;
-    readonly spoke?: Partial<LeafClusterSpec>;
+    readonly hub?: Partial<ClusterSpec>;
+    readonly spoke?: Partial<ClusterSpec>;
     readonly link?: Partial<LeafLink>;
   } = {},
-): Promise<LeafWorld> {
-  return LeafWorld.up({
+): Promise<World> {
+  return World.up({
     clusters: [
       { name: "HUB", kind: pair.hub, ...more.hub },
       { name: "SPOKE", kind: pair.spoke, ...more.spoke },

@@ -2,7 +2,8 @@
 
 import type { JsonObject, Kind, Member } from "../member.ts";
 import type { NatsLine } from "../tools/nats-server.ts";
-import { SuperCluster } from "./peers.ts";
+import { startRegions } from "./clusters.ts";
+import type { World } from "./world.ts";
 
 export const NATS: NatsLine = "2.15";
 /** One way, as between Europe and North America. */
@@ -15,7 +16,7 @@ export type Region = (typeof REGIONS)[number];
 export const ACCOUNTS = ["A", "B", "C"] as const;
 
 export class LinkWorld {
-  private constructor(private readonly regions: SuperCluster) {}
+  private constructor(private readonly regions: World) {}
 
   /** Starts both regions and waits until they are connected over a link of this rate in each direction.
    *  `link` is the configuration of the link, which only servers have. */
@@ -29,7 +30,7 @@ export class LinkWorld {
       top: { system_account: `SYS_${name}` },
       gateway: kind === "isthmus" ? { link } : {},
     }));
-    const regions = await SuperCluster.start(...specs);
+    const regions = await startRegions(...specs);
     const world = new LinkWorld(regions);
     try {
       await regions.meshed();

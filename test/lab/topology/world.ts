@@ -1,20 +1,18 @@
-// The servers and clients of one test, started and stopped together. Subclasses connect the servers by
-// gateways, routes and leaf nodes.
+// The real servers, taps and clients of one test or scenario, which start and stop together. Most come from a
+// description; `add` takes a server with any configuration.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection, type NodeConnectionOptions } from "@nats-io/transport-node";
 import type { LinkTap } from "../faults/link-tap.ts";
-import type { JsonObject, Member } from "../member.ts";
+import { type Json, type JsonObject, type Kind, Member } from "../member.ts";
+import { gatewaysLinked } from "../monitoring/gatewayz.ts";
+import { leafsLinked } from "../monitoring/leafz.ts";
+import { freePorts, loopback, type Ports } from "../ports.ts";
 import { within } from "../wait.ts";
-
-/** The servers of one cluster and the taps before them, in the same order; no taps if the cluster is not
- *  tapped. */
-export interface Grown {
-  readonly members: Member[];
-  readonly taps: readonly LinkTap[];
-}
+import { type Description, kindsOf, type LeafLink, loginOf } from "./description.ts";
+import { acceptorsOf, type Taps, Wiring } from "./wiring.ts";
 
 export interface ClientOptions {
   /** Logs in as the user of this account, named as in `accountsOf`. */
@@ -24,63 +22,154 @@ export interface ClientOptions {
   readonly more?: NodeConnectionOptions;
 }
 
-export class ServerWorld {
-  /** Directory for the servers' files; `close` removes it. */
+/** Top-level keys of a configuration; undefined leaves a key out. */
+export type Keys = Readonly<Record<string, Json | undefined>>;
+
+/** A function gets the world's folder, for example to create certificates there. */
+type Described = Description | ((dir: string) => Description);
+
+export class World {
+  /** The folder for the servers' files; `close` removes it. */
   readonly dir = mkdtempSync(join(tmpdir(), "isthmus-"));
-  protected readonly grown = new Map<string, Grown>();
+  readonly wiring: Wiring;
+  readonly #description: Description;
+  readonly #clusters = new Map<string, Member[]>();
   readonly #clients: NatsConnection[] = [];
 
-  /** Starts these servers, or all; doesn't wait for their connections to each other. */
-  protected async startAll(members: readonly Member[] = this.members()): Promise<void> {
-    const starts = await Promise.allSettled(members.map((member) => member.start()));
-    const failed = starts.find(({ status }) => status === "rejected");
-    if (failed?.status !== "rejected") return;
-    await this.close();
-    throw failed.reason;
+  /** Starts every server; doesn't wait for their connections. */
+  static async start(description: Described): Promise<World> {
+    const world = new World(description);
+    for (const clusters of startOrder(world.#description))
+      await world.startAll(clusters.flatMap((name) => world.members(name)));
+    return world;
   }
 
+  /** Starts every server and waits until all links are up. */
+  static async up(description: Described): Promise<World> {
+    const world = await World.start(description);
+    return world.orClose(world.linked());
+  }
+
+  /** Starts nothing. */
+  constructor(description: Described = { clusters: [] }) {
+    this.#description = typeof description === "function" ? description(this.dir) : description;
+    this.wiring = new Wiring(this.#description, this.dir);
+    for (const spec of this.#description.clusters) {
+      const kinds = kindsOf(spec);
+      const members = this.wiring.site(spec.name).ports.map((ports, i) => {
+        const name = kinds.length > 1 || spec.numbered ? `${spec.name}${i + 1}` : spec.name;
+        return this.#memberOf(name, kinds[i]!, this.wiring.configOf(spec.name, i, name), ports);
+      });
+      this.#clusters.set(spec.name, members);
+    }
+  }
+
+  /** Adds a server as a cluster of its own, with its name and listeners for clients and monitoring. A text is
+   *  the whole configuration. It replaces an earlier server of this name, which must have stopped. */
+  add(name: string, kind: Kind, keys: Keys | string = {}, ports = freePorts()): Member {
+    this.#clusters.set(name, [this.#memberOf(name, kind, keys, ports)]);
+    return this.member(name);
+  }
+
+  /** Adds a server and starts it. */
+  async run(...server: Parameters<World["add"]>): Promise<Member> {
+    const member = this.add(...server);
+    await member.start();
+    return member;
+  }
+
+  /** Starts these servers at once. If one fails, it closes the world. */
+  async startAll(members: readonly Member[] = this.members()): Promise<void> {
+    const starts = members.map((member) => member.start());
+    await Promise.allSettled(starts);
+    await this.orClose(Promise.all(starts));
+  }
+
+  /** Waits for a step of the start. If that fails, it closes the world, which the caller would never get. */
+  async orClose(step: Promise<unknown>): Promise<this> {
+    try {
+      await step;
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+    return this;
+  }
+
+  /** The servers of a cluster, or all. */
   members(cluster?: string): Member[] {
-    if (cluster !== undefined) return this.#cluster(cluster).members;
-    return [...this.grown.values()].flatMap(({ members }) => members);
+    const members = cluster === undefined ? [...this.#clusters.values()].flat() : this.#clusters.get(cluster);
+    if (members === undefined) throw new Error(`there is no cluster ${cluster}`);
+    return members;
   }
 
   member(cluster: string, index = 0): Member {
-    return this.#cluster(cluster).members[index]!;
+    return this.members(cluster)[index]!;
   }
 
-  /** The tap before a server of a tapped cluster; the first one by default. */
+  /** The tap before a server of a tapped cluster. */
   tap(cluster: string, index = 0): LinkTap {
-    const tap = this.#cluster(cluster).taps[index];
+    const { leafs, gateways } = this.cables(cluster);
+    const tap = leafs[index] ?? gateways[index];
     if (tap === undefined) throw new Error(`cluster ${cluster} is not tapped`);
     return tap;
   }
 
+  /** The taps around a cabled cluster. */
+  cables(cluster: string): Taps {
+    return this.wiring.site(cluster).taps;
+  }
+
+  /** Waits until both ends of all leaf links and gateways of the description list them as connected. */
+  async linked(withinMillis?: number): Promise<void> {
+    for (const link of this.#description.links ?? []) await this.leafLinked(link, withinMillis);
+    for (const { name, gateways = [] } of this.#description.clusters)
+      for (const other of gateways) await this.gatewayLinked(name, other, withinMillis);
+  }
+
+  /** Waits until these clusters, or all, have gateway connections to each other, configured or not. */
+  async meshed(...names: readonly string[]): Promise<void> {
+    const chosen = names.length === 0 ? this.#description.clusters.map(({ name }) => name) : names;
+    for (const from of chosen) for (const to of chosen) if (from !== to) await this.gatewayLinked(from, to);
+  }
+
+  /** Waits until every running server of `from` has a gateway connection that `to` lists too. */
+  gatewayLinked(from: string, to: string, withinMillis?: number): Promise<void> {
+    return gatewaysLinked(from, this.members(from), to, this.members(to), withinMillis);
+  }
+
+  /** Waits until one link of the description, and all links between the same clusters, are up. */
+  leafLinked(link: LeafLink, withinMillis?: number): Promise<void> {
+    const { length } = (this.#description.links ?? []).filter(
+      ({ from, to, account }) => from === link.from && to === link.to && account === link.account,
+    );
+    const solicitors = this.members(link.from);
+    const acceptors = acceptorsOf(link).flatMap((name) => this.members(name));
+    return leafsLinked({ solicitors, acceptors, account: link.account ?? "$G", links: length }, withinMillis);
+  }
+
   /** A client of a cluster, connected to its first server by default; `closeClients` closes it. */
-  async client(cluster: string, options: ClientOptions = {}): Promise<NatsConnection> {
+  async client(cluster: string, { account, index = 0, more }: ClientOptions = {}): Promise<NatsConnection> {
     const members = this.members(cluster);
-    const member = members[(options.index ?? 0) % members.length]!;
-    const login = options.account === undefined ? {} : loginOf(options.account);
     const client = await connect({
-      servers: `127.0.0.1:${member.ports.client}`,
+      servers: loopback(members[index % members.length]!.ports.client),
       ignoreClusterUpdates: true,
       maxReconnectAttempts: -1,
       reconnectTimeWait: 50,
       reconnectJitter: 10,
       timeout: 5_000,
-      ...login,
-      ...options.more,
+      ...(account === undefined ? {} : loginOf(account)),
+      ...more,
     });
     this.#clients.push(client);
     return client;
   }
 
-  /** A client at each server. */
-  clientsEverywhere(): Promise<NatsConnection[]> {
-    return Promise.all(
-      [...this.grown].flatMap(([name, { members }]) =>
-        members.map((_, index) => this.client(name, { index })),
-      ),
-    );
+  /** A client at each server of these clusters, or of all. */
+  clients(clusters: readonly string[] = [...this.#clusters.keys()], options: ClientOptions = {}) {
+    const at = (name: string) =>
+      this.members(name).map((_, index) => this.client(name, { ...options, index }));
+    return Promise.all(clusters.flatMap(at));
   }
 
   async closeClients(): Promise<void> {
@@ -91,32 +180,37 @@ export class ServerWorld {
   /** Stops all processes and removes all files. `INTEROP_LOGS=1` prints the logs. */
   async close(): Promise<void> {
     await this.closeClients();
-    for (const { taps } of this.grown.values()) for (const tap of taps) tap.close();
+    this.wiring.close();
     await Promise.all(this.members().map((member) => member.stop()));
-    if (process.env["INTEROP_LOGS"]) this.#printLogs();
+    if (process.env["INTEROP_LOGS"])
+      for (const { name, kind, log } of this.members())
+        console.error(`--- log of ${name} (${kind}):\n${log}`);
     rmSync(this.dir, { recursive: true, force: true });
   }
 
-  #cluster(name: string): Grown {
-    const cluster = this.grown.get(name);
-    if (cluster === undefined) throw new Error(`there is no cluster ${name}`);
-    return cluster;
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
-  #printLogs(): void {
-    for (const { name, kind, log } of this.members())
-      console.error(`--- log of ${name} (${kind}):
-${log}`);
+  #memberOf(name: string, kind: Kind, keys: Keys | string, ports: Ports): Member {
+    const common = { server_name: name, listen: loopback(ports.client), http: loopback(ports.monitor) };
+    const config = typeof keys === "string" ? keys : ({ ...common, ...keys } as JsonObject);
+    return new Member(name, kind, ports, config, this.dir);
   }
 }
 
-/** The login of an account's user, as in `accountsOf`. */
-export function loginOf(account: string): { user: string; pass: string } {
-  return { user: `${account}-user`, pass: `${account}-pass` };
-}
-
-/** An accounts block in which account X has the one user "X-user" with the password "X-pass". */
-export function accountsOf(names: readonly string[]): JsonObject {
-  const account = (name: string) => [name, { users: [{ user: `${name}-user`, password: `${name}-pass` }] }];
-  return Object.fromEntries(names.map(account)) as JsonObject;
+/** Accepting servers start before those that dial them, because a failed dial costs a second; as far as the
+ *  links have no cycle. */
+function startOrder({ clusters, links = [] }: Description): string[][] {
+  const order: string[][] = [];
+  let left = clusters.filter(({ stopped }) => !stopped).map(({ name }) => name);
+  const mustWait = (name: string): boolean =>
+    links.some((link) => link.from === name && acceptorsOf(link).some((other) => left.includes(other)));
+  while (left.length > 0) {
+    const ready = left.filter((name) => !mustWait(name));
+    const next = ready.length > 0 ? ready : left;
+    order.push(next);
+    left = left.filter((name) => !next.includes(name));
+  }
+  return order;
 }

@@ -8,7 +8,8 @@ import type { JsonObject, Kind, Member } from "../../../lab/member.ts";
 import { type AccountKeys, Operator } from "../../../lab/operator.ts";
 import { CABLED, socketOf } from "../../../lab/scenarios/pair/layout.ts";
 import { Pair } from "../../../lab/scenarios/pair/pair.ts";
-import { type LeafClusterSpec, type LeafLink, LeafWorld } from "../../../lab/topology/leaf-world.ts";
+import type { ClusterSpec, LeafLink } from "../../../lab/topology/description.ts";
+import { World } from "../../../lab/topology/world.ts";
 import { until } from "../../../lab/wait.ts";
 import type { Shape, ShapeImport } from "./shapes.ts";
 
@@ -66,7 +67,7 @@ export function accountsBlock(shapes: readonly Shape[], region: string): JsonObj
 }
 
 export class Regions {
-  world!: LeafWorld;
+  world!: World;
   readonly #dir = mkdtempSync(join(tmpdir(), "isthmus-regions-"));
   readonly #credentials = new Map<string, string>();
   readonly #clients = new Map<string, Promise<NatsConnection>>();
@@ -83,7 +84,7 @@ export class Regions {
     const tops = hasOperator
       ? await all.#signAccounts()
       : regions.map((region) => ({ accounts: accountsBlock(shapes, region), system_account: "SYS" }));
-    all.world = await LeafWorld.start({
+    all.world = await World.start({
       clusters: regions.flatMap((region, at) => all.#clustersOf(region, tops[at]!)),
       links: regions.flatMap((region) => all.#linksOf(region)),
     });
@@ -132,7 +133,7 @@ export class Regions {
     return Array.from({ length: this.layout.sidecars }, (_, at) => `${region}/${at + 1}`);
   }
 
-  #clustersOf(region: string, top: JsonObject): LeafClusterSpec[] {
+  #clustersOf(region: string, top: JsonObject): ClusterSpec[] {
     const { kind, servers, sidecars, regions } = this.layout;
     const jetstream = this.shapes.some(({ mirror }) => mirror !== undefined);
     const cluster = { name: region, kind, servers, jetstream, top };
@@ -140,7 +141,7 @@ export class Regions {
     if (sidecars === 0)
       return [{ ...cluster, domain: "west", gateways: regions.filter((other) => other !== region) }];
     const accounts = accountsOf(this.shapes, { crossing: true });
-    const sidecar = (name: string): LeafClusterSpec => ({
+    const sidecar = (name: string): ClusterSpec => ({
       name,
       kind: "isthmus",
       accounts,

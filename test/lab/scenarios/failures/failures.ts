@@ -2,11 +2,11 @@
 // repaired.
 
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { JsonObject } from "../../member.ts";
-import { leafsLinked } from "../../monitoring/leafz.ts";
+import type { JsonObject, Member } from "../../member.ts";
 import { connectRaw } from "../../raw/raw-client.ts";
 import { until } from "../../wait.ts";
-import type { TourWorld } from "./world.ts";
+import { withRemotes } from "../pair/layout.ts";
+import { EDGE_LINK, type TourWorld } from "./world.ts";
 
 /** What the failure affects: a region, an entry of `remotes`, or closed connections. */
 export type Subject =
@@ -22,7 +22,7 @@ export interface Failure {
   /** How the tour causes the failure. */
   readonly how: string;
   /** Causes the failure; returns a function that repairs it. */
-  make(world: TourWorld): Promise<() => Promise<void>>;
+  make(tour: TourWorld): Promise<() => Promise<unknown>>;
 }
 
 const NORTH = { kind: "gateway", name: "north" } as const;
@@ -40,7 +40,7 @@ export const FAILURES: readonly Failure[] = [
     code: "Dial Failed",
     subject: NORTH,
     how: "The only server of region north gets SIGKILL.",
-    make: async (world) => {
+    make: async ({ world }) => {
       await world.member("north").kill();
       return () => world.member("north").start();
     },
@@ -50,7 +50,8 @@ export const FAILURES: readonly Failure[] = [
     code: "Stale Connection",
     subject: WEST,
     how: "The network between Isthmus and region west drops all data but keeps the connections open.",
-    make: async ({ wire }) => {
+    make: async ({ world }) => {
+      const wire = world.tap("west");
       wire.stall("forth");
       wire.stall("back");
       return async () => {
@@ -65,17 +66,17 @@ export const FAILURES: readonly Failure[] = [
     code: "Slow Consumer (Write Deadline)",
     subject: WEST,
     how: "Region west subscribes to a subject with high traffic, and then the network stops.",
-    make: async (world) => {
+    make: async ({ world }) => {
       const west = await world.client("west");
       const flooded = received(west, "tour.flood");
       await west.flush();
       const stop = flood(await world.client("east"), "tour.flood");
       await until("the flood arrives in west", () => flooded() > 0);
-      world.wire.stall("forth");
+      world.tap("west").stall("forth");
       return async () => {
         stop();
-        world.wire.resume("forth");
-        world.wire.cut();
+        world.tap("west").resume("forth");
+        world.tap("west").cut();
         await world.closeClients();
       };
     },
@@ -85,7 +86,7 @@ export const FAILURES: readonly Failure[] = [
     code: "Authentication Failure",
     subject: NORTH,
     how: "North is started with another password in `gateway.authorization`.",
-    make: (world) => spoilBlock(world, "north", "gateway", { authorization: WRONG }),
+    make: (tour) => withKeys(tour, "north", "gateway", { authorization: WRONG }),
   },
   {
     // Before the hub's wrong password, because no leaf node link may have closed for this reason yet.
@@ -93,17 +94,13 @@ export const FAILURES: readonly Failure[] = [
     code: "Authentication Failure",
     subject: { kind: "spoke" },
     how: "The leaf node edge connects with a password that is not in `leafnodes.authorization`.",
-    make: async (world) => {
-      await world.spoil("edge", (config) => ({ ...config, leafnodes: world.edgeLeafs("wrong") }));
-      return async () => {
-        await world.restore("edge");
-        await leafsLinked({
-          solicitors: [world.member("edge")],
-          acceptors: [world.isthmus],
-          links: 1,
-          account: "$G",
-        });
-      };
+    make: async ({ world }) => {
+      const urls = world.wiring.urlsOf({ ...EDGE_LINK, login: "tour:wrong" });
+      const repair = await misconfigure(
+        world.member("edge"),
+        withRemotes(() => [{ urls }]),
+      );
+      return () => repair().then(() => world.leafLinked(EDGE_LINK));
     },
   },
   {
@@ -111,43 +108,37 @@ export const FAILURES: readonly Failure[] = [
     code: "Authentication Failure",
     subject: HUB,
     how: "The hub is started with another password in `leafnodes.authorization`.",
-    make: (world) => spoilBlock(world, "hub", "leafnodes", { authorization: WRONG }),
+    make: (tour) => withKeys(tour, "hub", "leafnodes", { authorization: WRONG }),
   },
   {
     title: "Expired certificate at a gateway",
     code: "TLS Handshake Failure",
     subject: NORTH,
     how: "North is started with an expired certificate.",
-    make: (world) => {
-      return spoilBlock(world, "north", "gateway", { tls: world.certificates.tls("ended", { days: -1 }) });
-    },
+    make: (tour) => withKeys(tour, "north", "gateway", { tls: tour.expired("ended") }),
   },
   {
     title: "Expired certificate at a hub",
     code: "TLS Handshake Failure",
     subject: HUB,
     how: "The hub is started with an expired certificate.",
-    make: (world) => {
-      return spoilBlock(world, "hub", "leafnodes", { tls: world.certificates.tls("over", { days: -1 }) });
-    },
+    make: (tour) => withKeys(tour, "hub", "leafnodes", { tls: tour.expired("over") }),
   },
   {
     title: "Duplicate server name",
     code: "Duplicate Server Name",
     subject: NORTH,
     how: "North is started with the `server_name` of Isthmus.",
-    make: async (world) => {
-      await world.spoil("north", (config) => ({ ...config, server_name: world.isthmus.name }));
-      return () => world.restore("north");
-    },
+    make: ({ world, isthmus }) =>
+      misconfigure(world.member("north"), (config) => ({ ...config, server_name: isthmus.name })),
   },
   {
     title: "Slow client",
     code: "Slow Consumer (Pending Bytes)",
     subject: { kind: "client" },
     how: "A client subscribes to a subject with high traffic and does not read.",
-    make: async (world) => {
-      const { link } = await connectRaw(world.isthmus.ports.client, { name: "sleeper" });
+    make: async ({ world, isthmus }) => {
+      const { link } = await connectRaw(isthmus.ports.client, { name: "sleeper" });
       link.send("SUB tour.flood 1\r\nPING\r\n");
       await link.next("PONG");
       link.pause();
@@ -164,26 +155,33 @@ export const FAILURES: readonly Failure[] = [
     code: "Loop Detected",
     subject: { kind: "leaf", name: "edge" },
     how: "Edge is a leaf node of Isthmus. A reload makes Isthmus a leaf node of edge as well.",
-    make: async (world) => {
-      await world.closeRing();
-      return () => world.openRing();
+    make: async (tour) => {
+      const reload = async (change: (remotes: JsonObject[]) => JsonObject[]): Promise<void> => {
+        const log = await tour.isthmus.reload(withRemotes(change));
+        if (log.includes("Reload failed")) throw new Error(log);
+      };
+      await reload((remotes) => [...remotes, { url: `nats-leaf://${tour.hubName("edge")}` }]);
+      return () => reload((remotes) => remotes.slice(0, -1));
     },
   },
 ];
 
 const WRONG: JsonObject = { user: "tour", password: "wrong" };
 
-async function spoilBlock(
-  world: TourWorld,
-  server: "north" | "hub",
-  block: "gateway" | "leafnodes",
-  keys: JsonObject,
-): Promise<() => Promise<void>> {
-  await world.spoil(server, (config) => ({
+/** Restarts a nats-server with a wrong configuration. Returns a function that restores the right one. */
+async function misconfigure(server: Member, change: (config: JsonObject) => JsonObject) {
+  const restart = (config: JsonObject) => server.stop().then(() => server.reconfigured(() => config));
+  const right = server.config;
+  await restart(change(right));
+  return () => restart(right);
+}
+
+function withKeys({ world }: TourWorld, server: string, block: "gateway" | "leafnodes", keys: JsonObject) {
+  const change = (config: JsonObject) => ({
     ...config,
     [block]: { ...(config[block] as JsonObject), ...keys },
-  }));
-  return () => world.restore(server);
+  });
+  return misconfigure(world.member(server), change);
 }
 
 /** Counts the messages of a subject. */

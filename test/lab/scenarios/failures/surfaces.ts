@@ -3,7 +3,7 @@
 
 import type { Browser, Page } from "playwright-core";
 import type { Problem } from "../../../../src/monitoring-api/shapes/servers.ts";
-import type { Member } from "../../member.ts";
+import { monitor } from "../../monitoring/gatewayz.ts";
 import { findChromium, launchBrowser, openPage } from "../../tools/browser.ts";
 import type { Subject } from "./failures.ts";
 import type { TourWorld } from "./world.ts";
@@ -83,23 +83,23 @@ function logSeen(world: TourWorld, subject: Subject, from: number): Seen[] {
 
 async function endpointSeen(world: TourWorld, subject: Subject): Promise<Seen[]> {
   if (subject.kind === "client") {
-    const { connections } = await read<{ connections: Told[] }>(world.isthmus, "connz?state=closed");
+    const { connections } = await monitor<{ connections: Told[] }>(world.isthmus, "connz?state=closed");
     return connections
       .filter(({ name }) => name === "sleeper")
       .map((told) => shown("/connz", told, "reason"));
   }
   if (subject.kind === "spoke") {
-    const { ended_lately = [] } = await read<Ended>(world.isthmus, "leafz?history=1");
+    const { ended_lately = [] } = await monitor<Ended>(world.isthmus, "leafz?history=1");
     return ended_lately.map((told) => shown("/leafz?history=1", told, "kind", "reason", "count"));
   }
   if (subject.kind === "gateway") {
-    const { outbound_gateways: out } = await read<{ outbound_gateways: Record<string, Told> }>(
+    const { outbound_gateways: out } = await monitor<{ outbound_gateways: Record<string, Told> }>(
       world.isthmus,
       "gatewayz",
     );
     return [out[subject.name] ?? {}].filter(hasReason).map((told) => shown("/gatewayz", told, ...FIELDS));
   }
-  const { remotes } = await read<{ remotes: Told[] }>(world.isthmus, "leafz");
+  const { remotes } = await monitor<{ remotes: Told[] }>(world.isthmus, "leafz");
   const own = remotes.filter(({ name }) => name === nameOf(world, subject));
   return own.filter(hasReason).map((told) => shown("/leafz", told, ...FIELDS));
 }
@@ -121,7 +121,7 @@ async function metricsSeen(world: TourWorld, subject: Subject): Promise<Seen[]> 
 }
 
 async function healthSeen(world: TourWorld, subject: Subject): Promise<Seen[]> {
-  const health = await read<Ended & { problems?: Problem[] }>(world.isthmus, "healthz?details=1");
+  const health = await monitor<Ended & { problems?: Problem[] }>(world.isthmus, "healthz?details=1");
   if (subject.kind === "client" || subject.kind === "spoke") {
     const own = (health.ended_lately ?? []).filter(({ kind }) => kind === kindOf(subject));
     return own.map((told) => shown("/healthz", told, "kind", "reason", "count"));
@@ -138,12 +138,6 @@ function hasReason({ reason }: Told): boolean {
 function shown(path: string, told: Told, ...fields: readonly string[]): Seen {
   const kept = fields.filter((field) => told[field] !== undefined).map((field) => [field, told[field]]);
   return { code: told.reason ?? "", text: `${path} ${JSON.stringify(Object.fromEntries(kept))}` };
-}
-
-async function read<T>(isthmus: Member, path: string): Promise<T> {
-  const answer = await fetch(`${isthmus.monitorUrl}/${path}`, { keepalive: false });
-  if (!answer.ok) throw new Error(`/${path}: ${answer.status}`);
-  return (await answer.json()) as T;
 }
 
 /** The visible text of the dashboard: the card of a link on the map, and the table of closed clients. */

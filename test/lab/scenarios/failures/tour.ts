@@ -27,23 +27,21 @@ export interface Tour {
 
 /** Calls `told` after each stop. */
 export async function walk(told: (stop: Stop) => void = () => {}): Promise<Tour> {
-  const world = await TourWorld.up();
+  const tour = new TourWorld();
+  await using world = tour.world;
+  await world.startAll();
+  await tour.healthy();
+  const surfaces = await openSurfaces(tour);
+  const stops: Stop[] = [];
   try {
-    const surfaces = await openSurfaces(world);
-    const stops: Stop[] = [];
-    try {
-      for (const failure of FAILURES) {
-        const stop = await visit(world, failure, surfaces.all);
-        stops.push(stop);
-        told(stop);
-      }
-    } finally {
-      await surfaces.close();
+    for (const failure of FAILURES) {
+      stops.push(await visit(tour, failure, surfaces.all));
+      told(stops.at(-1)!);
     }
-    return { stops, without: surfaces.without };
   } finally {
-    await world.close();
+    await surfaces.close();
   }
+  return { stops, without: surfaces.without };
 }
 
 /** Whether every place shows the right code. */
@@ -64,7 +62,7 @@ async function visit(world: TourWorld, failure: Failure, surfaces: readonly Surf
   await until("the failure is seen everywhere", isEverywhere, SEEN_MILLIS).catch(() => {});
   const found = performance.now();
   await restore();
-  await world.well();
+  await world.healthy();
   const seenAfter = (found - start) / 1_000;
   return { failure, seen, seenAfter, healedAfter: (performance.now() - found) / 1_000 };
 }

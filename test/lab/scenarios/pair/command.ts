@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { green, red } from "../../../../examples/terminal.ts";
 import { connectRaw } from "../../raw/raw-client.ts";
 import { whyMissing } from "../../tools/nats-server.ts";
-import { loginOf } from "../../topology/world.ts";
+import { loginOf } from "../../topology/description.ts";
 import * as cuts from "./cuts.ts";
 import { CABLED, FACING, type Layout, SMALLEST } from "./layout.ts";
 import { brokenPromises, type Outcome, timeText } from "./outcome.ts";

@@ -7,8 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { regionOf } from "../../../../src/lib/region-name.ts";
 import type { JsonObject, Kind } from "../../member.ts";
-import type { LeafClusterSpec, LeafDescription, LeafLink } from "../../topology/leaf-world.ts";
-import { loginOf } from "../../topology/world.ts";
+import { type ClusterSpec, type Description, type LeafLink, loginOf } from "../../topology/description.ts";
 
 export interface Layout {
   /** Release and number of the nats-servers of EAST. */
@@ -22,9 +21,9 @@ export interface Layout {
   /** All connections between servers pass taps, so that steps can cut them. */
   readonly cabled: boolean;
   /** Replaces parts of the description of a cluster or an Isthmus server, by its name. */
-  readonly except: Readonly<Record<string, Partial<LeafClusterSpec>>>;
+  readonly except: Readonly<Record<string, Partial<ClusterSpec>>>;
   /** Further clusters. */
-  readonly others: readonly LeafClusterSpec[];
+  readonly others: readonly ClusterSpec[];
 }
 
 export const SMALLEST: Layout = {
@@ -48,15 +47,15 @@ export const FACING: Layout = {
   except: { EAST: { jetstream: true, domain: "east" }, WEST: { jetstream: true, domain: "west" } },
 };
 
-export function descriptionOf(layout: Layout): LeafDescription {
+export function descriptionOf(layout: Layout): Description {
   const { kind, hubs, east, west, accounts, cabled, except, others } = layout;
   const common = { cabled, ...(accounts.length === 0 ? {} : { accounts }) };
   const regions = [...new Set([...east, ...(west.length === 0 ? ["WEST"] : west)].map(regionOf))];
-  const isthmus = (name: string): LeafClusterSpec => {
+  const isthmus = (name: string): ClusterSpec => {
     const gateways = regions.filter((region) => region !== name);
     return { name, kind: "isthmus", gateways, top: { admin: socketOf(name) } };
   };
-  const clusters: LeafClusterSpec[] = [
+  const clusters: ClusterSpec[] = [
     { name: "EAST", kind, servers: hubs },
     { name: "WEST", kind: "2.15", ...(west.length === 0 ? { gateways: east } : {}) },
     ...[...east, ...west].map(isthmus),

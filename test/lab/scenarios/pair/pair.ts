@@ -6,7 +6,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { RegionStatus } from "../../../../src/failover/status.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
-import { LeafWorld } from "../../topology/leaf-world.ts";
+import { World } from "../../topology/world.ts";
 import { SteadyTraffic } from "../../traffic/steady-traffic.ts";
 import { until } from "../../wait.ts";
 import { descriptionOf, type Layout, SMALLEST, socketOf } from "./layout.ts";
@@ -37,7 +37,7 @@ export class Pair {
   readonly facing: Pair | null;
 
   constructor(
-    readonly world: LeafWorld,
+    readonly world: World,
     private readonly layout: Layout,
   ) {
     const { east, west } = layout;
@@ -49,7 +49,7 @@ export class Pair {
   /** Starts the clusters, and then all Isthmus servers at once. */
   static async start(changes: Partial<Layout> = {}): Promise<Pair> {
     const layout = { ...SMALLEST, ...changes };
-    return new Pair(await LeafWorld.start(descriptionOf(layout)), layout);
+    return new Pair(await World.start(descriptionOf(layout)), layout);
   }
 
   get #withinMillis(): number {

@@ -11,7 +11,8 @@ import { regionOf } from "../../../../src/lib/region-name.ts";
 import { Authority } from "../../certificates.ts";
 import type { JsonObject, Member } from "../../member.ts";
 import { problemsAt } from "../../monitoring/gatewayz.ts";
-import { type LeafClusterSpec, type LeafDescription, LeafWorld } from "../../topology/leaf-world.ts";
+import type { ClusterSpec, Description } from "../../topology/description.ts";
+import { World } from "../../topology/world.ts";
 import { until } from "../../wait.ts";
 import { descriptionOf, FACING, type Layout, socketOf } from "../pair/layout.ts";
 import { Pair } from "../pair/pair.ts";
@@ -54,7 +55,7 @@ export class Topology {
   readonly #authority: Authority | null;
 
   private constructor(
-    readonly world: LeafWorld,
+    readonly world: World,
     hasTls: boolean,
   ) {
     this.east = new Pair(world, LAYOUT);
@@ -66,7 +67,7 @@ export class Topology {
 
   /** Starts all servers, Isthmus by this command, and waits until all has recovered. */
   static async start(command: readonly string[], hasTls: boolean): Promise<Topology> {
-    const topology = new Topology(await LeafWorld.start(description(hasTls)), hasTls);
+    const topology = new Topology(await World.start(description(hasTls)), hasTls);
     try {
       await topology.#start(command);
     } catch (error) {
@@ -190,10 +191,10 @@ export class Topology {
   }
 }
 
-function description(hasTls: boolean): LeafDescription {
+function description(hasTls: boolean): Description {
   const regions = [...new Set(GATEWAYS.map(regionOf))];
   const pairs = descriptionOf(LAYOUT);
-  const clusters: LeafClusterSpec[] = [
+  const clusters: ClusterSpec[] = [
     ...pairs.clusters,
     {
       name: "PORT",
@@ -208,7 +209,7 @@ function description(hasTls: boolean): LeafDescription {
     { name: "edge", kind: "isthmus" },
     { name: "DEPOT", kind: "2.15" },
   ];
-  const gatewaysOf = ({ name, kind }: LeafClusterSpec): string[] =>
+  const gatewaysOf = ({ name, kind }: ClusterSpec): string[] =>
     (kind === "isthmus" ? regions : GATEWAYS).filter((other) => other !== name);
   return {
     clusters: clusters.map((spec) => ({
@@ -220,7 +221,7 @@ function description(hasTls: boolean): LeafDescription {
       stopped: true,
     })),
     links: [
-      ...pairs.links,
+      ...pairs.links!,
       ...ACCOUNTS.map((account) => ({ from: "edge", to: "north", account })),
       { from: "DEPOT", to: "north", account: ACCOUNTS[0], scheme: hasTls ? "wss" : "ws" },
     ],

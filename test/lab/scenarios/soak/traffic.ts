@@ -3,7 +3,7 @@
 import { jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { connectRaw } from "../../raw/raw-client.ts";
-import { loginOf } from "../../topology/world.ts";
+import { loginOf } from "../../topology/description.ts";
 import { until } from "../../wait.ts";
 import { Flow, type FlowKind } from "./flow.ts";
 import type { Path } from "./promises.ts";
