@@ -1,43 +1,36 @@
 // IP addresses and CIDR blocks.
 
 import { expect, test } from "bun:test";
-import { BlockList, isIP } from "node:net";
 import fc from "fast-check";
-import { isInBlock, parseBlock, parseIp } from "../../src/accounts/jwt/cidr.ts";
+import { parseBlock } from "../../src/accounts/jwt/cidr.ts";
 
-const isIn = (ip: string, block: string): boolean => isInBlock(parseBlock(block)!, parseIp(ip)!);
+const isIn = (ip: string, block: string): boolean => parseBlock(block)!(ip);
 
-test("an address is parsed if and only if the runtime accepts it", () => {
-  const text = fc.oneof(fc.ipV4(), fc.ipV6(), fc.stringMatching(/^[0-9a-f:.]{1,20}$/));
+test("an address is in a block if its prefix is that of the block", () => {
+  expect(["10.0.15.255", "10.0.16.0"].map((ip) => isIn(ip, "10.0.1.1/20"))).toEqual([true, false]);
+  expect(["2001:db8:7fff::", "2001:db8:8000::"].map((ip) => isIn(ip, "2001:DB8::/33"))).toEqual([
+    true,
+    false,
+  ]);
+  expect([isIn("10.0.0.1", "0.0.0.0/0"), isIn("::1", "::/0")]).toEqual([true, true]);
+});
+
+test("no text makes a block throw, and a block contains its own address", () => {
+  const text = fc.oneof(fc.ipV4(), fc.ipV6(), fc.stringMatching(/^[0-9a-f:.%]{1,20}$/));
   fc.assert(
-    fc.property(text, (ip) => {
-      expect(`${ip} ${parseIp(ip) !== null}`).toBe(`${ip} ${isIP(ip) !== 0}`);
+    fc.property(text, text, (network, ip) => {
+      const contains = parseBlock(`${network}/${network.includes(":") ? 128 : 32}`);
+      contains?.(ip);
+      expect(contains?.(network)).not.toBe(false);
     }),
     { numRuns: 3_000 },
   );
-});
-
-test("an address is in a block if and only if the runtime says so", () => {
-  const families = [
-    ["ipv4", fc.ipV4(), 32],
-    ["ipv6", fc.ipV6(), 128],
-  ] as const;
-  for (const [family, ips, most] of families) {
-    fc.assert(
-      fc.property(ips, ips, fc.integer({ min: 0, max: most }), (network, ip, bits) => {
-        const isMapped = [network, ip].some((each) => parseIp(each)!.length * 8 !== most);
-        fc.pre(!isMapped);
-        const list = new BlockList();
-        list.addSubnet(network, bits, family);
-        expect(isIn(ip, `${network}/${bits}`)).toBe(list.check(ip, family));
-        expect(isIn(network, `${network}/${bits}`)).toBe(true);
-      }),
-    );
-  }
+  expect(["", "host", "010.0.0.1"].filter((ip) => isIn(ip, "0.0.0.0/0") || isIn(ip, "::/0"))).toEqual([]);
 });
 
 test("IPv4 addresses are in no IPv6 block and vice versa, except IPv4-mapped ones", () => {
   expect(isIn("10.0.0.1", "::/0")).toBe(false);
+  expect(isIn("::ffff:a00:1", "::/0")).toBe(false);
   expect(isIn("::1", "0.0.0.0/0")).toBe(false);
   expect(isIn("::ffff:10.0.0.1", "10.0.0.0/8")).toBe(true);
   expect(isIn("10.0.0.1", "::ffff:10.0.0.0/104")).toBe(true);

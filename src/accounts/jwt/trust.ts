@@ -2,7 +2,7 @@
 // the verification of signatures. Source: client-and-auth.md §4.2.
 
 import { isRevoked } from "./activation.ts";
-import { isInBlock, parseBlock, parseIp } from "./cidr.ts";
+import { parseBlock } from "./cidr.ts";
 import { accountFaults, userFaults } from "./claim-rules.ts";
 import {
   type AccountClaims,
@@ -297,12 +297,10 @@ function revocation(
 
 function isAllowedSource(sources: readonly string[], sourceIp: string): boolean {
   if (sources.length === 0) return true;
-  const ip = parseIp(sourceIp);
-  if (ip === null) return false;
   for (const source of sources) {
-    const block = parseBlock(source);
-    if (block === null) return false; // A template may contain an invalid block.
-    if (isInBlock(block, ip)) return true;
+    const contains = parseBlock(source);
+    if (contains === null) return false; // A template may contain an invalid block.
+    if (contains(sourceIp)) return true;
   }
   return false;
 }
