@@ -1,5 +1,8 @@
 // Destinations of log lines: standard error, or a file with rotation by size that can be reopened. Source:
 // nats-server 2.15, logger/log.go.
+//
+// All calls are synchronous, so that an exit or crash loses no line. The libraries for rotation are not:
+// rotating-file-stream 4 drops what is queued at the exit, and pino-roll writes to numbered files only.
 
 import {
   closeSync,
