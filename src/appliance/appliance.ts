@@ -314,7 +314,7 @@ export class IsthmusServer {
     requireReloadable(changes);
     let successor: string | null = null;
     let prepared = this.#prepare(next, started);
-    if (core.region !== null && wouldInterrupt(core, prepared.options)) {
+    if (core.region !== null && wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
       // New ports and files must not stay open meanwhile.
       prepared.parts.drop();
       successor = await switchOverBeforeReload(this, core.region);

@@ -40,7 +40,7 @@ function* coreState(core: Core): Sliced<object> {
     leafs: core.leafs?.all.size ?? 0,
     dirty_egress: core.dirties.list.length,
     reaper_idle: core.cleanup.isIdle,
-    lost_bytes: core.lostBytes,
+    lost_bytes: core.past.lostBytes,
     interest: {
       rows: core.store.rows(),
       accounts: core.users.own.size,

@@ -6,8 +6,10 @@ import type { ReportedClash } from "../failover/heartbeat.ts";
 import type { Millis } from "../lib/clock.ts";
 import { CLASH_MILLIS } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";
+import type { RoutingHost } from "../routing/receivers/host.ts";
 import { shownName } from "../routing/receivers/name-clashes.ts";
-import type { Core } from "./core.ts";
+import type { GatewayRemotes } from "../sessions/gateway/remotes.ts";
+import type { LeafRemotes } from "../sessions/leaf/remotes.ts";
 
 const TICK_MILLIS: Millis = 1_000;
 /** The heartbeats of one second repeat about this many bytes of the list, and then go on to the next part. */
@@ -17,13 +19,18 @@ const REPORT_BYTES = 2_000;
 const LISTED_MILLIS: Millis = 3_600_000;
 const LISTED_COUNT_MAX = 20;
 
+interface ClashContext extends Pick<RoutingHost, "accounts" | "clashes" | "outbounds" | "now"> {
+  readonly remotes: GatewayRemotes | null;
+  readonly leafs: { readonly remotes: LeafRemotes } | null;
+}
+
 export class ClashWatch {
   /** What the next heartbeats say. */
   report: readonly ReportedClash[] = [];
   #unreported: Iterator<ReportedClash, void> | null = null;
   #nextAt: Millis = 0;
 
-  constructor(private readonly core: Core) {}
+  constructor(private readonly core: ClashContext) {}
 
   tick(now: Millis): void {
     if (now < this.#nextAt) return;

@@ -1,6 +1,7 @@
 // The clients of the server, and the calls that their sessions make.
 
 import type { LoginAnswer } from "../accounts/login.ts";
+import type { Region } from "../failover/pair.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Connect } from "../protocol/connect.ts";
 import type { ClientHost } from "../sessions/client/host.ts";
@@ -9,8 +10,17 @@ import { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription, SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
-import { admitted } from "./auth/logins.ts";
-import type { Core, OpenSocket } from "./core.ts";
+import type { ConfiguredUsers } from "./auth/configured-users.ts";
+import type { OpenSocket, PeerContext } from "./common/context.ts";
+import type { CoreOptions } from "./options.ts";
+import type { Routes } from "./routes/routes.ts";
+
+interface ClientsContext extends PeerContext, Pick<ClientHost, "subscriptions"> {
+  readonly options: Pick<CoreOptions, "client">;
+  readonly users: Pick<ConfiguredUsers, "authRequired" | "asksSignatures">;
+  readonly routes: Pick<Routes, "gossip">;
+  readonly region: Pick<Region, "admit"> | null;
+}
 
 export class Clients implements ClientHost {
   /** Until they have ended. */
@@ -19,7 +29,7 @@ export class Clients implements ClientHost {
   #tcpOptions: ClientOptions;
   #webSocketOptions: ClientOptions;
 
-  constructor(private readonly core: Core) {
+  constructor(private readonly core: ClientsContext) {
     this.subscriptions = core.subscriptions;
     this.#tcpOptions = this.options(false);
     this.#webSocketOptions = this.options(true);
@@ -60,8 +70,7 @@ export class Clients implements ClientHost {
 
   login(asked: Connect, from: ClientSession): LoginAnswer {
     this.core.system.loggingIn(from, asked.user || asked.nkey);
-    if (this.core.operator !== null) return this.core.operator.login(asked, from);
-    return admitted(this.core, from, asked, (matches) => this.core.users.login(asked, from, matches));
+    return this.core.logins.login(asked, from);
   }
 
   subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): void {
@@ -96,13 +105,13 @@ export class Clients implements ClientHost {
 
   clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void {
     this.all.delete(session);
-    this.core.connections.remove(session);
+    this.core.logins.members.remove(session);
     if (session.log.debugs) {
       const account = this.core.accounts.text(session.account);
       const said = account === "" ? "" : ` - Account: "${account}"`;
       const fields = { ...session.fields, account, reason };
       session.log.debug(`${session.name} - Client connection closed: ${reason}${said}`, fields);
     }
-    this.core.ended("clients", session, reason, now);
+    this.core.ended(session, reason, now);
   }
 }

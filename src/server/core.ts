@@ -6,13 +6,12 @@ import { Region } from "../failover/pair.ts";
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
 import { Arena, arenaBytes } from "../lib/arena.ts";
-import type { Millis } from "../lib/clock.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
 import { NameTable } from "../lib/intern.ts";
-import { ACCOUNT_COUNT_MAX, CLOSED_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
+import { ACCOUNT_COUNT_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
 import type { Log } from "../lib/log.ts";
 import type { Random } from "../lib/random.ts";
 import { namesServer, regionOf } from "../lib/region-name.ts";
-import { Ring } from "../lib/ring.ts";
 import { Frame } from "../protocol/frame.ts";
 import { S2Buffers } from "../protocol/s2/s2-buffers.ts";
 import { FastPathMemory } from "../routing/fast-path/memory.ts";
@@ -25,7 +24,6 @@ import { type ReplyWindow, ReplyWindows } from "../routing/receivers/reply-windo
 import type { ClientSession } from "../sessions/client/session.ts";
 import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import type { SessionCore } from "../sessions/common/core.ts";
 import { DirtyList, Egress } from "../sessions/common/egress.ts";
 import { LaneQueue } from "../sessions/common/lanes/lane-queue.ts";
 import type { LinkOptions } from "../sessions/common/lanes/options.ts";
@@ -38,29 +36,23 @@ import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
-import { AccountConnections } from "./auth/account-connections.ts";
 import { ConfiguredUsers } from "./auth/configured-users.ts";
-import { reviewLogins } from "./auth/logins.ts";
-import { PasswordChecks } from "./auth/password-checks.ts";
+import { Logins } from "./auth/logins.ts";
 import { ClashWatch } from "./clash-watch.ts";
 import { Clients } from "./clients.ts";
+import type { OpenSocket, PeerContext } from "./common/context.ts";
 import { InterestCleanup } from "./common/interest-cleanup.ts";
 import { System } from "./common/system.ts";
-import { deadlineOf, tickAll } from "./deadlines.ts";
+import { deadlineOfSessions, tickSessions } from "./deadlines.ts";
 import { Gateways } from "./gateways/gateways.ts";
 import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
 import { Leafs } from "./leafs/leafs.ts";
 import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import { Routes } from "./routes/routes.ts";
-import type { CountedKind } from "./statistics/account-volumes.ts";
-import { type Closed, EndedSession } from "./statistics/ended.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
 
-/** What the network code knows of a new connection. */
-export type OpenSocket = Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport };
-
-export class Core implements SessionCore, RoutingHost {
+export class Core implements PeerContext, RoutingHost {
   readonly frame = new Frame();
   readonly arena: Arena;
   readonly seed: number;
@@ -97,17 +89,10 @@ export class Core implements SessionCore, RoutingHost {
   /** All open connections by id. */
   readonly sessions = new Map<number, Session>();
   readonly clients: Clients;
-  /** Logged-in connections, by account. */
-  readonly connections: AccountConnections;
-  readonly passwords: PasswordChecks;
-  readonly closed = new Ring<Closed>(CLOSED_MAX);
+  readonly logins: Logins;
   /** Counters of closed connections. */
-  readonly removedRemotes = new PastTraffic();
-  readonly slowConsumers = { clients: 0, gateways: 0, leafs: 0, routes: 0 };
-  readonly staleConnections = { clients: 0, gateways: 0, leafs: 0, routes: 0 };
+  readonly past = new PastTraffic();
   totalConnections = 0;
-  /** Bytes that were pending when their connections closed. */
-  lostBytes = 0;
   readonly startedAt: Millis;
   readonly #replyWindows = new ReplyWindows();
   readonly #log: Log;
@@ -124,7 +109,6 @@ export class Core implements SessionCore, RoutingHost {
     this.startedAt = world.clock.now();
     this.random = world.random;
     this.#log = world.log;
-    this.connections = new AccountConnections(world.log);
     this.seed = world.random.uint32();
     // Must be created first: only the first few WebAssembly memories of a process grow without being copied.
     this.store = new InterestStore(this.seed);
@@ -140,14 +124,14 @@ export class Core implements SessionCore, RoutingHost {
     this.subscriptions = new SubscriptionTable(this.store);
     this.interest = new Propagator(this);
     this.cleanup = new InterestCleanup(this.store, this.interest, this.#log);
-    this.passwords = new PasswordChecks(world);
+    this.logins = new Logins(this, world);
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     for (const account of this.users.own) this.generations.bump(account);
     const cluster = options.gateway?.identity.gateway ?? options.client.cluster;
     this.clashes = new NameClashes(this, regionOf(cluster));
     this.traffic = new ImportTable(this.accounts, this.store, this.interest, cluster);
     this.forwarder = new Forwarder(this, cluster, options.client.serverId, options.cacheSlots);
-    this.system = new System(this);
+    this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
     this.sidecar = new Sidecar(this);
     this.region = this.gateways !== null && namesServer(cluster) ? new Region(this, this.gateways) : null;
@@ -219,11 +203,44 @@ export class Core implements SessionCore, RoutingHost {
 
   /** Call it at or after `deadline`, and at least every few hundred milliseconds while bytes are pending. */
   tick(now: Millis): void {
-    tickAll(this, now, () => this.#dialAll(now));
+    this.#attempt(() => this.#dialAll(now));
+    tickSessions(this.sessions.values(), this.options, now);
+    for (const part of this.#timedParts) this.#attempt(() => part?.tick(now));
+    this.#attempt(() => this.cleanup.step());
   }
 
+  /** In the order of their ticks. */
+  get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
+    const { sidecar, clashWatch, region, operator, system, gateways, leafs, routes, lame } = this;
+    return [
+      sidecar.strangers,
+      sidecar.inspector,
+      clashWatch,
+      region,
+      operator,
+      system,
+      gateways,
+      leafs?.duplicates,
+      routes,
+      lame,
+    ];
+  }
+
+  /** An exception is logged, and does not stop the other parts. */
+  #attempt(tick: () => void): void {
+    try {
+      tick();
+    } catch (error) {
+      this.#log.unexpected("tick", error);
+    }
+  }
+
+  /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */
   get deadline(): Millis {
-    return deadlineOf(this);
+    let earliest = this.cleanup.isIdle ? deadlineOfSessions(this.sessions.values(), this.options) : 0;
+    for (const part of [this.remotes, this.leafs?.remotes, ...this.#timedParts])
+      earliest = Math.min(earliest, part?.deadline ?? NEVER);
+    return earliest;
   }
 
   /** Applies new options; identity and listeners must be unchanged. Valid connections stay open. */
@@ -242,7 +259,7 @@ export class Core implements SessionCore, RoutingHost {
       this.gateways?.accountAdded(account);
     }
     if (this.operator === null) this.traffic.replace(options.traffic ?? []);
-    reviewLogins(this, before.accounts);
+    this.logins.review(before.accounts);
     this.clients.renew(now);
     this.#dialAll(now);
   }
@@ -258,7 +275,9 @@ export class Core implements SessionCore, RoutingHost {
 
   /** Closes clients and leaf nodes one by one, then calls `over`. The caller must accept no others. */
   lameDuck(times: LameDuckTimes, now: Millis, over: () => void): void {
-    this.lame ??= new LameDuck(this, times, now, over);
+    if (this.lame !== null) return;
+    this.routes.gossip.announceLameDuck(now);
+    this.lame = new LameDuck(this.world, [...this.sessions.values()], times, now, over);
   }
 
   /** Closes all connections; the caller then flushes them and closes their sockets. */
@@ -335,18 +354,13 @@ export class Core implements SessionCore, RoutingHost {
     return this.leafs?.leaf(id);
   }
 
-  /** Removes a closed connection and counts it. */
-  ended(kind: CountedKind, session: Session, reason: CloseReason, now: Millis): void {
+  ended(session: Session, reason: CloseReason, now: Millis): void {
     this.sessions.delete(session.id);
-    if (reason.startsWith("Slow Consumer")) this.slowConsumers[kind]++;
-    if (reason === "Stale Connection") this.staleConnections[kind]++;
     if (session.lostBytes > 0) {
-      this.lostBytes += session.lostBytes;
       const { name, lostBytes, fields } = session;
       this.#log.warn(`${name} - dropped ${lostBytes} pending bytes on close`, { ...fields, reason });
     }
-    this.removedRemotes.add(kind, session, reason, this.users.own);
-    this.closed.pushOver({ session: new EndedSession(session), reason, at: now });
+    this.past.add(session, reason, this.users.own, now);
     this.fastPath?.sessionEnded(session);
     this.system.ended(session, reason, now);
   }
@@ -368,8 +382,6 @@ export class Core implements SessionCore, RoutingHost {
     return session;
   }
 
-  /** Returns what a new session gets. `link`: for a connection that sends messages to another server.
-   *  `namesAccounts`: each of these messages names its account. */
   connection(
     { remote, now, transport = CLEAR }: OpenSocket,
     pendingMax: number,
@@ -383,6 +395,6 @@ export class Core implements SessionCore, RoutingHost {
 
   /** Messages and bytes of all connections, open and closed. */
   totals(): Totals {
-    return totalsOf(this.removedRemotes.counters, this.sessions.values());
+    return totalsOf(this.past.counters, this.sessions.values());
   }
 }

@@ -1,9 +1,8 @@
-// The core's timers and write deadlines: when it must be called next, and what it does then.
+// The timers and write deadlines of connections.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Session } from "../sessions/common/session.ts";
-import type { Core } from "./core.ts";
 import type { CoreOptions } from "./options.ts";
 
 /** Maximum time a write to this connection may block. A resumable link notices itself that its peer takes
@@ -17,57 +16,22 @@ function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Mi
   return (block ?? client).writeDeadlineMillis;
 }
 
-/** Runs everything that is due. An exception in a session closes that session; an exception elsewhere is
- *  logged and does not stop the other parts. */
-export function tickAll(core: Core, now: Millis, dialAll: () => void): void {
-  const attempt = (tick: () => void): void => {
-    try {
-      tick();
-    } catch (error) {
-      core.world.log.unexpected("tick", error);
-    }
-  };
-  attempt(dialAll);
-  for (const session of core.sessions.values()) {
+/** Runs what is due. An exception closes its session only. */
+export function tickSessions(sessions: Iterable<Session>, options: CoreOptions, now: Millis): void {
+  for (const session of sessions) {
     try {
       if (session.deadline <= now && !session.isLoginQueued) session.tick(now);
       session.observeOutput(now);
-      if (now - session.blockedSince >= writeDeadlineOf(core.options, session)) session.closeBlocked();
+      if (now - session.blockedSince >= writeDeadlineOf(options, session)) session.closeBlocked();
     } catch (error) {
       session.onException(error);
     }
   }
-  attempt(() => core.sidecar.strangers.tick(now));
-  attempt(() => core.sidecar.inspector.tick(now));
-  attempt(() => core.clashWatch.tick(now));
-  attempt(() => core.region?.tick(now));
-  attempt(() => core.operator?.tick(now));
-  attempt(() => core.system.tick(now));
-  attempt(() => core.gateways?.tick());
-  attempt(() => core.leafs?.duplicates.tick(now));
-  attempt(() => core.routes.tick(now));
-  attempt(() => core.lame?.tick(now));
-  attempt(() => core.cleanup.step());
 }
 
-/** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */
-export function deadlineOf(core: Core): Millis {
-  let earliest = Math.min(core.remotes?.deadline ?? NEVER, core.leafs?.remotes.deadline ?? NEVER);
-  earliest = Math.min(
-    earliest,
-    core.routes.deadline,
-    core.sidecar.strangers.deadline,
-    core.sidecar.inspector.deadline,
-    core.region?.deadline ?? NEVER,
-  );
-  earliest = Math.min(earliest, core.operator?.deadline ?? NEVER, core.lame?.deadline ?? NEVER);
-  if (!core.cleanup.isIdle) earliest = 0;
-  for (const session of core.sessions.values()) {
-    earliest = Math.min(
-      earliest,
-      session.deadline,
-      session.blockedSince + writeDeadlineOf(core.options, session),
-    );
-  }
+export function deadlineOfSessions(sessions: Iterable<Session>, options: CoreOptions): Millis {
+  let earliest = NEVER;
+  for (const session of sessions)
+    earliest = Math.min(earliest, session.deadline, session.blockedSince + writeDeadlineOf(options, session));
   return earliest;
 }

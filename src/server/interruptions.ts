@@ -1,24 +1,25 @@
 // Whether a reload would interrupt messages that the new configuration still allows. A connection that it
 // removes or refuses does not count: a standby could only delay that.
 
-import type { Core } from "./core.ts";
+import type { Gateways } from "./gateways/gateways.ts";
 import { reconnects } from "./gateways/review-gateways.ts";
+import type { Leafs } from "./leafs/leafs.ts";
 import { isSameRemote } from "./leafs/leafs.ts";
 import type { CoreOptions } from "./options.ts";
 
 /** Whether these options would close a connection to a region or hub, and then open it again. */
-export function wouldInterrupt(core: Core, next: CoreOptions): boolean {
-  return reconnectsGateway(core, next) || reconnectsHub(core, next);
+export function wouldInterrupt(gateways: Gateways | null, leafs: Leafs | null, next: CoreOptions): boolean {
+  return reconnectsGateway(gateways, next) || reconnectsHub(leafs, next);
 }
 
-function reconnectsGateway({ gateways }: Core, { gateway: after }: CoreOptions): boolean {
+function reconnectsGateway(gateways: Gateways | null, { gateway: after }: CoreOptions): boolean {
   if (gateways === null || after === null) return false;
   const change = { before: gateways.options, after };
   const sessions = [...gateways.outbounds, ...gateways.inbounds];
   return sessions.some((session) => session.ready && reconnects(session, change));
 }
 
-function reconnectsHub({ leafs }: Core, { leaf }: CoreOptions): boolean {
+function reconnectsHub(leafs: Leafs | null, { leaf }: CoreOptions): boolean {
   const enabled = leaf?.remotes.filter(({ disabled }) => !disabled) ?? [];
   const byAccount = Map.groupBy(enabled, ({ account }) => account);
   return (leafs?.remotes.ofAccounts ?? []).some(({ session, options }) => {

@@ -4,9 +4,10 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { below } from "../lib/random.ts";
+import { ClientSession } from "../sessions/client/session.ts";
 import type { Session } from "../sessions/common/session.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
-import type { Core } from "./core.ts";
+import type { PeerWorld } from "./common/context.ts";
 
 /** Maximum time between two connections, so that closing a few does not take minutes. Source: as above. */
 const GAP_MILLIS_MAX = 1_000;
@@ -29,19 +30,20 @@ export class LameDuck {
 
   /** `over` is called from tick when no connection is left. The caller must accept no new connections. */
   constructor(
-    private readonly core: Core,
+    private readonly world: Pick<PeerWorld, "log" | "random">,
+    open: readonly Session[],
     { durationMillis, gracePeriodMillis }: LameDuckTimes,
     now: Millis,
     private readonly over: () => void,
   ) {
-    const leafs = [...(core.leafs?.all ?? [])].filter((leaf) => leaf instanceof LeafAccepted);
-    this.#left = [...core.clients.all, ...leafs].reverse();
+    const clients = open.filter((session) => session instanceof ClientSession);
+    const leafs = open.filter((session) => session instanceof LeafAccepted);
+    this.#left = [...clients, ...leafs].reverse();
     const spread = durationMillis - gracePeriodMillis;
     const each = (spread > 0 ? spread : SPREAD_MILLIS_MIN) / Math.max(1, this.#left.length);
     this.#gapMillis = Math.min(each, GAP_MILLIS_MAX);
     this.#next = now + gracePeriodMillis;
-    core.routes.gossip.announceLameDuck(now);
-    for (const client of core.clients.all) client.asyncInfo.changed({ ldm: true });
+    for (const client of clients) client.asyncInfo.changed({ ldm: true });
     for (const leaf of leafs) leaf.announceLameDuck();
   }
 
@@ -53,11 +55,11 @@ export class LameDuck {
     if (this.#isOver) return;
     if (this.#isGrace && this.#next <= now && !this.#isEmpty) {
       this.#isGrace = false;
-      this.core.world.log.info("Closing existing clients");
+      this.world.log.info("Closing existing clients");
     }
     while (this.#next <= now && !this.#isEmpty) {
       this.#left.pop()!.close("Server Shutdown");
-      this.#next += (this.#gapMillis * (100 + below(this.core.random, 100))) / 200;
+      this.#next += (this.#gapMillis * (100 + below(this.world.random, 100))) / 200;
     }
     if (!this.#isEmpty) return;
     this.#isOver = true;

@@ -9,8 +9,10 @@ import type { Session } from "../sessions/common/session.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import { LeafSession } from "../sessions/leaf/session.ts";
-import type { Core } from "./core.ts";
+import type { PeerContext } from "./common/context.ts";
 import { readEvent, type TapEvent, writtenEvents } from "./tap-events.ts";
+
+type TapContext = Pick<PeerContext, "sessions" | "accounts" | "now">;
 
 /** Maximum number of connections; several clients may have the same name. */
 const LINKS_MAX = 16;
@@ -53,13 +55,13 @@ export class Tap {
   #isOver = false;
 
   /** null: there is no such connection, or it is tapped already. */
-  static open(core: Core, options: TapOptions, sink: TapSink): Tap | null {
+  static open(core: TapContext, options: TapOptions, sink: TapSink): Tap | null {
     const sessions = linksOf(core, options.link);
     return sessions.length === 0 ? null : new Tap(core, sessions, options, sink);
   }
 
   private constructor(
-    private readonly core: Core,
+    private readonly core: TapContext,
     sessions: readonly Session[],
     private readonly options: TapOptions,
     private readonly sink: TapSink,
@@ -148,7 +150,7 @@ export class Tap {
   }
 }
 
-function linksOf(core: Core, wanted: string): Session[] {
+function linksOf(core: TapContext, wanted: string): Session[] {
   const [, label, id] = /^(?:([cgl]id):)?(\d+)$/.exec(wanted) ?? [];
   const open = [...core.sessions.values()].filter(
     ({ closing, isObserved }) => closing === null && !isObserved,
@@ -171,7 +173,7 @@ function nameOf(session: Session): string {
   return `${session.label}:${session.id}${way} ${ownName(session)}`.trimEnd();
 }
 
-function accountOf(core: Core, session: Session): string {
+function accountOf(core: TapContext, session: Session): string {
   const hasOwn = session instanceof ClientSession || session instanceof LeafSession;
   return hasOwn && session.account !== 0 ? core.accounts.text(session.account) : "";
 }

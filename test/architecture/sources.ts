@@ -1,5 +1,5 @@
-// A parser for the sources, used by the architecture tests: text, code without comments and strings, imports and
-// exports. It needs no compiler, because the formatter makes the layout regular enough.
+// A parser for the sources, used by the architecture tests: text, code without comments and strings, imports
+// and exports. It needs no compiler, because the formatter makes the layout regular enough.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join, normalize } from "node:path";

@@ -6,7 +6,8 @@ import { bytesOf } from "../../src/lib/bytes.ts";
 import { NameTable } from "../../src/lib/intern.ts";
 import { connect } from "../../src/protocol/connect.ts";
 import { readObject } from "../../src/protocol/documents.ts";
-import { type AccountsOptions, ConfiguredUsers } from "../../src/server/auth/configured-users.ts";
+import { ConfiguredUsers } from "../../src/server/auth/configured-users.ts";
+import type { AccountsOptions } from "../../src/server/auth/options.ts";
 import { Kind } from "../../src/sessions/common/kind.ts";
 import type { CertificateNames } from "../../src/sessions/common/transport.ts";
 

@@ -44,7 +44,7 @@ describe("closed connections", () => {
     client.disconnect();
     const bad = server.client();
     bad.send("WHAT");
-    const closed = server.core.closed.toArray();
+    const closed = server.core.past.recent.toArray();
     expect(closed.map(({ reason }) => reason)).toEqual(["Client Closed", "Parse Error"]);
     expect(closed[0]!.at - closed[0]!.session.startedAt).toBe(50);
     expect(server.core.totalConnections).toBe(2);
@@ -57,7 +57,7 @@ describe("closed connections", () => {
     client.send("WHAT");
     client.disconnect();
     client.session.lost("Read Error", server.now);
-    expect(server.core.closed.length).toBe(1);
+    expect(server.core.past.recent.length).toBe(1);
     expect(server.core.store.rows()).toBe(0);
   });
 

@@ -25,7 +25,7 @@ describe("a closed connection", () => {
     const stranger = server.rawClient();
     stranger.sendRaw(`CONNECT {"user":"${LONG}`);
     for (const peer of [client, spoke, remote, stranger, server.inbound("B")]) peer.disconnect();
-    const kept = server.core.closed.toArray();
+    const kept = server.core.past.recent.toArray();
     expect(kept).toHaveLength(5);
     for (const closed of kept) {
       const kinds = new Set([...reachable(closed)].map((each) => each.constructor.name));
@@ -56,7 +56,7 @@ test("messages stay counted however many connections have closed since", () => {
     client.send("PUB foo 2\r\nhi");
     client.disconnect();
   }
-  const received = server.core.removedRemotes.volumes.sum(server.account("ACC"), "received");
+  const received = server.core.past.volumes.sum(server.account("ACC"), "received");
   expect(received).toEqual({ msgs: 10_050, bytes: 20_100 });
-  expect(server.core.closed.length).toBe(10_000);
+  expect(server.core.past.recent.length).toBe(10_000);
 });

@@ -206,7 +206,7 @@ describe("connections", () => {
     server.wait(2_000);
     hub.send("GARBAGE");
     hub.session.lost("Read Error", server.now);
-    expect(server.core.closed.toArray().map(({ reason }) => reason)).toEqual(["Parse Error"]);
+    expect(server.core.past.recent.toArray().map(({ reason }) => reason)).toEqual(["Parse Error"]);
     expect(server.logged("Leafnode connection closed: Parse Error", '"ACC"')).toHaveLength(1);
     const remote = server.core.leafs!.remotes.all[0]!;
     expect([remote.lastClose, remote.session, remote.state]).toEqual(["Parse Error", null, "waiting"]);
@@ -269,7 +269,7 @@ describe("connections", () => {
     expect(spoke.ended).toBeNull();
     server.wait(200);
     expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
-    expect(server.core.slowConsumers.leafs).toBe(1);
+    expect(server.core.past.slowConsumers.leafs).toBe(1);
     client.send("PING");
     expect(client.received()).toEqual(["PONG"]);
   });

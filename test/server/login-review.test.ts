@@ -2,7 +2,7 @@
 // If the login would now be refused or lead to another account, the connection is closed.
 
 import { describe, expect, test } from "bun:test";
-import type { AccountsOptions, UserOptions } from "../../src/server/auth/configured-users.ts";
+import type { AccountsOptions, UserOptions } from "../../src/server/auth/options.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { CertificateNames } from "../../src/sessions/common/transport.ts";
 import type { Peer } from "../support/peer.ts";

@@ -7,13 +7,9 @@ import { resolverRequest } from "../../src/accounts/jwt/resolver-messages.ts";
 import { operatorOf, Trust } from "../../src/accounts/jwt/trust.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { Log } from "../../src/lib/log.ts";
+import type { ResolverOptions } from "../../src/server/auth/options.ts";
 import type { ResolverPeers } from "../../src/server/operator/resolver.ts";
-import {
-  type AccountDisk,
-  type AccountFile,
-  AccountResolver,
-  type ResolverOptions,
-} from "../../src/server/operator/resolver.ts";
+import { type AccountDisk, type AccountFile, AccountResolver } from "../../src/server/operator/resolver.ts";
 import { granted } from "../accounts/corpus.ts";
 import { account, accountJwt, NOW, operator, operatorJwt, publicKey, signed } from "../accounts/identity.ts";
 

@@ -100,7 +100,7 @@ export class LeafInterestInvariants {
   #ends(name: string, { core }: SimulatedAppliance): void {
     for (const session of core.leafs?.all ?? [])
       if (!session.ready) this.ledger.fail(`${name}: ${session.name} never became ready`);
-    for (const { session, reason } of core.closed.toArray()) {
+    for (const { session, reason } of core.past.recent.toArray()) {
       if (session.kind !== Kind.Leaf) continue;
       if (core.leaf(session.id) !== undefined) this.ledger.fail(`${name}: ${session.name} is still known`);
       if (!HARMLESS.has(reason))

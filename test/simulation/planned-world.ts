@@ -228,7 +228,7 @@ export class PlannedWorld extends World {
       if (party.drops.length > 0) this.ledger.fail(`${party.name} lost its connection without a fault`);
     }
     for (const [name, { core }] of this.appliances) {
-      for (const { session, reason } of core.closed.toArray()) {
+      for (const { session, reason } of core.past.recent.toArray()) {
         if (reason !== "Duplicate Remote Gateway")
           this.ledger.fail(`${name} closed ${session.name}: ${reason}`);
       }

@@ -7,7 +7,7 @@ import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { NO_ADDRESSES } from "../../src/protocol/route-documents.ts";
 import type { ImportOptions } from "../../src/routing/imports/options.ts";
-import type { AccountsOptions } from "../../src/server/auth/configured-users.ts";
+import type { AccountsOptions } from "../../src/server/auth/options.ts";
 import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientOptions } from "../../src/sessions/client/options.ts";

@@ -2,7 +2,7 @@
 
 import type { AccountBounds } from "../../accounts/login.ts";
 import { withOther } from "../../accounts/passwords.ts";
-import type { AccountsOptions, UserOptions } from "../../server/auth/configured-users.ts";
+import type { AccountsOptions, UserOptions } from "../../server/auth/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, name, PROXY_REQUIRED, secret, size, text } from "../schema/kinds.ts";

@@ -21,14 +21,14 @@ export const CONNECTION_LISTS = "$SYS.REQ.*.PING.CONNZ";
 /** A new password, and its bcrypt hash. */
 export type MakePassword = () => { readonly password: string; readonly hash: string };
 
-export interface Logins {
+export interface SidecarLogins {
   /** The entries of `leafnodes.remotes`, without the keys that all of them have. */
   readonly remotes: readonly object[];
   /** Keys for the `leafnodes` block of the nats-servers. */
   readonly leafKeys: readonly string[];
 }
 
-export const OPERATOR_LOGINS: Logins = {
+export const OPERATOR_LOGINS: SidecarLogins = {
   remotes: [{ credentials: "creds/" }, { credentials: "inspect.creds", inspect: true }],
   leafKeys: [],
 };
@@ -71,7 +71,7 @@ for each in "$@"; do create "creds/$each.creds" "$each" isthmus-${region}; done
  * Adds a user for each account to the configuration, and one for `inspect`. They go into `accounts`, which a
  * reload reads, unless nats-server would not look there, or would then lock out clients without a login.
  */
-export function addUsers(root: ConfKey, hasListener: boolean, makePassword: MakePassword): Logins {
+export function addUsers(root: ConfKey, hasListener: boolean, makePassword: MakePassword): SidecarLogins {
   const leafLogin = root.get("leafnodes", "leaf").get("authorization");
   const leafUsers = leafLogin.get("users");
   if (leafLogin.get("user", "username", "nkey").exists)

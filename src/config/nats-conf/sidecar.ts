@@ -11,9 +11,9 @@ import {
   CONNECTION_LISTS,
   denyConnectionLists,
   hasOperator,
-  type Logins,
   type MakePassword,
   OPERATOR_LOGINS,
+  type SidecarLogins,
   usersScript,
 } from "./sidecar-logins.ts";
 
@@ -92,7 +92,7 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
 
 /** nats-server does not announce the max_payload of an account, and closes the connection for a larger
  *  message. Returns undefined if no account has one: the accounts then follow from the remotes. */
-function accountLimitsOf(root: ConfKey, { remotes }: Logins): object | undefined {
+function accountLimitsOf(root: ConfKey, { remotes }: SidecarLogins): object | undefined {
   const crossing = remotes.flatMap((remote) => ("account" in remote ? [remote.account] : []));
   const accounts = root.get("accounts").keys.filter(({ name }) => crossing.includes(name));
   const limits = accounts.map((account) => Number(account.get("limits").get("max_payload", "max_pay").text));

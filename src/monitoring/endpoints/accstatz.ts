@@ -90,7 +90,7 @@ function* connectedByAccount(core: Core): Sliced<ReadonlyMap<number, Connected>>
  *  first step, because they forget their accounts when they close. */
 function* trafficByAccount(core: Core): Sliced<AccountVolumes> {
   core.forwarder.flushCounters();
-  const volumes = core.removedRemotes.volumes.copy();
+  const volumes = core.past.volumes.copy();
   const others: Session[] = [];
   for (const session of core.sessions.values()) {
     if (session.kind === Kind.Client || session.kind === Kind.Leaf) others.push(session);

@@ -204,7 +204,7 @@ function* openEntries(core: Core, isListed: (entry: Listed) => boolean): Sliced<
 
 function closedEntries(core: Core): Listed[] {
   const entries: Listed[] = [];
-  for (const { session, reason, at } of core.closed.toArray()) {
+  for (const { session, reason, at } of core.past.recent.toArray()) {
     if (session.isListed) entries.push({ session, stop: at, reason });
   }
   return entries;

@@ -154,7 +154,7 @@ class GatewayView {
   }
 
   #lanesOf(session: GatewayOutbound): LaneFields {
-    const before = this.#core.removedRemotes.gateways.get(gatewayKey(session.gateway, "outbound"));
+    const before = this.#core.past.gateways.get(gatewayKey(session.gateway, "outbound"));
     return laneFields(session, new LinkTotals(before, [session]).losses);
   }
 

@@ -155,7 +155,7 @@ function leafRow(
     dropped_too_large: link.counters[Count.TooLarge]!,
     refused: link.counters[Count.Refused]!,
     loops,
-    ...laneFields(link, new LinkTotals(core.removedRemotes.leafs.get(leafKey(link)), [link]).losses),
+    ...laneFields(link, new LinkTotals(core.past.leafs.get(leafKey(link)), [link]).losses),
     ...wireFields(link),
     ...omitEmpty({ last_error: link.lastError }),
   };
@@ -179,7 +179,7 @@ function peerFields(link: LeafSession, remote: number | undefined): LeafPeer {
 /** Number of closed connections per peer and account that ended by a loop, among those still kept. */
 function loopsByPeer(core: Core): Map<string, number> {
   const loops = new Map<string, number>();
-  for (const { session, reason } of core.closed.toArray()) {
+  for (const { session, reason } of core.past.recent.toArray()) {
     if (reason !== "Loop Detected" || session.kind !== Kind.Leaf) continue;
     const key = peerKey(session.account, session.clientName);
     loops.set(key, (loops.get(key) ?? 0) + 1);

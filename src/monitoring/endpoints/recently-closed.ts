@@ -33,7 +33,7 @@ interface Group {
 export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]): EndedLately[] {
   const from = core.now() - LISTED_MILLIS;
   const groups = new Map<string, Group>();
-  for (const { session, reason, at } of core.closed.toArray().reverse()) {
+  for (const { session, reason, at } of core.past.recent.toArray().reverse()) {
     if (at < from) break;
     if (NORMAL_REASONS.has(reason)) continue;
     const { kind = "client", peer } = session.fields;

@@ -49,8 +49,8 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & J
     system_account: core.accounts.text(core.users.system),
     ...refused(source),
     ...omitEmpty({ unexpected_errors: core.world.log.errors.count }),
-    slow_consumer_stats: byKind(core.slowConsumers),
-    stale_connection_stats: byKind(core.staleConnections),
+    slow_consumer_stats: byKind(core.past.slowConsumers),
+    stale_connection_stats: byKind(core.past.staleConnections),
   };
 }
 
@@ -225,7 +225,7 @@ function activity(source: MonitorSource, leafnodes: number) {
 }
 
 function traffic(core: Core, { all, clients }: Totals) {
-  const { slowConsumers, staleConnections } = core;
+  const { slowConsumers, staleConnections } = core.past;
   return {
     in_msgs: all[Count.InMessages]!,
     in_fast_path_msgs: core.fastPath?.messages ?? 0,

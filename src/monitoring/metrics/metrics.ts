@@ -16,18 +16,18 @@ import { MetricsText } from "./text.ts";
  *  connections in one step, so that no counter ever decreases. */
 export function* metrics(source: MonitorSource, listener: MonitorListener): Sliced<Uint8Array<ArrayBuffer>> {
   const { core } = source;
-  const { removedRemotes } = core;
+  const { past } = core;
   core.forwarder.flushCounters(); // Adds the counts that the fast path still holds.
   core.gateways?.countUsage();
   const text = new MetricsText(METRICS);
   yield;
-  scrapeProcess(text, source, listener, removedRemotes);
+  scrapeProcess(text, source, listener, past);
   yield;
   scrapeProblems(text, core);
   yield;
   scrapeRegions(text, core);
-  yield* scrapeAccounts(text, core, removedRemotes, yield* scrapeGateways(text, core, removedRemotes));
-  yield* scrapeLeafs(text, core, removedRemotes);
-  scrapeRoutes(text, core, removedRemotes);
+  yield* scrapeAccounts(text, core, past, yield* scrapeGateways(text, core, past));
+  yield* scrapeLeafs(text, core, past);
+  scrapeRoutes(text, core, past);
   return yield* text.bytes();
 }

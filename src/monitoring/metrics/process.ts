@@ -75,8 +75,8 @@ function scrapeConnections(scrape: MetricsWriter, core: Core, past: PastTraffic)
   for (const [kind, plural] of KINDS) {
     const of = labelsOf({ kind });
     scrape.add("isthmus_connections", of, open[kind]);
-    scrape.add("isthmus_slow_consumers_total", of, core.slowConsumers[plural]);
-    scrape.add("isthmus_stale_connections_total", of, core.staleConnections[plural]);
+    scrape.add("isthmus_slow_consumers_total", of, core.past.slowConsumers[plural]);
+    scrape.add("isthmus_stale_connections_total", of, core.past.staleConnections[plural]);
   }
   scrape.add("isthmus_connections_opened_total", NO_LABELS, core.totalConnections);
   for (const [key, count] of past.closed) {
@@ -94,7 +94,7 @@ function scrapeConnections(scrape: MetricsWriter, core: Core, past: PastTraffic)
   const fast = core.fastPath?.messages ?? 0;
   scrape.add("isthmus_routed_messages_total", labelsOf({ path: "fast" }), fast);
   scrape.add("isthmus_routed_messages_total", labelsOf({ path: "slow" }), all[Count.InMessages]! - fast);
-  scrape.add("isthmus_lost_bytes_total", NO_LABELS, core.lostBytes);
+  scrape.add("isthmus_lost_bytes_total", NO_LABELS, core.past.lostBytes);
   for (const [kind, plural] of KINDS) {
     for (const [cause, messages] of dropsOf(totals[plural])) {
       scrape.add("isthmus_dropped_messages_total", labelsOf({ kind, cause }), messages);

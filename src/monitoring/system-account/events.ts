@@ -93,7 +93,7 @@ export class ConnectionEvents {
 
   #connections(account: string) {
     const core = this.#core;
-    const conns = core.connections.clientCount(account);
+    const conns = core.logins.members.clientCount(account);
     const leafnodes = core.leafs?.linkedCount(core.accounts.idOf(account)) ?? 0;
     return { conns, leafnodes, total_conns: conns + leafnodes };
   }

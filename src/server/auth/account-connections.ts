@@ -31,7 +31,8 @@ const NO_CONNECTIONS: Group = { clients: new Set(), leafs: new Set() };
 export class AccountConnections {
   readonly #groups = new Map<string, Group>();
   readonly #groupOfMember = new Map<AccountMember, Group>();
-  readonly #admissions = new Map<AccountMember, Admission>();
+  /** How each connection logged in. */
+  readonly admissions = new Map<AccountMember, Admission>();
 
   constructor(private readonly log: Log) {}
 
@@ -44,7 +45,7 @@ export class AccountConnections {
     }
     group[member.kind === Kind.Leaf ? "leafs" : "clients"].add(member);
     this.#groupOfMember.set(member, group);
-    this.#admissions.set(member, admission);
+    this.admissions.set(member, admission);
     return true;
   }
 
@@ -53,23 +54,13 @@ export class AccountConnections {
     return this.#groups.get(account)?.clients.size ?? 0;
   }
 
-  /** How each logged-in connection logged in. */
-  admissions(): Iterable<readonly [AccountMember, Admission]> {
-    return this.#admissions;
-  }
-
-  /** Replaces the admission of a connection whose login was checked again after a reload. */
-  updateAdmission(member: AccountMember, admission: Admission): void {
-    this.#admissions.set(member, admission);
-  }
-
   /** Removes a closed connection. */
   remove(member: AccountMember): void {
     const group = this.#groupOfMember.get(member);
     group?.clients.delete(member);
     group?.leafs.delete(member);
     this.#groupOfMember.delete(member);
-    this.#admissions.delete(member);
+    this.admissions.delete(member);
   }
 
   /** Applies new limits to an account. If it has too many connections, the newest are closed. `stays` checks
@@ -77,8 +68,8 @@ export class AccountConnections {
   review(
     account: string,
     { connections, leafs: leafsMax }: AccountBounds,
-    stays: (member: AccountMember) => boolean,
     kept: (member: AccountMember) => void,
+    stays = (_member: AccountMember) => true,
   ): void {
     const group = this.#groups.get(account);
     if (group === undefined) return;

@@ -2,60 +2,15 @@
 
 import { knownNameKey, nameKey } from "../../accounts/distinguished-name.ts";
 import { verifyNonce } from "../../accounts/jwt/nkey.ts";
-import type { ConnectionType } from "../../accounts/jwt/user-login.ts";
-import type { AccountBounds, Credentials, Login, LoginAnswer } from "../../accounts/login.ts";
-import type { Permission } from "../../accounts/permissions/permission.ts";
-import type { AllowedResponses } from "../../accounts/permissions/response-permissions.ts";
+import type { Credentials, Login, LoginAnswer } from "../../accounts/login.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { hashBytes } from "../../lib/hash.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
 import type { LeafAuthorization } from "../../sessions/leaf/options.ts";
-import type { OperatorOptions } from "../operator/operator.ts";
 import { type AccountMember, connectionTypeOf } from "./account-connections.ts";
+import type { AccountsOptions, UserOptions } from "./options.ts";
 import type { AskPassword } from "./password-checks.ts";
-
-export interface UserOptions {
-  /** null for a user with an nkey. */
-  readonly user: string | null;
-  /** null: this user logs in only by nkey or certificate. */
-  readonly password: string | null;
-  /** Public key of a user that has no name. */
-  readonly nkey?: string | null;
-  readonly account: string;
-  /** The only connection types that this user may use; absent or empty: all. */
-  readonly connectionTypes?: readonly ConnectionType[];
-  /** Absent: everything is allowed. */
-  readonly permissions?: {
-    readonly publish: Permission;
-    readonly subscribe: Permission;
-    readonly responses?: AllowedResponses;
-  } | null;
-}
-
-export interface AccountsOptions {
-  /** All accounts, including the global and the system account. */
-  readonly names: readonly string[];
-  readonly systemAccount: string;
-  readonly users: readonly UserOptions[];
-  /** Limits of configured accounts, for those that have any. */
-  readonly bounds?: ReadonlyMap<string, AccountBounds>;
-  /** The token that logs in to the global account; null without one. */
-  readonly token: string | null;
-  /** The user of clients without credentials; null: they are refused, or no login is required. */
-  readonly noAuthUser: string | null;
-  /** The same for WebSocket clients; if absent, noAuthUser applies to them too. */
-  readonly webSocketNoAuthUser?: string | null;
-  /** Clients and leaf nodes without credentials log in to the global account although users are
-   *  configured. */
-  readonly admitsGuests?: boolean;
-  /** Client certificates name their users. Absent: they do not. */
-  readonly mapsCertificates?: boolean;
-  /** The same for WebSocket clients. */
-  readonly webSocketMapsCertificates?: boolean;
-  /** Operator mode: JWTs decide about logins, and there are no configured users. */
-  readonly operator?: OperatorOptions | null;
-}
 
 export interface ConnectingPeer extends Pick<AccountMember, "nonce" | "webSocket" | "certificate" | "kind"> {
   /** The public key whose signature was verified at an earlier login; absent: none. */

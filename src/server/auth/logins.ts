@@ -1,101 +1,115 @@
-// Logins to configured accounts, and their account limits. After a reload, every connection's login is
-// checked again with its original credentials and certificate.
+// Decides the logins of clients and leaf nodes. After a reload, every connection's login is checked again
+// with its original credentials and certificate.
 
 import { isDeepStrictEqual } from "node:util";
 import type { EffectivePermissions } from "../../accounts/jwt/rights.ts";
-import {
-  type AccountBounds,
-  type Credentials,
-  type Login,
-  type LoginAnswer,
-  NO_BOUNDS,
-} from "../../accounts/login.ts";
+import type { Credentials, Login, LoginAnswer } from "../../accounts/login.ts";
+import type { SessionCore } from "../../sessions/common/core.ts";
 import { Kind } from "../../sessions/common/kind.ts";
-import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
-import type { Core } from "../core.ts";
-import type { AccountMember, Admission } from "./account-connections.ts";
-import type { AccountsOptions } from "./configured-users.ts";
-import type { AskPassword } from "./password-checks.ts";
+import type { LeafOptions } from "../../sessions/leaf/options.ts";
+import { AccountConnections, type AccountMember, type Admission } from "./account-connections.ts";
+import type { ConfiguredUsers, ConnectingPeer } from "./configured-users.ts";
+import { type AccountsOptions, boundsOf } from "./options.ts";
+import { type AskPassword, PasswordChecks, type PasswordWorld } from "./password-checks.ts";
 
-type Ask = (matches: AskPassword) => LoginAnswer;
-
-/** The result of `ask`, with the limits of its account. */
-export function admitted(core: Core, from: AccountMember, said: Credentials, ask: Ask): LoginAnswer {
-  const { login, proof } = asked(ask, core.passwords.checkFor(from));
-  if (login === null || login === "waits") return login;
-  const account = core.accounts.text(login.account);
-  const limits = boundsOf(core.options.accounts, account);
-  return { ...login, limits, isFull: !core.connections.admit(from, account, limits, { said, login, proof }) };
+interface LoginContext extends Pick<SessionCore, "accounts" | "stale"> {
+  readonly options: { readonly accounts: AccountsOptions };
+  readonly users: ConfiguredUsers;
+  readonly operator: { login(said: Credentials, from: AccountMember): LoginAnswer } | null;
+  readonly leafs: { readonly options: LeafOptions } | null;
 }
 
-/** The result, and the configured password that matched; "": none was needed. */
-function asked(ask: Ask, matches: AskPassword): { login: LoginAnswer; proof: string } {
-  let proof = "";
-  const login = ask((given, wanted) => {
-    const isRight = matches(given, wanted);
-    if (isRight === true) proof = wanted;
-    return isRight;
-  });
-  return { login, proof };
-}
+export class Logins {
+  readonly passwords: PasswordChecks;
+  /** Logged-in connections, by account. */
+  readonly members: AccountConnections;
 
-/** Closes each connection whose login the new options would refuse or put into another account. The others
- *  get the permissions and limits of the new options. */
-export function reviewLogins(core: Core, before: AccountsOptions): void {
-  if (core.operator === null) {
-    for (const [member, admission] of core.connections.admissions()) checkAgain(core, member, admission);
-    reviewBounds(core, before);
-  } else {
+  constructor(
+    private readonly core: LoginContext,
+    world: PasswordWorld,
+  ) {
+    this.passwords = new PasswordChecks(world);
+    this.members = new AccountConnections(world.log);
+  }
+
+  /** The login for these credentials, with the limits of its account; null if they are refused. */
+  login(said: Credentials, from: AccountMember): LoginAnswer {
+    const { operator, accounts, options } = this.core;
+    if (operator !== null) return operator.login(said, from);
+    const { login, proof } = this.#configured(said, from, this.passwords.checkFor(from));
+    if (login === null || login === "waits") return login;
+    const account = accounts.text(login.account);
+    const limits = boundsOf(options.accounts, account);
+    return { ...login, limits, isFull: !this.members.admit(from, account, limits, { said, login, proof }) };
+  }
+
+  /** The login of a configured user, and the configured password that matched; "": none was needed. */
+  #configured(said: Credentials, from: ConnectingPeer, check: AskPassword) {
+    const { users, leafs } = this.core;
+    const { authorization = null, verifyAndMap = false } = leafs?.options.listen ?? {};
+    let proof = "";
+    const matches: AskPassword = (given, wanted) => {
+      const isRight = check(given, wanted);
+      if (isRight === true) proof = wanted;
+      return isRight;
+    };
+    const login =
+      from.kind === Kind.Leaf
+        ? users.leafLogin(authorization, said, from, verifyAndMap, matches)
+        : users.login(said, from, matches);
+    return { login, proof };
+  }
+
+  /** Closes each connection whose login the new options would refuse or put into another account. The others
+   *  get the permissions and limits of the new options. */
+  review(before: AccountsOptions): void {
+    const { operator, options } = this.core;
+    if (operator === null) {
+      for (const [member, admission] of this.members.admissions) this.#checkAgain(member, admission);
+      return this.#reviewBounds(before, options.accounts);
+    }
     // In operator mode the accounts' JWTs decide about users. Only connections without a JWT of their own
     // depend on the configuration: they use the sentinel.
-    const sentinel = core.options.accounts.operator?.sentinel ?? null;
-    for (const [member, { said }] of core.connections.admissions()) {
+    const sentinel = options.accounts.operator?.sentinel ?? null;
+    for (const [member, { said }] of this.members.admissions) {
       if (said.jwt === "" && member.identity?.jwt !== sentinel)
         closeMember(member, "default_sentinel has changed");
     }
   }
-  for (const link of core.leafs?.all ?? []) {
-    const isOurs = link.account === 0 || core.hasAccount(link.account);
-    if (!(link instanceof LeafAccepted) && !isOurs) link.close("Configuration Changed");
-  }
-}
 
-/** A password that already matched is not hashed again. For another one, the connection stays open until the
- *  check is done. */
-function checkAgain(core: Core, member: AccountMember, { said, login, proof }: Admission): void {
-  const { nonce, webSocket, kind, certificate } = member;
-  const from = { nonce, webSocket, kind, certificate, signedBy: login.signedBy };
-  core.passwords.repeat(member, (check) => {
-    const { users, leafs } = core;
-    const matches: AskPassword = (given, wanted) =>
-      (proof !== "" && wanted === proof) || check(given, wanted);
-    const again = asked(
-      (ask) => (member.kind === Kind.Leaf ? leafs!.login(said, from, ask) : users.login(said, from, ask)),
-      matches,
-    );
-    if (again.login !== "waits") decided(core, member, { said, login, proof }, again.login, again.proof);
-  });
-}
-
-function decided(
-  core: Core,
-  member: AccountMember,
-  { said, login }: Admission,
-  again: Login | null,
-  proof: string,
-): void {
-  if (again === null) return closeMember(member, "its login is no longer valid");
-  if (again.account !== login.account) {
-    return closeMember(member, `its user now belongs to account "${core.accounts.text(again.account)}"`);
+  /** A password that already matched is not hashed again. For another one, the connection stays open until
+   *  the check is done. */
+  #checkAgain(member: AccountMember, admission: Admission): void {
+    const { nonce, webSocket, kind, certificate } = member;
+    const from = { nonce, webSocket, kind, certificate, signedBy: admission.login.signedBy };
+    this.passwords.repeat(member, admission.proof || null, (check) => {
+      const { login, proof } = this.#configured(admission.said, from, check);
+      if (login !== "waits") this.#decided(member, admission, login, proof);
+    });
   }
-  core.connections.updateAdmission(member, { said, login: again, proof });
-  member.user = again.user;
-  const rights = rightsOf(again);
-  if (isDeepStrictEqual(rightsOf(login), rights)) return;
-  // Wider permissions cannot be sent to a connected leaf node, so it must reconnect.
-  if (member.kind === Kind.Leaf) return member.close("Configuration Changed", null);
-  member.changePermissions(boundsOf(core.options.accounts, core.accounts.text(again.account)), rights);
-  core.stale(again.account);
+
+  #decided(member: AccountMember, { said, login }: Admission, again: Login | null, proof: string): void {
+    if (again === null) return closeMember(member, "its login is no longer valid");
+    const account = this.core.accounts.text(again.account);
+    if (again.account !== login.account)
+      return closeMember(member, `its user now belongs to account "${account}"`);
+    this.members.admissions.set(member, { said, login: again, proof });
+    member.user = again.user;
+    const rights = rightsOf(again);
+    if (isDeepStrictEqual(rightsOf(login), rights)) return;
+    // Wider permissions cannot be sent to a connected leaf node, so it must reconnect.
+    if (member.kind === Kind.Leaf) return member.close("Configuration Changed", null);
+    member.changePermissions(boundsOf(this.core.options.accounts, account), rights);
+    this.core.stale(again.account);
+  }
+
+  #reviewBounds(before: AccountsOptions, after: AccountsOptions): void {
+    for (const name of after.names) {
+      const bounds = boundsOf(after, name);
+      if (isDeepStrictEqual(boundsOf(before, name), bounds)) continue;
+      this.members.review(name, bounds, (member) => member.changePermissions(bounds, null));
+    }
+  }
 }
 
 function closeMember(member: AccountMember, why: string): void {
@@ -104,22 +118,4 @@ function closeMember(member: AccountMember, why: string): void {
 
 function rightsOf({ publish, subscribe, responses }: Admission["login"]): EffectivePermissions {
   return { publish, subscribe, allowResponses: responses ?? null };
-}
-
-function reviewBounds(core: Core, before: AccountsOptions): void {
-  const { accounts } = core.options;
-  for (const name of accounts.names) {
-    const [old, bounds] = [boundsOf(before, name), boundsOf(accounts, name)];
-    if (isDeepStrictEqual(old, bounds)) continue;
-    core.connections.review(
-      name,
-      bounds,
-      () => true,
-      (member) => member.changePermissions(bounds, null),
-    );
-  }
-}
-
-export function boundsOf({ bounds }: AccountsOptions, account: string): AccountBounds {
-  return bounds?.get(account) ?? NO_BOUNDS;
 }

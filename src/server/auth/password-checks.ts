@@ -1,7 +1,7 @@
 // Checks passwords on other threads, a few at a time and by source address in turn. One bcrypt check takes
 // about 0.1 s.
 
-import type { Millis } from "../../lib/clock.ts";
+import type { Clock, Millis } from "../../lib/clock.ts";
 import { WAITING_LOGINS_MAX } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -26,6 +26,14 @@ export interface Waiter {
   resume(now: Millis): void;
 }
 
+export interface PasswordWorld {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly passwordMatches: PasswordMatches;
+  /** How many passwords are checked in parallel, on other threads; absent: one. */
+  readonly passwordThreads?: number;
+}
+
 interface Check {
   readonly from: Waiter;
   readonly given: string;
@@ -45,15 +53,7 @@ export class PasswordChecks {
   /** Results, kept until the login that needs them is repeated. */
   readonly #answers = new WeakMap<Waiter, Answer>();
 
-  constructor(
-    private readonly world: {
-      readonly log: Log;
-      readonly passwordMatches: PasswordMatches;
-      /** How many passwords are checked in parallel; absent: one. */
-      readonly passwordThreads?: number;
-      readonly clock: { now(): number };
-    },
-  ) {}
+  constructor(private readonly world: PasswordWorld) {}
 
   checkFor(from: Waiter): AskPassword {
     return (given, wanted) => {
@@ -71,11 +71,13 @@ export class PasswordChecks {
   }
 
   /** Repeats the login of an open connection after a reload. `decide` is called again when a check that it
-   *  waits for is done, unless the connection is closed. */
-  repeat(of: Omit<Waiter, "resume">, decide: (check: AskPassword) => void): void {
+   *  waits for is done, unless the connection is closed. `known`: the configured password that the login
+   *  has matched, which is not checked again. */
+  repeat(of: Omit<Waiter, "resume">, known: string | null, decide: (check: AskPassword) => void): void {
     const { name, remote } = of;
     const resume = (): void => {
-      if (of.closing === null) decide(this.checkFor(waiter));
+      const check = this.checkFor(waiter);
+      if (of.closing === null) decide((given, wanted) => wanted === known || check(given, wanted));
     };
     const waiter: Waiter = {
       name,

@@ -4,15 +4,16 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { matches } from "../../protocol/subject/match.ts";
+import type { Forwarder } from "../../routing/forward.ts";
 import { ServiceImport } from "../../routing/imports/imports.ts";
 import { internalInterest } from "../../routing/imports/internal-interest.ts";
 import type { ServiceImportOptions } from "../../routing/imports/options.ts";
 import type { Handler, SystemSubscriptions } from "../../routing/receivers/system-subscriptions.ts";
 import type { Trace } from "../../routing/trace/trace.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
+import type { SessionCore } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { Core } from "../core.ts";
 
 /** Events about connections, for the code that publishes them in the system account. */
 export interface SystemEvents {
@@ -53,10 +54,12 @@ const SERVICES = [
   { to: "$SYS.REQ.USER.INFO", as: "USER", what: "INFO" },
 ].map((each) => ({ ...each, local: bytesOf(each.to) }));
 
+interface SystemContext extends Pick<SessionCore, "accounts" | "generations" | "interest" | "now"> {
+  readonly forwarder: Pick<Forwarder, "importRouter">;
+}
+
 export class System implements SystemSubscriptions {
   events: SystemEvents | null = null;
-  /** Never changes while the server runs. */
-  readonly #account: number;
   /** By the tag of their interest rows. Tag 0 is for service responses, and tag 1 for `show`. */
   readonly #handlers: (Handler | undefined)[] = [undefined, undefined];
   readonly #localHandlers: LocalHandler[] = [];
@@ -66,9 +69,11 @@ export class System implements SystemSubscriptions {
    *  processed. */
   readonly #loggingIn = new Map<Session, string>();
 
-  constructor(private readonly core: Core) {
-    this.#account = core.users.system;
-  }
+  constructor(
+    private readonly core: SystemContext,
+    /** Never changes while the server runs. */
+    readonly account: number,
+  ) {}
 
   // ---- called by monitoring ----
 
@@ -78,7 +83,7 @@ export class System implements SystemSubscriptions {
   }
 
   #add(pattern: string, tag: number): number {
-    const row = internalInterest(this.#account, bytesOf(pattern), InterestKind.Internal, tag);
+    const row = internalInterest(this.account, bytesOf(pattern), InterestKind.Internal, tag);
     return this.core.interest.add(row);
   }
 
@@ -86,19 +91,19 @@ export class System implements SystemSubscriptions {
    *  handler. */
   subscribeHere(pattern: string, handler: Handler): void {
     this.#localHandlers.push({ pattern: bytesOf(pattern), handler });
-    this.core.generations.bump(this.#account);
+    this.core.generations.bump(this.account);
   }
 
   /** Publishes to all subscribers in the system account, local and remote, except this server's own
    *  handlers. */
   publish(subject: string | Uint8Array, payload: string | Uint8Array, reply = ""): void {
     const { importRouter } = this.core.forwarder;
-    importRouter.publish(this.#account, asBytes(subject), bytesOf(reply), asBytes(payload), this.core.now());
+    importRouter.publish(this.account, asBytes(subject), bytesOf(reply), asBytes(payload), this.core.now());
   }
 
   /** Whether the subject has a subscriber other than this server. Checked before a payload is built. */
   isWanted(subject: string): boolean {
-    return this.core.forwarder.importRouter.wants(this.#account, bytesOf(subject));
+    return this.core.forwarder.importRouter.wants(this.account, bytesOf(subject));
   }
 
   // ---- called by the core ----
@@ -149,18 +154,18 @@ export class System implements SystemSubscriptions {
   }
 
   localOnly(account: number, buf: Uint8Array, from: number, to: number): readonly Handler[] {
-    const asked = account === this.#account ? this.#localHandlers : [];
+    const asked = account === this.account ? this.#localHandlers : [];
     return asked.filter(({ pattern }) => isFor(pattern, buf, from, to)).map(({ handler }) => handler);
   }
 
   service(account: number, buf: Uint8Array, from: number, to: number): ServiceImport | undefined {
     if (this.events === null) return undefined;
     const at = SERVICES.findIndex(({ local }) => isFor(local, buf, from, to));
-    if (at < 0 || (account === this.#account && SERVICES[at]!.as !== "USER")) return undefined;
+    if (at < 0 || (account === this.account && SERVICES[at]!.as !== "USER")) return undefined;
     let services = this.#services.get(account);
     if (services === undefined) {
       services = SERVICES.map(
-        (each) => new ServiceImport(account, this.#account, this.#options(account, each)),
+        (each) => new ServiceImport(account, this.account, this.#options(account, each)),
       );
       this.#services.set(account, services);
     }
@@ -169,7 +174,7 @@ export class System implements SystemSubscriptions {
 
   #options(account: number, { to, as, what }: (typeof SERVICES)[number]): ServiceImportOptions {
     return {
-      account: this.core.accounts.text(this.#account),
+      account: this.core.accounts.text(this.account),
       subject: `$SYS.REQ.${as}.${this.core.accounts.text(account)}.${what}`,
       to,
       // Every server answers for itself, but only the user's own server knows the user.

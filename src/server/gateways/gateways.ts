@@ -1,11 +1,14 @@
 // The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
 
+import type { Sidecar } from "../../failover/failover.ts";
+import type { Region } from "../../failover/pair.ts";
 import { carries } from "../../failover/roles.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
+import type { Forwarder } from "../../routing/forward.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { PLAIN_LINK, type ResumableOptions } from "../../sessions/common/resumable.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway/admission.ts";
@@ -17,13 +20,15 @@ import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
 import type { RegionQuota } from "../../sessions/gateway/remote-rows.ts";
 import { type DialRequest, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import { mayGossip } from "../../sessions/gateway/trust.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
-import type { Core, OpenSocket } from "../core.ts";
 import { BRIDGE_WAITS } from "../routes/bridge.ts";
+import type { Routes } from "../routes/routes.ts";
 import { WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
-import { RegionStateLog } from "./region-states.ts";
+import { RegionStateLog, regionStates } from "./region-states.ts";
 import { reviewGateways } from "./review-gateways.ts";
 
 /** In milliseconds, more than any round trip. */
@@ -37,6 +42,18 @@ const OVER_LIMIT: GatewayRefusal = {
   answer: "maximum connections exceeded, or gateway name refused; see the log of the dialed server",
   why: "",
 };
+
+interface GatewaysContext extends PeerContext {
+  readonly forwarder: Forwarder;
+  readonly routes: Pick<Routes, "ready" | "servers" | "bridge">;
+  readonly leafs: {
+    readonly all: ReadonlySet<LeafSession>;
+    accountsInUse(): number[];
+    gatewayJoined(cluster: string): void;
+  } | null;
+  readonly sidecar: Pick<Sidecar, "regionsChanged">;
+  readonly region: Region | null;
+}
 
 export class Gateways implements GatewayHost {
   readonly remotes: GatewayRemotes;
@@ -54,7 +71,7 @@ export class Gateways implements GatewayHost {
   #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
 
   constructor(
-    private readonly core: Core,
+    private readonly core: GatewaysContext,
     public options: GatewayOptions,
   ) {
     this.startWriter = new CommandWriter(options.identity.gateway, 2);
@@ -64,7 +81,9 @@ export class Gateways implements GatewayHost {
     const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
     this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
     this.regions = new ReachedRegions(core, this);
-    this.#stateLog = new RegionStateLog(core);
+    this.#stateLog = new RegionStateLog(core.world.log, () =>
+      regionStates({ gateways: this, routes: core.routes }),
+    );
   }
 
   // ---- called by the network driver, through the core ----
@@ -99,7 +118,7 @@ export class Gateways implements GatewayHost {
   reconfigure(options: GatewayOptions, now: Millis): void {
     const before = this.options;
     this.options = options;
-    reviewGateways(this.core, this.remotes, { before, after: options }, now);
+    reviewGateways(this.core, this, before, now);
     this.core.sidecar.regionsChanged();
   }
 
@@ -190,7 +209,7 @@ export class Gateways implements GatewayHost {
   }
 
   get systemAccount(): string {
-    return this.core.options.accounts.systemAccount;
+    return this.core.accounts.text(this.core.system.account);
   }
 
   takesResponses(account: number): boolean {
@@ -203,7 +222,7 @@ export class Gateways implements GatewayHost {
   }
 
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
-    const refusal = refusalOf(this.options, login, this.core.passwords.checkFor(from));
+    const refusal = refusalOf(this.options, login, this.core.logins.passwords.checkFor(from));
     if (refusal !== null) return refusal;
     if (this.core.routes.bridge?.isActive === false) return BRIDGE_WAITS;
     const isAdmitted =
@@ -335,7 +354,7 @@ export class Gateways implements GatewayHost {
     );
     this.core.region?.unlinked(session);
     this.usage.count(session);
-    this.core.ended("gateways", session, reason, now);
+    this.core.ended(session, reason, now);
     if (session.ready) this.core.sidecar.regionsChanged();
     // Cache entries still refer to the session for a while.
     session.accounts.clear();

@@ -13,16 +13,22 @@ import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import { rulesOf } from "../../sessions/gateway/rules.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import type { Core } from "../core.ts";
+import type { PeerContext } from "../common/context.ts";
+import type { Routes } from "../routes/routes.ts";
 
 /** A mark must fit into a protocol line. */
 const MARKED_REGIONS_MAX = 128;
 
-interface Owner {
+/** The gateway connections, as their owner has them now. */
+export interface GatewayState {
   readonly options: GatewayOptions;
   readonly remotes: GatewayRemotes;
   readonly inbounds: ReadonlySet<GatewayInbound>;
   readonly outbounds: readonly GatewayOutbound[];
+}
+
+interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "system" | "now"> {
+  readonly routes: Pick<Routes, "servers" | "bridge">;
 }
 
 export class ReachedRegions {
@@ -33,8 +39,8 @@ export class ReachedRegions {
   #carrying: readonly GatewayOutbound[] = [];
 
   constructor(
-    private readonly core: Core,
-    private readonly gateways: Owner,
+    private readonly core: ReachContext,
+    private readonly gateways: GatewayState,
   ) {}
 
   /** Whether any message of the account can cross between this cluster and the other one, in either
@@ -123,7 +129,7 @@ export class ReachedRegions {
 
   /** A standby of that region has sent interest only in the system account. */
   #wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
-    const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.users.system) ?? {};
+    const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.system.account) ?? {};
     return interestCount > plainRows + queueRows;
   }
 

@@ -2,8 +2,10 @@
 // servers, so a stopped standby does not change its state.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Log } from "../../lib/log.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
-import type { Core } from "../core.ts";
+import type { Routes } from "../routes/routes.ts";
+import type { GatewayState } from "./reached-regions.ts";
 
 export interface RegionState {
   /** up: one of its gateways is connected in both directions. */
@@ -13,15 +15,20 @@ export interface RegionState {
   readonly gateways: readonly string[];
 }
 
+interface Links {
+  readonly gateways: GatewayState | null;
+  readonly routes: Pick<Routes, "servers" | "bridge">;
+}
+
 const CHECK_MILLIS: Millis = 1_000;
 
 /** Returns the other regions that are configured, discovered or connected, sorted by name. */
-export function regionStates(core: Core): Map<string, RegionState> {
-  const { remotes, options, routes } = core;
-  if (remotes === null || options.gateway === null) return new Map();
-  const own = options.gateway.identity.gateway;
-  const dialed = liveNames(core.outbounds.filter(({ confirmed }) => confirmed));
-  const accepted = liveNames([...core.inbounds].filter(({ ready }) => ready));
+export function regionStates({ gateways, routes }: Links): Map<string, RegionState> {
+  if (gateways === null) return new Map();
+  const { remotes, options, outbounds, inbounds } = gateways;
+  const own = options.identity.gateway;
+  const dialed = liveNames(outbounds.filter(({ confirmed }) => confirmed));
+  const accepted = liveNames([...inbounds].filter(({ ready }) => ready));
   // A region connects to any one server of our cluster, and nats-servers do not report its connections.
   for (const { isIsthmus, regionServers } of routes.bridge === null ? routes.servers : [])
     for (const name of isIsthmus ? regionServers : dialed) accepted.add(name);
@@ -49,12 +56,15 @@ export class RegionStateLog {
   readonly #misses = new Map<string, number>();
   #checksAt: Millis = 0;
 
-  constructor(private readonly core: Core) {}
+  constructor(
+    private readonly log: Log,
+    private readonly states: () => Map<string, RegionState>,
+  ) {}
 
   tick(now: Millis): void {
     if (now < this.#checksAt) return;
     this.#checksAt = now + CHECK_MILLIS;
-    const states = regionStates(this.core);
+    const states = this.states();
     for (const region of this.#misses.keys()) if (!states.has(region)) this.#misses.delete(region);
     for (const [region, { state, gateways }] of states)
       if (gateways.some(namesServer)) this.#check(region, state === "up");
@@ -62,7 +72,7 @@ export class RegionStateLog {
 
   /** A single miss is a reconnection, as after a reload. */
   #check(region: string, isUp: boolean): void {
-    const { log } = this.core.world;
+    const { log } = this;
     const about = { kind: "gateway", peer: region } as const;
     const misses = this.#misses.get(region);
     if (isUp) {

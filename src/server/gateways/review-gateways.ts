@@ -9,10 +9,12 @@ import { refusalOf } from "../../sessions/gateway/admission.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { type GatewayOptions, isRemoved, optionsOf, urlKey } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { GatewayRemote, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
+import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { rulesFor } from "../../sessions/gateway/rules.ts";
 import { withLogin } from "../../sessions/gateway/trust.ts";
-import type { Core } from "../core.ts";
+import type { PasswordChecks } from "../auth/password-checks.ts";
+import type { PeerContext } from "../common/context.ts";
+import type { GatewayState } from "./reached-regions.ts";
 
 interface OptionsChange {
   readonly before: GatewayOptions;
@@ -22,15 +24,16 @@ interface OptionsChange {
 /** Closes connections to removed regions, those whose login is now refused, and those whose subject rules
  *  have changed: only a new connection gets all interest again. */
 export function reviewGateways(
-  core: Core,
-  remotes: GatewayRemotes,
-  change: OptionsChange,
+  { sessions, logins }: Pick<PeerContext, "sessions" | "logins">,
+  gateways: GatewayState,
+  before: GatewayOptions,
   now: Millis,
 ): void {
-  const { before, after } = change;
+  const { remotes, options: after } = gateways;
+  const change = { before, after };
   remotes.reconfigure(after);
-  for (const session of core.sessions.values()) {
-    if (session instanceof GatewayInbound) reviewLogin(core, session, before);
+  for (const session of sessions.values()) {
+    if (session instanceof GatewayInbound) reviewLogin(logins.passwords, gateways, session, before);
     else if (!(session instanceof GatewayOutbound)) continue;
     session.setLimits(after.pendingMax, after.pingMillis, after.pingMax, now);
     session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
@@ -45,14 +48,18 @@ export function reviewGateways(
 }
 
 /** Closes the connection if the current options refuse its login. `before`: the options that accepted it. */
-function reviewLogin(core: Core, session: GatewayInbound, before: GatewayOptions): void {
+function reviewLogin(
+  passwords: PasswordChecks,
+  gateways: GatewayState,
+  session: GatewayInbound,
+  before: GatewayOptions,
+): void {
   const { login, gateway } = session;
   if (login === null) return;
   const { password } = configuredFor(before.logins, gateway) ?? before;
   const known = before.verifyAndMap ? null : password;
-  core.passwords.repeat(session, (check) => {
-    const { options } = core.gateways!;
-    const refusal = refusalOf(options, login, (given, wanted) => wanted === known || check(given, wanted));
+  passwords.repeat(session, known, (check) => {
+    const refusal = refusalOf(gateways.options, login, check);
     if (refusal === null || refusal === "waits") return;
     session.refuse(refusal.reason, `Closed after the reload: ${refusal.why}`, refusal.answer);
   });

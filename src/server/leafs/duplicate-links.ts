@@ -4,10 +4,12 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
+import type { RoutingHost } from "../../routing/receivers/host.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import type { Core } from "../core.ts";
+import type { PeerContext } from "../common/context.ts";
+import type { Gateways } from "../gateways/gateways.ts";
 
 /** Interval between checks of the interest of other regions. */
 const CHECK_MILLIS = 1_000;
@@ -28,6 +30,12 @@ function subjectOf(serverId: string, name: string): string {
   return `$SYS.ISTHMUS.LEAFNODE.${serverId}.${name}`;
 }
 
+interface DuplicatesContext
+  extends Pick<PeerContext, "accounts" | "store" | "interest" | "system" | "world">,
+    Pick<RoutingHost, "traffic"> {
+  readonly gateways: Pick<Gateways, "regions" | "outbounds"> | null;
+}
+
 export class DuplicateLinks {
   /** Leaf nodes whose cluster has a connection to another region too, with the name of that region. */
   readonly regions = new Map<LeafSession, string>();
@@ -38,8 +46,9 @@ export class DuplicateLinks {
   #lookAt: Millis = 0;
 
   constructor(
-    private readonly core: Core,
+    private readonly core: DuplicatesContext,
     private readonly remotes: LeafRemotes,
+    private readonly serverId: string,
   ) {}
 
   joined(session: LeafSession): void {
@@ -48,9 +57,9 @@ export class DuplicateLinks {
     const { account, cluster, isHub } = session;
     // Two hubs with one name are usually two clusters. If they are one, the marks in the cluster reveal it
     // (strangers.ts).
-    if (cluster === "" || !isHub || !core.hasGateways || core.system.events === null) return;
+    if (cluster === "" || !isHub || core.gateways === null || core.system.events === null) return;
     const name = digest(core.accounts.text(account), cluster);
-    const row = core.system.advertise(subjectOf(core.options.client.serverId, name));
+    const row = core.system.advertise(subjectOf(this.serverId, name));
     this.#advertised.set(session, { name, row });
   }
 
@@ -93,12 +102,12 @@ export class DuplicateLinks {
 
   /** The region that exchanges messages of the account with us and has a leaf node of the same cluster. */
   #regionWith(account: number, name: string): string | undefined {
-    const { store, users, gateways, outbounds } = this.core;
-    return outbounds.find(({ id, gateway, serverId }) => {
+    const { store, system, gateways } = this.core;
+    return gateways?.outbounds.find(({ id, gateway, serverId }) => {
       const buf = bytesOf(subjectOf(serverId, name));
-      const pattern = { account: users.system, buf, from: 0, to: buf.length };
+      const pattern = { account: system.account, buf, from: 0, to: buf.length };
       const row = store.find({ ...pattern, queue: 0, holder: InterestKind.Gateway, owner: id });
-      return row !== 0 && gateways?.regions.reaches(gateway, account) === true;
+      return row !== 0 && gateways.regions.reaches(gateway, account);
     })?.gateway;
   }
 

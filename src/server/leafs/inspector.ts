@@ -4,12 +4,13 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { NameTable } from "../../lib/intern.ts";
 import type { AccountDetails } from "../../sessions/leaf/account-details.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { ImportRule, keptAtHome } from "../../sessions/leaf/import-rule.ts";
 import { InspectSession } from "../../sessions/leaf/inspect-session.ts";
-import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
-import type { Core } from "../core.ts";
+import type { LeafRemote, LeafRemotes } from "../../sessions/leaf/remotes.ts";
+import type { ReachedRegions } from "../gateways/reached-regions.ts";
 
 /** Requests go out in rounds, so that they share a write. */
 const ROUND_MILLIS: Millis = 1_000;
@@ -37,6 +38,12 @@ export interface InspectedAccount {
   readonly waitsUntil: Millis;
 }
 
+interface InspectorContext {
+  readonly accounts: NameTable;
+  readonly gateways: { readonly regions: Pick<ReachedRegions, "hashesOf"> } | null;
+  readonly leafs: { readonly remotes: LeafRemotes; limitPayload(session: HubSession): void } | null;
+}
+
 export class Inspector {
   /** By keyOf(). The account that was polled last is last. */
   readonly #accounts = new Map<string, InspectedAccount>();
@@ -50,7 +57,7 @@ export class Inspector {
   /** By local name: whether the rules let the account reach another region. */
   readonly #reaches = new Map<string, boolean>();
 
-  constructor(private readonly core: Core) {}
+  constructor(private readonly core: InspectorContext) {}
 
   /** null if none is configured. */
   get remote(): LeafRemote | null {

@@ -3,13 +3,15 @@
 import { isDeepStrictEqual } from "node:util";
 import { readClaims } from "../../accounts/jwt/claims.ts";
 import { isRefusal } from "../../accounts/jwt/refusal.ts";
-import type { Credentials, LoginAnswer } from "../../accounts/login.ts";
+import type { LoginAnswer } from "../../accounts/login.ts";
 import type { Sidecar } from "../../failover/failover.ts";
+import type { Region } from "../../failover/pair.ts";
 import { gatewayOf } from "../../failover/presence.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { base62 } from "../../lib/random.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
+import type { RoutingHost } from "../../routing/receivers/host.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { isPlain, type ResumableOptions } from "../../sessions/common/resumable.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
@@ -20,11 +22,12 @@ import { RefusedSizes } from "../../sessions/leaf/payload-bound.ts";
 import { type LeafDialRequest, LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import type { ConnectingPeer } from "../auth/configured-users.ts";
-import { admitted, boundsOf } from "../auth/logins.ts";
-import type { AskPassword } from "../auth/password-checks.ts";
+import type { AccountsOptions } from "../auth/options.ts";
+import { boundsOf } from "../auth/options.ts";
+import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderLeafs, peerOf } from "../common/returning-peers.ts";
-import type { Core, OpenSocket } from "../core.ts";
+import type { Gateways } from "../gateways/gateways.ts";
+import type { Routes } from "../routes/routes.ts";
 import { AccountLeafs } from "./account-leafs.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 
@@ -33,6 +36,14 @@ const LOOP_CHARACTERS = 22;
 
 /** With more leaf nodes, new connections are plain: each resumable link can take 2 MB for its compression. */
 const RESUMABLE_LEAFS_MAX = 500;
+
+interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
+  readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
+  readonly routes: Pick<Routes, "ready">;
+  readonly gateways: Pick<Gateways, "regions" | "outbounds" | "leafJoined"> | null;
+  readonly sidecar: Sidecar;
+  readonly region: Pick<Region, "admit"> | null;
+}
 
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
@@ -48,12 +59,12 @@ export class Leafs implements LeafHost {
   readonly #loopSubjects = new Map<number, Uint8Array>();
 
   constructor(
-    private readonly core: Core,
-    private options: LeafOptions,
+    private readonly core: LeafsContext,
+    public options: LeafOptions,
   ) {
     this.remotes = new LeafRemotes(core.world, options.remotes, core.region !== null);
     this.sidecar = core.sidecar;
-    this.duplicates = new DuplicateLinks(core, this.remotes);
+    this.duplicates = new DuplicateLinks(core, this.remotes, core.options.client.serverId);
   }
 
   get resumableOptions(): ResumableOptions {
@@ -113,6 +124,8 @@ export class Leafs implements LeafHost {
       session.egress.lanes?.configure(link);
       this.limitPayload(session);
       if (session instanceof LeafAccepted) this.#sendUrls(session, listen, this.#listen);
+      else if (session.account !== 0 && !this.core.hasAccount(session.account))
+        session.close("Configuration Changed");
     }
   }
 
@@ -183,15 +196,7 @@ export class Leafs implements LeafHost {
   }
 
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer {
-    const { operator } = this.core;
-    if (operator !== null) return operator.login(asked, from);
-    return admitted(this.core, from, asked, (matches) => this.login(asked, from, matches));
-  }
-
-  /** For configured accounts: the login for a leaf node's credentials; null if they are refused. */
-  login(said: Credentials, from: ConnectingPeer, matches: AskPassword): LoginAnswer {
-    const { authorization = null, verifyAndMap = false } = this.options.listen ?? {};
-    return this.core.users.leafLogin(authorization, said, from, verifyAndMap, matches);
+    return this.core.logins.login(asked, from);
   }
 
   replaceDuplicate(session: LeafAccepted): void {
@@ -287,7 +292,7 @@ export class Leafs implements LeafHost {
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void {
     this.all.delete(session);
     this.duplicates.left(session);
-    if (session instanceof LeafAccepted) this.core.connections.remove(session);
+    if (session instanceof LeafAccepted) this.core.logins.members.remove(session);
     if (session instanceof LeafSolicited) this.remotes.logins?.end(session.request);
     const isFence = session instanceof LeafSolicited && session.fence !== null;
     if (session.isReplaced || isFence) return void this.core.sessions.delete(session.id);
@@ -300,7 +305,7 @@ export class Leafs implements LeafHost {
     const peer = session.remoteName === "" ? (session.fields.peer ?? "") : session.remoteName;
     const fields = { ...session.fields, peer, account, reason };
     this.core.world.log.info(`${session.name} - Leafnode connection closed: ${reason}${said}`, fields);
-    this.core.ended("leafs", session, reason, now);
+    this.core.ended(session, reason, now);
     this.core.cleanup.continueTurn();
   }
 }

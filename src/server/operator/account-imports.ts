@@ -2,8 +2,8 @@
 
 import type { AccountClaims } from "../../accounts/jwt/claims.ts";
 import { dateOf, type Millis, NEVER, timeOfDate } from "../../lib/clock.ts";
-import type { Core } from "../core.ts";
 import { trafficOf } from "./account-traffic.ts";
+import type { OperatorContext } from "./context.ts";
 
 const MILLIS = 1_000;
 
@@ -14,7 +14,7 @@ export class AccountImports {
   readonly #importers = new Map<string, Set<string>>();
 
   constructor(
-    private readonly core: Core,
+    private readonly core: OperatorContext,
     private readonly claimsOf: (key: string) => AccountClaims | null,
     /** Called for an exporting account that is not known yet. */
     private readonly want: (key: string) => void,

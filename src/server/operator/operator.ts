@@ -4,28 +4,19 @@
 import type { AccountClaims } from "../../accounts/jwt/claims.ts";
 import { isRefusal, type JwtRefusal } from "../../accounts/jwt/refusal.ts";
 import type { Stored } from "../../accounts/jwt/resolver-store.ts";
-import { Trust, type TrustOptions } from "../../accounts/jwt/trust.ts";
+import { Trust } from "../../accounts/jwt/trust.ts";
 import { connectionLimits, defaultPermissions } from "../../accounts/jwt/user-login.ts";
 import type { Credentials, LoginAnswer } from "../../accounts/login.ts";
 import { dateOf, type Millis, NEVER, timeOfDate } from "../../lib/clock.ts";
 import { FETCHES_MAX, WAITING_LOGINS_MAX } from "../../lib/limits.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { type AccountMember, connectionTypeOf } from "../auth/account-connections.ts";
+import type { OperatorOptions } from "../auth/options.ts";
 import { FairShare } from "../auth/source-limits.ts";
-import type { Core } from "../core.ts";
 import { AccountImports } from "./account-imports.ts";
-import { type AccountFile, AccountResolver, type ResolverOptions } from "./resolver.ts";
+import type { OperatorContext } from "./context.ts";
+import { type AccountFile, AccountResolver } from "./resolver.ts";
 import { answerClaims, SystemHubs, SystemPeers } from "./resolver-peers.ts";
-
-export interface OperatorOptions {
-  readonly trust: TrustOptions;
-  /** JWTs of accounts that are known from the start. */
-  readonly preload: readonly string[];
-  /** The user JWT for connections without one; absent or null: they are refused. */
-  readonly sentinel?: string | null;
-  /** Options of the directory that holds account JWTs; absent or null: they are kept in memory only. */
-  readonly directory?: ResolverOptions | null;
-}
 
 export interface KnownAccount {
   readonly claims: AccountClaims;
@@ -70,7 +61,7 @@ export class Operator {
   #missing = "";
 
   constructor(
-    private readonly core: Core,
+    private readonly core: OperatorContext,
     { trust, preload, directory = null }: OperatorOptions,
   ) {
     const { clock, log, accountDisk = null } = core.world;
@@ -153,7 +144,7 @@ export class Operator {
     const { publish, subscribe } = user;
     const login = { account, publish, subscribe };
     const admission = { said: asked, login, proof: "" };
-    const isFull = !this.core.connections.admit(from, key, claims.limits, admission);
+    const isFull = !this.core.logins.members.admit(from, key, claims.limits, admission);
     const limits = connectionLimits(user, claims);
     return {
       account,
@@ -169,7 +160,7 @@ export class Operator {
   /** Another server of this cluster has interest in the account. Regions send messages for it to any server,
    *  so this one must know it too. */
   needed(key: string): void {
-    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.now();
+    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
     if (!isAbsent && this.#claims(key) === null) this.#startFetch(key);
   }
 
@@ -211,7 +202,7 @@ export class Operator {
     this.#known.delete(key);
     core.users.own.delete(core.accounts.idOf(key));
     core.world.log.warn(`Account ${key} was deleted`);
-    core.connections.closeAll(key, "Authentication Expired", "Account Authentication Expired");
+    core.logins.members.closeAll(key, "Authentication Expired", "Account Authentication Expired");
     this.#imports.changed(key);
   }
 
@@ -256,7 +247,7 @@ export class Operator {
   /** Any client can name any account, so waiting logins and the fetches that they cause are limited by source
    *  address. */
   #ask(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginAnswer {
-    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.now();
+    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
     if (!this.#canFetch(key) || key === this.#missing || isAbsent) {
       return this.#refused(from, `account ${key} is unknown`);
     }
@@ -294,7 +285,7 @@ export class Operator {
     this.#fetching.delete(key);
     this.#fetches.giveBack(ip);
     for (const { remote } of logins) this.#waiting.giveBack(remote.ip);
-    const now = this.core.now();
+    const now = this.core.world.clock.now();
     if (isMissing) this.#rememberMissing(key, now + MISSING_MILLIS);
     this.#missing = isMissing ? key : "";
     for (const arrival of logins) arrival.resume(now);
@@ -357,11 +348,11 @@ export class Operator {
   #review(key: string): void {
     const claims = this.resolver.store.claims(key);
     if (claims === null) return;
-    this.core.connections.review(
+    this.core.logins.members.review(
       key,
       claims.limits,
-      (member) => this.#stays(member, claims),
       (member) => this.#regrant(member, claims),
+      (member) => this.#stays(member, claims),
     );
   }
 

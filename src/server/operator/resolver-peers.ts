@@ -7,7 +7,7 @@ import { base62, type Random } from "../../lib/random.ts";
 import type { InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { System } from "../common/system.ts";
-import type { Core } from "../core.ts";
+import type { OperatorContext } from "./context.ts";
 import type { AccountResolver, ResolverPeers } from "./resolver.ts";
 
 type OnReply = (payload: Uint8Array) => void;
@@ -51,12 +51,12 @@ export class SystemPeers implements ResolverPeers {
 export class SystemHubs {
   readonly #known = new WeakSet<LeafSession>();
 
-  constructor(private readonly core: Core) {}
+  constructor(private readonly core: Pick<OperatorContext, "system" | "switchoverGroups" | "leafsOf">) {}
 
   /** Whether one has begun to get all updates since the last call, and can carry requests. */
   hasNew(): boolean {
     const { core } = this;
-    const account = core.users.system;
+    const account = core.system.account;
     if (core.switchoverGroups.has(account)) return false;
     const added = [...core.leafsOf(account)].filter(
       (each) => !each.isHub && each.isSnapshotSent && !this.#known.has(each),

@@ -16,22 +16,7 @@ import type { Trust } from "../../accounts/jwt/trust.ts";
 import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import { FETCH_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
-
-/** Options of a directory with account JWTs. */
-export interface ResolverOptions {
-  /** full: has every account. cache: has the accounts that were used here, and looks up the others. */
-  readonly type: "full" | "cache";
-  /** Whether a request signed by an operator may delete accounts. */
-  readonly allowDelete: boolean;
-  /** Maximum number of accounts; null: as many as fit. */
-  readonly limit: number | null;
-  /** Time between two synchronizations with other resolvers. */
-  readonly intervalMillis: Millis;
-  /** How long the cache keeps an account; null: as long as there is room. */
-  readonly ttlMillis: Millis | null;
-  /** Maximum time to wait for other resolvers to answer a lookup. */
-  readonly timeoutMillis: Millis;
-}
+import type { ResolverOptions } from "../auth/options.ts";
 
 /** A file that may hold an account, or the reason why it is ignored. */
 export type AccountFile =

@@ -7,7 +7,8 @@ import { listedRoutes } from "../../protocol/route-documents.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { GatewayRefusal } from "../../sessions/gateway/admission.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import type { Core } from "../core.ts";
+import type { RoutesContext } from "./context.ts";
+import type { Routes } from "./routes.ts";
 
 const CHECK_MILLIS = 1_000;
 
@@ -39,7 +40,10 @@ export class Bridge {
   #clearChecks = 0;
   #loggedReason = "";
 
-  constructor(private readonly core: Core) {
+  constructor(
+    private readonly core: RoutesContext,
+    private readonly routes: Pick<Routes, "all" | "ready" | "servers">,
+  ) {
     this.#inbox = `$SYS._INBOX.${this.#serverId}.bridge`;
     this.#renew();
   }
@@ -55,7 +59,7 @@ export class Bridge {
 
   /** The route to a bridge that goes before this one; undefined if there is none. */
   get older(): RouteSession | undefined {
-    return this.core.routes.ready.find((route) => this.#isOlder(route));
+    return this.routes.ready.find((route) => this.#isOlder(route));
   }
 
   /** A route is about to become ready. An older bridge makes this one close all routes, also the new one. */
@@ -74,8 +78,8 @@ export class Bridge {
   tick(now: Millis): void {
     if (now < this.deadline) return;
     this.deadline = now + CHECK_MILLIS;
-    const { routes, system, cleanup, world } = this.core;
-    if (routes.all.size === 0) this.#renew();
+    const { system, cleanup, world } = this.core;
+    if (this.routes.all.size === 0) this.#renew();
     const reason = this.#reasonToWait();
     this.#clearChecks = reason === null ? this.#clearChecks + 1 : 0;
     // The store may still hold interest that the previous bridge sent.
@@ -101,11 +105,11 @@ export class Bridge {
   }
 
   #activate(now: Millis): void {
-    const { remotes, generations, world } = this.core;
+    const { gateways, generations, world } = this.core;
     this.isActive = true;
     this.deadline = NEVER;
     generations.moved();
-    remotes?.start(now);
+    gateways?.remotes.start(now);
     world.log.info("Bridge is active", { kind: "route" });
     if (this.#routesOf.size === 0)
       world.log.warn(`No second bridge can take over: ${this.#noAnswer}`, { kind: "route" });
@@ -118,12 +122,12 @@ export class Bridge {
 
   /** Closes all gateways and routes. That removes the interest that this bridge has sent to both sides. */
   #waitAgain(why: string, now: Millis): void {
-    const { remotes, sessions, world } = this.core;
+    const { gateways, sessions, world } = this.core;
     if (this.isActive) world.log.warn(`Bridge is no longer active: ${why}`, { kind: "route" });
     this.isActive = this.#hasJoined = this.#hasAsked = false;
     this.#clearChecks = 0;
     this.deadline = now + CHECK_MILLIS;
-    remotes?.stop();
+    gateways?.remotes.stop();
     for (const session of sessions.values())
       if (session.kind !== Kind.Client && session.kind !== Kind.Leaf) session.close("Bridge Waits");
     this.#renew();
@@ -139,12 +143,12 @@ export class Bridge {
   }
 
   #hasRoute(id: string): boolean {
-    return this.core.routes.ready.some(({ serverId }) => serverId === id);
+    return this.routes.ready.some(({ serverId }) => serverId === id);
   }
 
   /** One route to each server that is not a bridge. */
   get #members(): readonly RouteSession[] {
-    return this.core.routes.servers.filter(({ bridgeSince }) => bridgeSince === null);
+    return this.routes.servers.filter(({ bridgeSince }) => bridgeSince === null);
   }
 
   get #serverId(): string {

@@ -7,14 +7,14 @@ import { NO_ADDRESSES, type RouteInfo, type ServerAddresses } from "../../protoc
 import { routeGossipLine, routeInfoLine, routeUrl } from "../../protocol/route-writer.ts";
 import { parseRouteUrl } from "../../sessions/route/options.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import type { Core } from "../core.ts";
+import type { RoutesContext } from "./context.ts";
 import type { Routes } from "./routes.ts";
 
 export class ClusterGossip {
   #isLame = false;
 
   constructor(
-    private readonly core: Core,
+    private readonly core: Pick<RoutesContext, "clients" | "leafs" | "gateways">,
     private readonly routes: Routes,
   ) {}
 

@@ -5,7 +5,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { listedRoutes } from "../../protocol/route-documents.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import type { Core } from "../core.ts";
+import type { RoutesContext } from "./context.ts";
 
 /** Time for the rest of a pool to follow its first connection. */
 const SETTLE_MILLIS: Millis = 5_000;
@@ -18,7 +18,10 @@ export class PoolCheck {
   /** null until the first request. */
   #inbox: string | null = null;
 
-  constructor(private readonly core: Core) {}
+  constructor(
+    private readonly core: Pick<RoutesContext, "options" | "system" | "accounts" | "ownAccounts" | "world">,
+    private readonly routes: { readonly ready: readonly RouteSession[] },
+  ) {}
 
   routeReady(route: RouteSession, now: Millis): void {
     if (route.share.size > 0 && route.share.slot === 0) this.#due.set(route, now + SETTLE_MILLIS);
@@ -47,10 +50,10 @@ export class PoolCheck {
   }
 
   #subscribe(): string {
-    const { options, routes, system } = this.core;
+    const { options, system } = this.core;
     const inbox = `$SYS._INBOX.${options.client.serverId}.pool`;
     system.subscribe(`${inbox}.*`, ({ subject, payload }) => {
-      const route = routes.ready.find(({ id }) => subject === `${inbox}.${id}`);
+      const route = this.routes.ready.find(({ id }) => subject === `${inbox}.${id}`);
       if (route !== undefined && this.#asked.delete(route))
         this.#compare(route, new Set(listedRoutes(payload, "account")));
     });
@@ -59,11 +62,11 @@ export class PoolCheck {
 
   /** Logs each of the `expected` accounts that exists here and has no route of its own to that server. */
   #compare({ serverId, serverName, fields }: RouteSession, expected: ReadonlySet<string>): void {
-    const { accounts, ownAccounts, routes, world } = this.core;
-    const slots = routes.ready.filter((route) => route.serverId === serverId).map(({ share }) => share.slot);
+    const { accounts, ownAccounts, world } = this.core;
+    const routes = this.routes.ready.filter((route) => route.serverId === serverId);
     for (const id of ownAccounts) {
       const account = accounts.text(id);
-      if (!expected.has(account) || slots.includes(account)) continue;
+      if (!expected.has(account) || routes.some(({ share }) => share.slot === account)) continue;
       const text = `Messages of account "${account}" are lost, because its route to "${serverName}" is missing`;
       const fix = "write the same cluster.accounts and system_account in both";
       world.log.error(`${text}: ${fix}`, { ...fields, peer: serverName, account });

@@ -17,9 +17,9 @@ import type { InterestSource } from "../../sessions/route/remote-interest.ts";
 import { type RouteRemote, RouteRemotes } from "../../sessions/route/remotes.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
 import type { AskPassword } from "../auth/password-checks.ts";
-import type { Core } from "../core.ts";
 import { Bridge } from "./bridge.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
+import type { RoutesContext } from "./context.ts";
 import { PoolCheck } from "./pool-check.ts";
 
 export class Routes implements RouteHost, RouteTable {
@@ -39,14 +39,14 @@ export class Routes implements RouteHost, RouteTable {
   readonly #sources = new Map<number, InterestSource>();
 
   constructor(
-    private readonly core: Core,
+    private readonly core: RoutesContext,
     /** null: this server is alone in its cluster. */
     public options: RouteOptions | null,
   ) {
     this.remotes = new RouteRemotes(core.world, options);
     this.gossip = new ClusterGossip(core, this);
-    this.#poolCheck = new PoolCheck(core);
-    this.bridge = options === null || options.bridge === null ? null : new Bridge(core);
+    this.#poolCheck = new PoolCheck(core, this);
+    this.bridge = options === null || options.bridge === null ? null : new Bridge(core, this);
   }
 
   // ---- called by the network driver ----
@@ -118,7 +118,7 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   volumesOf(account: number): Volumes {
-    return this.core.removedRemotes.volumes.of(account).routes;
+    return this.core.past.volumes.of(account).routes;
   }
 
   // ---- called by sessions ----
@@ -138,7 +138,7 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   admits(login: RouteLogin, from: RouteSession): boolean | "waits" {
-    return this.#isRight(login, this.core.passwords.checkFor(from));
+    return this.#isRight(login, this.core.logins.passwords.checkFor(from));
   }
 
   #isRight({ user, pass }: RouteLogin, matches: AskPassword): boolean | "waits" {
@@ -153,8 +153,8 @@ export class Routes implements RouteHost, RouteTable {
   #askAgain(session: RouteSession, known: string | null): void {
     const { login } = session;
     if (login === null) return;
-    this.core.passwords.repeat(session, (check) => {
-      const isRight = this.#isRight(login, (given, wanted) => wanted === known || check(given, wanted));
+    this.core.logins.passwords.repeat(session, known, (check) => {
+      const isRight = this.#isRight(login, check);
       const why = `Closed after the reload: server "${session.serverName}" is no longer accepted`;
       if (isRight === false) session.refuse("Authentication Failure", why, "Authorization Violation");
     });
@@ -241,7 +241,7 @@ export class Routes implements RouteHost, RouteTable {
     const { account } = input;
     const { counters } = session;
     const before = counters[Count.InBytes]!;
-    const taken = this.core.fastPath?.fromRoute(session, account, input, now) ?? 0;
+    const taken = this.core.forwarder.fastPath?.fromRoute(session, account, input, now) ?? 0;
     if (taken > 0) addVolume(this.volumesOf(account).received, taken, counters[Count.InBytes]! - before);
     return taken;
   }
@@ -273,7 +273,7 @@ export class Routes implements RouteHost, RouteTable {
     const isUsual = reason === "Duplicate Route" || !ready;
     log[isUsual ? "debug" : "info"](line, { ...fields, reason });
     this.all.delete(session);
-    this.core.ended("routes", session, reason, now);
+    this.core.ended(session, reason, now);
     this.core.cleanup.continueTurn();
   }
 }

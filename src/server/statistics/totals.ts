@@ -3,6 +3,9 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { addCounters, makeCounters } from "../../lib/counters.ts";
+import { CLOSED_MAX } from "../../lib/limits.ts";
+import { Ring } from "../../lib/ring.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
 import { CompressibleSession } from "../../sessions/common/compressible-session.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import { Losses } from "../../sessions/common/lanes/losses.ts";
@@ -15,6 +18,7 @@ import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
 import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
+import { type Closed, EndedSession } from "./ended.ts";
 
 /** Counters by kind of connection, and of all kinds. */
 export type Totals = Readonly<Record<CountedKind | "all", Float64Array>>;
@@ -133,9 +137,20 @@ export class PastTraffic {
   };
   /** Includes open routes, which have no counters of their own for each account. */
   readonly volumes = new AccountVolumes();
+  /** The connections that closed last. */
+  readonly recent = new Ring<Closed>(CLOSED_MAX);
+  readonly slowConsumers = { clients: 0, gateways: 0, leafs: 0, routes: 0 };
+  readonly staleConnections = { clients: 0, gateways: 0, leafs: 0, routes: 0 };
+  /** Bytes that were pending when their connections closed. */
+  lostBytes = 0;
 
   /** Adds the counters of a closed connection. `own`: the local accounts. */
-  add(kind: CountedKind, session: Session, reason: string, own: Iterable<number>): void {
+  add(session: Session, reason: CloseReason, own: Iterable<number>, now: Millis): void {
+    const kind = countedKind(session);
+    if (reason.startsWith("Slow Consumer")) this.slowConsumers[kind]++;
+    if (reason === "Stale Connection") this.staleConnections[kind]++;
+    this.lostBytes += session.lostBytes;
+    this.recent.pushOver({ session: new EndedSession(session), reason, at: now });
     addCounters(this.counters[kind], session.counters);
     this.volumes.add(session);
     add(this.closed, keyOf(KIND_WORDS[session.kind], reason), 1);

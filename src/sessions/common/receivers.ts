@@ -1,6 +1,6 @@
 // The table of who gets messages from which kind of sender. A sender receives the interest of its receivers,
-// so the table decides both ways: src/routing/receivers/resolve.ts reads it for messages, and src/routing/propagate.ts
-// for interest. Sources: gateway.md §7.10, leafnode.md §18, route.md §4, and
+// so the table decides both ways: src/routing/receivers/resolve.ts reads it for messages, and
+// src/routing/propagate.ts for interest. Sources: gateway.md §7.10, leafnode.md §18, route.md §4, and
 // docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
 
 import { InterestKind, Source } from "./kind.ts";

@@ -199,7 +199,7 @@ for (const [what, options, line, answer, reason] of REFUSALS) {
       reason as typeof client.ended,
     ]);
     expect(server.core.clients.all.size).toBe(0);
-    expect(server.core.closed.toArray().at(-1)!.reason).toBe(reason as never);
+    expect(server.core.past.recent.toArray().at(-1)!.reason).toBe(reason as never);
   });
 }
 
@@ -257,7 +257,7 @@ describe("timeouts", () => {
     server.wait(100);
     expect(client.received()).toEqual(["-ERR 'Stale Connection'"]);
     expect(client.ended).toBe("Stale Connection");
-    expect(server.core.staleConnections.clients).toBe(1);
+    expect(server.core.past.staleConnections.clients).toBe(1);
   });
 
   test("a client that answers PING stays connected", () => {

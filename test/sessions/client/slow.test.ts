@@ -21,12 +21,12 @@ test("a client over max_pending is closed without -ERR; other clients receive al
   expect(slow.receivedRaw()).not.toContain("-ERR");
   expect(most).toBeGreaterThan(LIMIT / 2);
   expect(most).toBeLessThan(LIMIT + 600_000);
-  expect(server.core.slowConsumers.clients).toBe(1);
+  expect(server.core.past.slowConsumers.clients).toBe(1);
   expect(server.logged("Slow Consumer Detected", slow.session.name)).toHaveLength(1);
   expect(well.receivedRaw()).toBe(`MSG foo 1 ${BODY.length}\r\n${BODY}\r\n`.repeat(60));
   expect([well.ended, publisher.ended]).toEqual([null, null]);
   expect(server.core.store.rows()).toBe(1);
-  expect(server.core.closed.toArray().at(-1)!.reason).toBe("Slow Consumer (Pending Bytes)");
+  expect(server.core.past.recent.toArray().at(-1)!.reason).toBe("Slow Consumer (Pending Bytes)");
 });
 
 test("a slow client buffers little more than max_pending within one turn; dropped messages are counted", () => {
@@ -52,7 +52,7 @@ test("a client that reads nothing until the write deadline is disconnected", () 
   expect(slow.ended).toBeNull();
   server.wait(1);
   expect(slow.ended).toBe("Slow Consumer (Write Deadline)");
-  expect(server.core.slowConsumers.clients).toBe(1);
+  expect(server.core.past.slowConsumers.clients).toBe(1);
 });
 
 test("a client that reads a little from time to time is not disconnected at the write deadline", () => {

@@ -119,7 +119,7 @@ test("a dialer that sends PING and never reads is closed at the pending limit", 
   const burst = "PING\r\n".repeat(20_000);
   for (let i = 0; i < 40 && dialer.ended === null; i++) dialer.sendRaw(burst);
   expect(dialer.ended).toBe("Slow Consumer (Pending Bytes)");
-  expect(server.core.slowConsumers.gateways).toBe(1);
+  expect(server.core.past.slowConsumers.gateways).toBe(1);
 });
 
 test("an acceptor that sends PING and never reads is limited too", () => {
@@ -142,7 +142,7 @@ test("a remote that reads nothing is closed at the write deadline, with that clo
   expect(remote.ended).toBeNull();
   server.wait(200);
   expect(remote.ended).toBe("Slow Consumer (Write Deadline)");
-  expect(server.core.slowConsumers.gateways).toBe(1);
+  expect(server.core.past.slowConsumers.gateways).toBe(1);
   client.send("PING");
   expect(client.received()).toEqual(["PONG"]);
 });

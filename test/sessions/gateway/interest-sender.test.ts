@@ -158,7 +158,7 @@ test("a remote that does not read interest changes is disconnected, because they
   const client = server.client();
   for (let i = 0; i < 80_000 && remote.ended === null; i++) client.send(`SUB c.${i} ${i}`, `UNSUB ${i}`);
   expect(remote.ended).toBe("Slow Consumer (Pending Bytes)");
-  expect(server.core.slowConsumers.gateways).toBe(1);
+  expect(server.core.past.slowConsumers.gateways).toBe(1);
 });
 
 test("a connection that is lost during a list leaves no cursor in the interest store", () => {

@@ -29,7 +29,7 @@ for (const kind of ["inbound", "outbound"] as const) {
       server.wait(15_000);
       expect(peer.received()).toEqual(["-ERR 'Stale Connection'"]);
       expect(peer.ended).toBe("Stale Connection");
-      expect(server.core.staleConnections.gateways).toBe(1);
+      expect(server.core.past.staleConnections.gateways).toBe(1);
     });
 
     test("stays connected for hours if it answers PING, whatever else it sends", () => {

@@ -162,7 +162,7 @@ describe("sizes", () => {
     const burst = "PING\r\n".repeat(20_000);
     for (let i = 0; i < 40 && leaf.ended === null; i++) leaf.sendRaw(burst);
     expect(leaf.ended).toBe("Slow Consumer (Pending Bytes)");
-    expect(server.core.slowConsumers.leafs).toBe(1);
+    expect(server.core.past.slowConsumers.leafs).toBe(1);
   });
 });
 
@@ -322,7 +322,7 @@ test("pending bytes of a lost connection are logged and counted", () => {
   server.client().send("PUB x 5", "12345");
   spoke.disconnect();
   expect(server.logged("pending bytes on close")).toHaveLength(1);
-  expect(server.core.lostBytes).toBe("LMSG x 5\r\n12345\r\n".length);
+  expect(server.core.past.lostBytes).toBe("LMSG x 5\r\n12345\r\n".length);
 });
 
 test("a subject over the fixed length limit is refused even if max_control_line allows it", () => {

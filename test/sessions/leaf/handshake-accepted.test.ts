@@ -396,7 +396,7 @@ describe("timeouts", () => {
     server.wait(10_000);
     expect(leaf.received()).toEqual(["-ERR 'Stale Connection'"]);
     expect(leaf.ended).toBe("Stale Connection");
-    expect(server.core.staleConnections.leafs).toBe(1);
+    expect(server.core.past.staleConnections.leafs).toBe(1);
   });
 });
 

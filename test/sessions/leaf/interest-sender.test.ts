@@ -182,7 +182,7 @@ test("a leaf node that does not read interest changes is disconnected; they cann
   const client = server.client();
   for (let i = 0; i < 60_000 && leaf.ended === null; i++) client.send(`SUB c.${i} ${i}`, `UNSUB ${i}`);
   expect(leaf.ended).toBe("Slow Consumer (Pending Bytes)");
-  expect(server.core.slowConsumers.leafs).toBe(1);
+  expect(server.core.past.slowConsumers.leafs).toBe(1);
 });
 
 test("a connection that is lost during a list removes its own interest", () => {

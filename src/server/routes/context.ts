@@ -1,0 +1,28 @@
+// What routes use of the server: they pass on addresses and regions to the owners of the other connections.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { Forwarder } from "../../routing/forward.ts";
+import type { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
+import type { RouteSession } from "../../sessions/route/session.ts";
+import type { AccountsOptions } from "../auth/options.ts";
+import type { PeerContext } from "../common/context.ts";
+import type { PastTraffic } from "../statistics/totals.ts";
+
+export interface RoutesContext extends PeerContext {
+  readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
+  readonly forwarder: Forwarder;
+  readonly past: Pick<PastTraffic, "volumes">;
+  readonly operator: { needed(account: string): void } | null;
+  readonly clients: { renew(now: Millis): void };
+  readonly leafs: { announceUrls(): void } | null;
+  readonly gateways: {
+    readonly remotes: Pick<GatewayRemotes, "start" | "stop">;
+    announceUrls(): void;
+    routeJoined(route: RouteSession): void;
+    advertisedByRoute(route: RouteSession, region: string, urls: readonly string[], now: Millis): void;
+  } | null;
+  /** A number that no connection and no owner of interest had before. */
+  nextId(): number;
+  /** Counts and keeps a new connection. */
+  opened(session: RouteSession): void;
+}
