@@ -5,7 +5,7 @@ import { Regions } from "../../test/interop/sidecar/imports/regions.ts";
 import { SHAPES } from "../../test/interop/sidecar/imports/shapes.ts";
 import type { JsonObject } from "../../test/lab/member.ts";
 import { problemsAt } from "../../test/lab/monitoring/gatewayz.ts";
-import { withRemotes } from "../../test/lab/scenarios/pair/layout.ts";
+import { withRemotes } from "../../test/lab/topology/sidecars.ts";
 import { until } from "../../test/lab/wait.ts";
 import { machineNotes, machineText } from "../lib/machine.ts";
 import { cpuMicros } from "../lib/process.ts";

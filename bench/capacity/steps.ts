@@ -5,9 +5,9 @@
 
 import { join } from "node:path";
 import type { Kind, Member } from "../../test/lab/member.ts";
-import { SMALLEST } from "../../test/lab/scenarios/pair/layout.ts";
 import { Pair } from "../../test/lab/scenarios/pair/pair.ts";
 import { type ClusterSpec, loginOf } from "../../test/lab/topology/description.ts";
+import { SMALLEST } from "../../test/lab/topology/sidecars.ts";
 import { World } from "../../test/lab/topology/world.ts";
 import { accountName } from "../lib/far-region.ts";
 import { now } from "../lib/probe.ts";

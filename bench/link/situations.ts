@@ -3,7 +3,7 @@
 
 import type { JsonObject, Kind } from "../../test/lab/member.ts";
 import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
-import { type Flow, Load, type Sent } from "../../test/lab/traffic/flows.ts";
+import { type Flow, Load, type Sent } from "../../test/lab/traffic/load.ts";
 import { cpuNanos } from "../lib/proc.ts";
 import { interest } from "./interest.ts";
 

@@ -3,7 +3,7 @@
 
 import { table } from "../../src/cli/output.ts";
 import { LinkWorld } from "../../test/lab/topology/link-world.ts";
-import { type Flow, Load, type Sent } from "../../test/lab/traffic/flows.ts";
+import { type Flow, Load, type Sent } from "../../test/lab/traffic/load.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { Steps } from "../terminal.ts";
 

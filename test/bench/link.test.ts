@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { text } from "../../bench/link/link.ts";
 import { docsText } from "../../bench/report/docs.ts";
-import { type Flow, Sent } from "../lab/traffic/flows.ts";
+import { type Flow, Sent } from "../lab/traffic/load.ts";
 import { ratio, reportOf, wholeOf } from "./reports.ts";
 
 const FLOW: Flow = { account: "A", subject: "s", perSecond: 10, body: 100, from: 0, to: 1 };

@@ -2,9 +2,9 @@
 
 import { expect, test } from "bun:test";
 import { FAULTS } from "../lab/scenarios/soak/faults.ts";
-import type { Fate } from "../lab/scenarios/soak/flow.ts";
 import { hasTls, planOf } from "../lab/scenarios/soak/plan.ts";
 import { type Circumstances, type Effect, type Event, judge } from "../lab/scenarios/soak/promises.ts";
+import type { Fate } from "../lab/traffic/flow.ts";
 
 const LOST = { arrivedAt: Number.POSITIVE_INFINITY, copies: 0 };
 

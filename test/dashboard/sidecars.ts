@@ -2,8 +2,8 @@
 
 import { regionOf } from "../../src/lib/region-name.ts";
 import { World } from "../lab/topology/world.ts";
+import { SteadyTraffic } from "../lab/traffic/delivery.ts";
 import { reaches } from "../lab/traffic/messages.ts";
-import { SteadyTraffic } from "../lab/traffic/steady-traffic.ts";
 
 const ACCOUNTS = ["ORDERS", "SYS"];
 const SERVERS = ["frankfurt/1", "frankfurt/2", "singapore/1", "singapore/2"];

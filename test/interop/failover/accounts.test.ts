@@ -5,7 +5,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { usePair } from "../../lab/scenarios/pair/pair-suite.ts";
+import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 

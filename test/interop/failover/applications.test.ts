@@ -10,7 +10,7 @@ import { headers, type NatsConnection, nanos } from "@nats-io/transport-node";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor, outbound, rttMillis } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { usePair } from "../../lab/scenarios/pair/pair-suite.ts";
+import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, serve, unique } from "../../lab/traffic/messages.ts";

@@ -14,9 +14,7 @@ import { documentOf } from "../../lab/raw/gateway-frames.ts";
 import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
 import { direct } from "../../lab/scenarios/pair/cuts.ts";
-import { withUsers } from "../../lab/scenarios/pair/layout.ts";
 import type { Pair } from "../../lab/scenarios/pair/pair.ts";
-import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import {
   FREEZE,
   inTurn,
@@ -26,7 +24,9 @@ import {
   UNNOTICED,
   YIELD,
 } from "../../lab/scenarios/pair/steps.ts";
+import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/suite.ts";
 import { loginOf } from "../../lab/topology/description.ts";
+import { withUsers } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { collect } from "../../lab/traffic/messages.ts";
 

@@ -9,9 +9,9 @@ import { setDefaultTimeout, test } from "bun:test";
 import { describeKind, type JsonObject, type Member } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { NO_NETWORK, REGION_LOST } from "../../lab/scenarios/pair/cuts.ts";
-import { FACING, withRemotes } from "../../lab/scenarios/pair/layout.ts";
-import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import { BOTH_YIELD, FREEZE, KILL } from "../../lab/scenarios/pair/steps.ts";
+import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/suite.ts";
+import { FACING, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 
 setDefaultTimeout(90_000);

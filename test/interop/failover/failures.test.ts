@@ -5,9 +5,9 @@ import { setDefaultTimeout } from "bun:test";
 import { describeKind } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { CLUSTER_RESET, directLinkCut, NO_CLUSTER, NO_NETWORK } from "../../lab/scenarios/pair/cuts.ts";
-import { CABLED } from "../../lab/scenarios/pair/layout.ts";
-import { testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import { FREEZE, KILL, STANDBY_FREEZES } from "../../lab/scenarios/pair/steps.ts";
+import { testSteps, usePair } from "../../lab/scenarios/pair/suite.ts";
+import { CABLED } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 
 setDefaultTimeout(90_000);

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { direct } from "../../lab/scenarios/pair/cuts.ts";
-import { withGateways, withName, withRemotes } from "../../lab/scenarios/pair/layout.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
-import { expectKept, expectKeptUnsettled } from "../../lab/scenarios/pair/pair-suite.ts";
 import { FREEZE, KILL, RETURN, UNNOTICED, YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { expectKept, expectKeptUnsettled } from "../../lab/scenarios/pair/suite.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { withGateways, withName, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 

@@ -13,8 +13,8 @@ import { ISTHMUS_COMMAND, type JsonObject, type Kind, Member } from "../../lab/m
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { SteadyTraffic } from "../../lab/traffic/delivery.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { SteadyTraffic } from "../../lab/traffic/steady-traffic.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);

@@ -7,10 +7,10 @@ import type { JsonObject } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
-import { socketOf } from "../../lab/scenarios/pair/layout.ts";
-import { testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import { YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { testSteps, usePair } from "../../lab/scenarios/pair/suite.ts";
 import { accountsOf, loginOf } from "../../lab/topology/description.ts";
+import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, numbers, sortedNumbers, unique } from "../../lab/traffic/messages.ts";
 

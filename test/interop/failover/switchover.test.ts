@@ -5,9 +5,7 @@ import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { describeKind } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { CABLED, withGateways, withRemotes } from "../../lab/scenarios/pair/layout.ts";
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";
-import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import {
   inTurn,
   KILL,
@@ -18,6 +16,8 @@ import {
   UNNOTICED,
   YIELD,
 } from "../../lab/scenarios/pair/steps.ts";
+import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/suite.ts";
+import { CABLED, withGateways, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { within } from "../../lab/wait.ts";

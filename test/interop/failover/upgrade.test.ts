@@ -4,8 +4,8 @@ import { setDefaultTimeout, test } from "bun:test";
 import { commandFor, describeKind, type Member } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
-import { expectKept } from "../../lab/scenarios/pair/pair-suite.ts";
 import { inTurn, UPGRADE } from "../../lab/scenarios/pair/steps.ts";
+import { expectKept } from "../../lab/scenarios/pair/suite.ts";
 import { LAST_RELEASE } from "../../lab/tools/last-release.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 

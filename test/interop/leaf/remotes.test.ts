@@ -9,7 +9,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, type LeafPair, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { bodiesOf, carriesBothWays } from "../../lab/traffic/leaf-traffic.ts";
+import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 

@@ -12,7 +12,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import type { LeafLink } from "../../lab/topology/description.ts";
 import { acrossLeafs, type LeafPair, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { bodiesOf, carriesBothWays } from "../../lab/traffic/leaf-traffic.ts";
+import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 

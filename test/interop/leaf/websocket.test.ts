@@ -10,7 +10,7 @@ import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, newest, startPair } from "../../lab/topology/leaf-sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { bodiesOf, carriesBothWays } from "../../lab/traffic/leaf-traffic.ts";
+import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 

@@ -7,7 +7,7 @@ import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { type Delivery, SteadyTraffic } from "../../lab/traffic/steady-traffic.ts";
+import { type Delivery, SteadyTraffic } from "../../lab/traffic/delivery.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);

@@ -16,8 +16,8 @@ import { guardProcesses } from "../../lab/process.ts";
 import { logFromNow, regionAt } from "../../lab/scenarios/pair/pair.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
+import { SteadyTraffic } from "../../lab/traffic/delivery.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { SteadyTraffic } from "../../lab/traffic/steady-traffic.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
 import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
-import { socketOf } from "../../lab/scenarios/pair/layout.ts";
+import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 import { interestIsKnown } from "./imports/measure.ts";

@@ -13,7 +13,7 @@ import { type NatsConnection, nanos } from "@nats-io/transport-node";
 import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { usePair } from "../../lab/scenarios/pair/pair-suite.ts";
+import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";

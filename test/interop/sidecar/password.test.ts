@@ -3,9 +3,9 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { guardProcesses } from "../../lab/process.ts";
-import { withLogin, withUsers } from "../../lab/scenarios/pair/layout.ts";
-import { expectKept, usePair } from "../../lab/scenarios/pair/pair-suite.ts";
 import { SWITCHOVER, YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { expectKept, usePair } from "../../lab/scenarios/pair/suite.ts";
+import { withLogin, withUsers } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 
 setDefaultTimeout(90_000);

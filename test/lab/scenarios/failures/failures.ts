@@ -4,8 +4,8 @@
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { JsonObject, Member } from "../../member.ts";
 import { connectRaw } from "../../raw/raw-client.ts";
+import { withRemotes } from "../../topology/sidecars.ts";
 import { until } from "../../wait.ts";
-import { withRemotes } from "../pair/layout.ts";
 import { EDGE_LINK, type TourWorld } from "./world.ts";
 
 /** What the failure affects: a region, an entry of `remotes`, or closed connections. */

@@ -3,7 +3,7 @@
 import type { LinkTap, Way } from "../../faults/link-tap.ts";
 import type { JsonObject, Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
-import { withLogin, withUsers } from "./layout.ts";
+import { withLogin, withUsers } from "../../topology/sidecars.ts";
 import type { Pair, Step } from "./pair.ts";
 import { LONG_OUTAGE_MILLIS, OUTAGE_MILLIS, outage, UNNOTICED } from "./steps.ts";
 

@@ -1,6 +1,6 @@
 // What became of the messages during a step, and which promises that breaks.
 
-import type { Delivery } from "../../traffic/steady-traffic.ts";
+import type { Delivery } from "../../traffic/delivery.ts";
 
 /** In a switchover, messages are reordered by less than this time. After an outage they would by seconds. */
 export const REORDERED_MILLIS_MAX = 100;

@@ -4,13 +4,13 @@
 import { rmSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { RegionStatus } from "../../../../src/failover/status.ts";
+import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
+import { descriptionOf, type Layout, SMALLEST, socketOf } from "../../topology/sidecars.ts";
 import { World } from "../../topology/world.ts";
-import { SteadyTraffic } from "../../traffic/steady-traffic.ts";
+import { SteadyTraffic } from "../../traffic/delivery.ts";
 import { until } from "../../wait.ts";
-import { descriptionOf, type Layout, SMALLEST, socketOf } from "./layout.ts";
-import { MachineDelay } from "./machine-delay.ts";
 import { type Outcome, type Promises, totalOf } from "./outcome.ts";
 
 /** Messages before and after a step, in each direction. */

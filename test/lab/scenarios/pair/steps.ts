@@ -3,7 +3,7 @@
 import { PRESENCE_PREFIX } from "../../../../src/failover/presence.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
-import { withGateways } from "./layout.ts";
+import { withGateways } from "../../topology/sidecars.ts";
 import type { Pair, Step } from "./pair.ts";
 
 /** How long the active server is frozen or cut off. The cluster would keep its connections for minutes. */

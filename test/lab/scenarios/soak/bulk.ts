@@ -1,9 +1,9 @@
 // Messages that a link cannot carry: what is lost of them, and what the servers say that they have dropped.
 
 import type { Member } from "../../member.ts";
+import { Flow } from "../../traffic/flow.ts";
 import { reaches } from "../../traffic/messages.ts";
 import { until } from "../../wait.ts";
-import { Flow } from "./flow.ts";
 import { ACCOUNTS, FULL_BYTES_PER_SECOND, PLACES, type Place, type Topology } from "./topology.ts";
 import { TICK_MILLIS } from "./traffic.ts";
 

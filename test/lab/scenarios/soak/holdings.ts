@@ -3,10 +3,10 @@
 import { join } from "node:path";
 import { memoryOf } from "../../../../bench/lib/proc.ts";
 import type { Member } from "../../member.ts";
+import { descriptorsOf } from "../../sockets.ts";
+import { socketOf } from "../../topology/sidecars.ts";
 import { until } from "../../wait.ts";
-import { socketOf } from "../pair/layout.ts";
 import { logFromNow } from "../pair/pair.ts";
-import { descriptorsOf } from "./sockets.ts";
 import type { Topology } from "./topology.ts";
 
 export interface Holding {

@@ -2,9 +2,9 @@
 // and on time, unless a fault makes an exception for its path and its time.
 
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../../src/failover/times.ts";
-import type { Delivery } from "../../traffic/steady-traffic.ts";
+import type { Delivery } from "../../traffic/delivery.ts";
+import type { Fate, FlowKind } from "../../traffic/flow.ts";
 import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
-import type { Fate, FlowKind } from "./flow.ts";
 import type { Part } from "./topology.ts";
 
 /** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 151 ms. */

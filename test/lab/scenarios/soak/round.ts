@@ -1,10 +1,10 @@
 // One round: traffic, the faults of a seed, the recovery, and the verdict.
 
 import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/failover/times.ts";
+import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
-import type { Delivery } from "../../traffic/steady-traffic.ts";
+import type { Delivery } from "../../traffic/delivery.ts";
 import { until } from "../../wait.ts";
-import { MachineDelay } from "../pair/machine-delay.ts";
 import { totalOf } from "../pair/outcome.ts";
 import { LOOP, logFromNow } from "../pair/pair.ts";
 import { BulkOutcome } from "./bulk.ts";

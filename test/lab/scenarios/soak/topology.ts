@@ -11,12 +11,12 @@ import { regionOf } from "../../../../src/lib/region-name.ts";
 import { Authority } from "../../certificates.ts";
 import type { JsonObject, Member } from "../../member.ts";
 import { problemsAt } from "../../monitoring/gatewayz.ts";
+import { ownerOfPort } from "../../sockets.ts";
 import type { ClusterSpec, Description } from "../../topology/description.ts";
+import { descriptionOf, FACING, type Layout, socketOf } from "../../topology/sidecars.ts";
 import { World } from "../../topology/world.ts";
 import { until } from "../../wait.ts";
-import { descriptionOf, FACING, type Layout, socketOf } from "../pair/layout.ts";
 import { Pair } from "../pair/pair.ts";
-import { ownerOfPort } from "./sockets.ts";
 
 /** The clusters that have clients, each with the parts through which its messages reach the gateways. */
 export const PLACES = {

@@ -4,8 +4,8 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { connectRaw } from "../../raw/raw-client.ts";
 import { loginOf } from "../../topology/description.ts";
+import { Flow, type FlowKind } from "../../traffic/flow.ts";
 import { until } from "../../wait.ts";
-import { Flow, type FlowKind } from "./flow.ts";
 import type { Path } from "./promises.ts";
 import { ACCOUNTS, PLACES, type Place, type Topology } from "./topology.ts";
 

@@ -2,7 +2,7 @@
 
 import { dlopen } from "bun:ffi";
 import { closeSync, readdirSync, readlinkSync, readSync, writeSync } from "node:fs";
-import type { Member } from "../../member.ts";
+import type { Member } from "./member.ts";
 
 /** What each descriptor of a server names, such as `socket:[4711]`. Empty if it does not run. */
 export function descriptorsOf(server: Member): string[] {

@@ -1,7 +1,7 @@
 // Tests with the servers and the steps of `bun run lab pair`.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import type { Layout } from "./layout.ts";
+import type { Layout } from "../../topology/sidecars.ts";
 import { brokenPromises } from "./outcome.ts";
 import { Pair, type Step } from "./pair.ts";
 

@@ -1,7 +1,7 @@
 // How much a busy machine delays the processes of a measurement.
 
 import { readFileSync } from "node:fs";
-import type { Member } from "../../member.ts";
+import type { Member } from "./member.ts";
 
 const SAMPLE_MILLIS = 50;
 /** Two seconds. */

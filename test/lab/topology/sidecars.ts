@@ -5,9 +5,9 @@
 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { regionOf } from "../../../../src/lib/region-name.ts";
-import type { JsonObject, Kind } from "../../member.ts";
-import { type ClusterSpec, type Description, type LeafLink, loginOf } from "../../topology/description.ts";
+import { regionOf } from "../../../src/lib/region-name.ts";
+import type { JsonObject, Kind } from "../member.ts";
+import { type ClusterSpec, type Description, type LeafLink, loginOf } from "./description.ts";
 
 export interface Layout {
   /** Release and number of the nats-servers of EAST. */
