@@ -59,7 +59,9 @@ function dependenciesOf(of: Package, seen = new Set<string>()): Component[] {
 
 function componentOf({ name, version, license }: Package, folder: string): Component {
   const file = join(ROOT, folder, "LICENSE");
-  const text = existsSync(file) ? { text: { content: readFileSync(file, "utf8") } } : { url: BUN_LICENSES };
+  const ids = license.replaceAll(/[()]/g, "").split(" AND ");
+  const url = name === "bun" ? BUN_LICENSES : `https://spdx.org/licenses/${ids[0]}.html`;
+  const text = existsSync(file) ? { text: { content: readFileSync(file, "utf8") } } : { url };
   const purl = `pkg:npm/${name.replace("@", "%40")}@${version}`;
-  return { type: "library", name, version, purl, licenses: [{ license: { id: license, ...text } }] };
+  return { type: "library", name, version, purl, licenses: ids.map((id) => ({ license: { id, ...text } })) };
 }

@@ -1,6 +1,7 @@
 // The table of all commands. Parser, help and shell completions are made from it.
 
 import { drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
+import { BENCH_FLAGS, bench } from "./bench.ts";
 import { check, DEFAULT_FILE } from "./check.ts";
 import type { Command, Flag, Invocation } from "./command.ts";
 import { diagnose } from "./diag.ts";
@@ -124,6 +125,12 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       ...BY_SOCKET,
     ],
     run: asking(tap),
+  },
+  bench: {
+    says: "Load a running deployment through two NATS servers",
+    words: [],
+    flags: BENCH_FLAGS,
+    run: bench,
   },
   diag: {
     says: "Write an archive for a bug report, without secrets",

@@ -8,10 +8,12 @@ import { filesOf, type Source, sourcesOf } from "./sources.ts";
 const PACKAGES: Record<string, readonly string[]> = {
   yaml: ["config"],
   "@napi-rs/snappy": ["protocol"],
+  "@nats-io/transport-node": ["load"],
+  "hdr-histogram-js": ["load"],
   bun: ["net"],
   "bun:ffi": ["net"],
-  "node:crypto": ["net", "appliance", "config", "lib", "accounts"],
-  "node:fs": ["net", "appliance", "config", "cli"],
+  "node:crypto": ["load", "net", "appliance", "config", "lib", "accounts"],
+  "node:fs": ["load", "net", "appliance", "config", "cli"],
   "node:os": ["config", "monitoring", "appliance"],
   "node:timers/promises": ["appliance"],
   "node:path": ["appliance", "config"],
@@ -28,7 +30,7 @@ const PACKAGES: Record<string, readonly string[]> = {
 
 /** Files that may use clocks, random numbers, sockets and the process. */
 const WORLDLY =
-  /^src\/(net|monitoring|cli|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
+  /^src\/(net|monitoring|cli|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
 const WORLD =
   /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
 

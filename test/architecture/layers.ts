@@ -4,6 +4,7 @@
 export const LAYERS: string[][] = [
   ["main.ts"],
   ["cli"],
+  ["load"],
   ["dashboard"],
   ["appliance"],
   ["monitoring"],

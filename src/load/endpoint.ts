@@ -1,0 +1,124 @@
+// One end of a load test: a client connection to any NATS server, with the login and TLS settings of the
+// `nats` command.
+
+import { readFileSync } from "node:fs";
+import {
+  type Authenticator,
+  connect,
+  credsAuthenticator,
+  errors,
+  jwtAuthenticator,
+  type NatsConnection,
+  nkeyAuthenticator,
+  tokenAuthenticator,
+  usernamePasswordAuthenticator,
+  wsconnect,
+} from "@nats-io/transport-node";
+
+/** The keys are the flags of the `nats` command. `creds`, `nkey` and the TLS keys name files. */
+export interface ClientLogin {
+  readonly user?: string;
+  readonly password?: string;
+  readonly token?: string;
+  readonly creds?: string;
+  readonly nkey?: string;
+  readonly jwt?: string;
+  readonly seed?: string;
+  readonly tlscert?: string;
+  readonly tlskey?: string;
+  readonly tlsca?: string;
+  readonly tlsfirst?: string;
+}
+
+export interface Endpoint {
+  /** Its URL without a login, for messages. */
+  readonly name: string;
+  readonly connection: NatsConnection;
+  /** Rejects when the server denies a subject or ends the connection. */
+  readonly failure: Promise<never>;
+}
+
+/**
+ * Connects to `address`: `[scheme://][user:password@]host[:port]`. A login in it replaces that of the flags.
+ * Throws an Error that names the endpoint, the cause and the flags to check.
+ */
+export async function openEndpoint(
+  address: string,
+  flags: ClientLogin,
+  timeoutMillis: number,
+): Promise<Endpoint> {
+  const url = URL.parse(address.includes("://") ? address : `nats://${address}`);
+  if (url === null || !/^(?:nats|tls|wss?):$/.test(url.protocol)) {
+    throw new Error("invalid URL; write nats://host:port, or begin it with tls://, ws:// or wss://");
+  }
+  const name = `${url.protocol}//${url.host}${url.pathname === "/" ? "" : url.pathname}`;
+  try {
+    const [user, password] = [url.username, url.password].map(decodeURIComponent);
+    const options = {
+      servers: name,
+      name: "isthmus bench",
+      authenticator: authenticatorsOf(user ? { user, ...(password ? { password } : {}) } : flags),
+      timeout: timeoutMillis,
+      // A reconnect would count as a loss of the deployment, or measure another server.
+      reconnect: false,
+      ignoreClusterUpdates: true,
+    };
+    const connection = url.protocol.startsWith("ws")
+      ? await wsconnect(options)
+      : await connect({ ...options, ...tlsOf(flags, url.protocol === "tls:") });
+    const failure = failureOf(name, connection);
+    failure.catch(() => {});
+    return { name, connection, failure };
+  } catch (error) {
+    throw new Error(connectProblem(name, error));
+  }
+}
+
+function authenticatorsOf({ user, password, token, creds, nkey, jwt, seed }: ClientLogin): Authenticator[] {
+  const seedOf = (text: string): Uint8Array => Buffer.from(/SU[A-Z2-7]{56}/.exec(text)?.[0] ?? text);
+  const key = nkey === undefined ? seed : readFileSync(nkey, "utf8");
+  const all: Authenticator[] = [];
+  if (creds !== undefined) all.push(credsAuthenticator(readFileSync(creds)));
+  if (key !== undefined) {
+    all.push(jwt === undefined ? nkeyAuthenticator(seedOf(key)) : jwtAuthenticator(jwt, seedOf(key)));
+  }
+  if (user !== undefined && password !== undefined) all.push(usernamePasswordAuthenticator(user, password));
+  // As for the `nats` command, a user without a password is a token.
+  else if ((token ?? user) !== undefined) all.push(tokenAuthenticator((token ?? user)!));
+  return all;
+}
+
+function tlsOf({ tlscert, tlskey, tlsca, tlsfirst }: ClientLogin, isRequired: boolean): { tls?: object } {
+  const tls = {
+    ...(tlscert === undefined ? {} : { cert: readFileSync(tlscert, "utf8") }),
+    ...(tlskey === undefined ? {} : { key: readFileSync(tlskey, "utf8") }),
+    ...(tlsca === undefined ? {} : { ca: readFileSync(tlsca, "utf8") }),
+    ...(tlsfirst === "true" ? { handshakeFirst: true } : {}),
+  };
+  return isRequired || Object.keys(tls).length > 0 ? { tls } : {};
+}
+
+function connectProblem(name: string, error: unknown): string {
+  const { message = "connection closed", code = "" } = (error ?? {}) as { message?: string; code?: string };
+  if (error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError) {
+    return `${name} refused the login (${message}); check --user and --password, --token, --creds or --nkey`;
+  }
+  if (code === "ENOENT" || code === "EACCES") return `cannot read a file for ${name}: ${message}`;
+  if (/cert|tls|ssl/i.test(`${code} ${message}`)) {
+    return `TLS with ${name} failed (${message}); check --tlsca, --tlscert, --tlskey and --tlsfirst`;
+  }
+  return `cannot connect to ${name} (${message}); it must be the client port of a NATS server`;
+}
+
+async function failureOf(name: string, connection: NatsConnection): Promise<never> {
+  for await (const status of connection.status()) {
+    if (status.type !== "error" || !(status.error instanceof errors.PermissionViolationError)) continue;
+    const { operation, subject } = status.error;
+    throw new Error(
+      `${name} does not allow this user to ${operation === "publish" ? "publish" : "subscribe"} to ` +
+        `${subject}; allow it, or choose other subjects with --subject and --inbox-prefix`,
+    );
+  }
+  const error = await connection.closed();
+  throw new Error(`${name} closed the connection${error ? ` (${error.message})` : ""}; see its log`);
+}

@@ -1,0 +1,217 @@
+// `isthmus bench` through two clusters with a sidecar each, and with the logins of a single nats-server.
+
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createUser } from "@nats-io/nkeys";
+import type { Result } from "../../../src/load/load-test.ts";
+import { Authority } from "../../lab/certificates.ts";
+import { ISTHMUS_COMMAND, type JsonObject, Member } from "../../lab/member.ts";
+import { Operator } from "../../lab/operator.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { usePair } from "../../lab/scenarios/pair/suite.ts";
+import { withGateways, withUsers } from "../../lab/topology/sidecars.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+async function bench(...flags: readonly string[]) {
+  const child = Bun.spawn([...ISTHMUS_COMMAND, "bench", "--duration", "1s", ...flags], { stderr: "pipe" });
+  const [text, error, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
+  return { text, error, code, json: () => JSON.parse(text) as Result & { problems: string[] } };
+}
+
+describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
+  const pair = usePair({ east: ["east/1"], west: ["west/1"], accounts: ["APP", "BILLING"], cabled: true });
+  const urlOf = (cluster: string): string => pair().world.member(cluster).clientUrl;
+  const across = (...flags: readonly string[]) =>
+    bench(
+      "--from",
+      urlOf("EAST"),
+      "--to",
+      urlOf("WEST"),
+      "--user",
+      "APP-user",
+      "--password",
+      "APP-pass",
+      ...flags,
+    );
+  afterEach(() => pair().world.closeClients());
+
+  test("it counts what an independent subscriber counts, and measures the delay of the link", async () => {
+    const subjects: string[] = [];
+    const witness = await pair().world.client("WEST", { account: "APP" });
+    witness.subscribe("isthmus.bench.>", {
+      callback: (_, { data, subject }) => void (data.length === 300 && subjects.push(subject)),
+    });
+    await witness.flush();
+    for (const name of ["east/1", "west/1"]) pair().world.cables(name).gateways[0]!.delay(40);
+    const run = await across(
+      "--json",
+      "--size",
+      "300",
+      "--rate",
+      "200",
+      "--subjects",
+      "7",
+      "--requests",
+      "50",
+    );
+    for (const name of ["east/1", "west/1"]) pair().world.cables(name).gateways[0]!.delay(0);
+    const { messages, responses } = run.json();
+    expect(messages).toMatchObject({ received: subjects.length, lost: 0, duplicated: 0, reordered: 0 });
+    expect(subjects.length).toBeWithin(100, 202);
+    expect(new Set(subjects).size).toBe(7);
+    expect(responses).toMatchObject({ received: Math.ceil(messages.sent / 2), lost: 0 });
+    expect(messages.delayMillis!.p50).toBeGreaterThan(35);
+    expect(responses.delayMillis!.p50).toBeGreaterThan(messages.delayMillis!.p50 + 30);
+  });
+
+  test("flat out it loses nothing, and names the limit", async () => {
+    const { code, text } = await across("--rate", "max");
+    expect(text).toMatch(/[\d,]+ messages\/s, [\d.]+ MB\/s[\s\S]*round trip[\s\S]*is the limit[\s\S]*OK/);
+    expect(code).toBe(0);
+  });
+
+  test("a rate that one core cannot generate fails, and the deployment is not blamed", async () => {
+    const run = await bench(
+      "--from",
+      `APP-user:APP-pass@${urlOf("EAST").slice(7)}`,
+      "--to",
+      `APP-user:APP-pass@${urlOf("EAST").slice(7)}`,
+      "--rate",
+      "90000000",
+      "--size",
+      "16",
+      "--json",
+    );
+    expect(run.json()).toMatchObject({ limitedBy: "generator", problems: ["rate not reached"] });
+    expect(run.code).toBe(1);
+  });
+
+  test("duplicates fail the run", async () => {
+    const repeater = await pair().world.client("WEST", { account: "APP", more: { noEcho: true } });
+    let repeated = 0;
+    repeater.subscribe("isthmus.bench.>", {
+      callback: (_, { subject, data }) =>
+        void (data.length > 0 && repeated++ < 5 && repeater.publish(subject, data)),
+    });
+    await repeater.flush();
+    const { code, text } = await across("--rate", "50", "--requests", "0");
+    expect(text).toContain("FAILED: 5 messages duplicated");
+    expect(code).toBe(1);
+  });
+
+  test("another account, a wrong login and a closed port each get their own message", async () => {
+    const [account, login, port] = await Promise.all([
+      across("--to-user", "BILLING-user", "--to-password", "BILLING-pass", "--timeout", "1"),
+      across("--to-password", "secret"),
+      across("--from", `nats://user:secret@127.0.0.1:${freePort()}`),
+    ]);
+    expect(account.error).toContain(`no receiver: nothing from ${urlOf("EAST")} reached ${urlOf("WEST")}`);
+    expect(login.error).toContain(`${urlOf("WEST")} refused the login`);
+    expect(port.error).toMatch(/cannot connect to nats:\/\/127.0.0.1:\d+ \(connection refused\)/);
+    expect(login.error + port.error).not.toContain("secret");
+    expect([account.code, login.code, port.code]).toEqual([2, 2, 2]);
+  });
+
+  test("a subject that the user may not use is named", async () => {
+    const limited = {
+      user: "limited",
+      password: "APP-pass",
+      permissions: { publish: "a.>", subscribe: "_INBOX.>" },
+    };
+    await pair().world.member("EAST").reload(withUsers("APP", limited));
+    const publisher = await across("--user", "limited", "--to-user", "APP-user");
+    expect(publisher.error).toMatch(
+      /does not allow this user to publish to isthmus\.bench\.\w+\.0; allow it/,
+    );
+    const subscriber = await across("--to", urlOf("EAST"), "--to-user", "limited");
+    expect(subscriber.error).toMatch(/does not allow this user to subscribe to isthmus\.bench\.\w+\.\*/);
+  });
+
+  test("messages that a rule stops are lost, and an allow list needs only the prefix", async () => {
+    const rules = { name: "*", allow: ["load.>"], deny: ["load.*.3"] };
+    await pair()
+      .world.member("east/1")
+      .reload(withGateways((entries) => [...entries, rules]));
+    await pair().settled();
+    const run = await across(
+      "--json",
+      "--subject",
+      "load",
+      "--subjects",
+      "4",
+      "--rate",
+      "100",
+      "--timeout",
+      "3",
+    );
+    const { messages, responses } = run.json();
+    expect(messages.lost).toBe(Math.floor(messages.sent / 4));
+    expect(responses.received).toBeGreaterThan(0);
+    expect(run.code).toBe(1);
+  });
+});
+
+describeWith("isthmus bench with the logins of the nats command", ["2.15"], () => {
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-bench-"));
+  let authority: Authority;
+  beforeAll(() => {
+    authority = new Authority(dir, "bench");
+  });
+  afterAll(() => rmSync(dir, { recursive: true }));
+
+  /** What a run prints last, with both ends at one nats-server of this configuration. */
+  async function outcome(config: JsonObject, flags: readonly string[], url?: string): Promise<string> {
+    const ports = { client: freePort(), monitor: 0, gateway: 0 };
+    const server = new Member(
+      "server",
+      "2.15",
+      ports,
+      { listen: `127.0.0.1:${ports.client}`, ...config },
+      dir,
+    );
+    await server.start();
+    const at = url ?? server.clientUrl;
+    const { text, error } = await bench("--from", at, "--to", at, "--rate", "1", ...flags);
+    await server.stop();
+    return error || text.trim().split("\n").at(-1)!;
+  }
+
+  test.each([false, true])("client certificates; handshake first: %p", async (isFirst) => {
+    const tls = authority.tls("server");
+    const config = { tls: { ...tls, verify: true, handshake_first: isFirst } };
+    const flags = [
+      `--tlsfirst=${isFirst}`,
+      "--tlscert",
+      `${tls["cert_file"]}`,
+      "--tlskey",
+      `${tls["key_file"]}`,
+    ];
+    expect(await outcome(config, [...flags, "--tlsca", authority.certificate])).toStartWith("OK");
+    expect(await outcome(config, flags)).toMatch(/TLS with .* failed .* check --tlsca/);
+  });
+
+  test("a token, over WebSocket", async () => {
+    const listen = `127.0.0.1:${freePort()}`;
+    const config = { authorization: { token: "t0ken" }, websocket: { listen, no_tls: true } };
+    expect(await outcome(config, ["--token", "t0ken"], `ws://${listen}`)).toStartWith("OK");
+  });
+
+  test("an NKey", async () => {
+    const keys = createUser();
+    writeFileSync(join(dir, "seed"), `${Buffer.from(keys.getSeed())}\n`);
+    const config = { authorization: { users: [{ nkey: keys.getPublicKey() }] } };
+    expect(await outcome(config, ["--nkey", join(dir, "seed")])).toStartWith("OK");
+  });
+
+  test("credentials of an operator", async () => {
+    const operator = await Operator.create(dir);
+    const file = await operator.credentialsFile(await operator.account("APP"), "user");
+    expect(await outcome(operator.config(), ["--creds", file])).toStartWith("OK");
+  });
+});
