@@ -45,8 +45,9 @@ export function figuresOf(
 ): Figures {
   const median = (of: (sample: Sample) => number): number => spread(samples.map(of)).median;
   const total = (of: (sample: Sample) => number): number => samples.reduce((sum, one) => sum + of(one), 0);
-  const isIdle = mix.traffic.perSecond === 0;
-  const ratioOf = mix.traffic.isOneWay && mix.traffic.perSecond === undefined ? "bytes/s" : "CPU";
+  const { perSecond, isOneWay } = mix.traffic;
+  const isIdle = perSecond === 0;
+  const ratioOf = isOneWay && perSecond === undefined ? "bytes/s" : "CPU";
   const cost =
     ratioOf === "bytes/s" ? (one: Sample) => 1 / bytesPerSecond(one) : isIdle ? coreShare : cpuMicros;
   const latencies = samples.flatMap(({ latency }) => latency ?? []);
@@ -55,19 +56,19 @@ export function figuresOf(
   return {
     system: middle.title,
     isNats: middle.isNats,
-    perSecond: median((one) => (1_000 * one.messages) / one.millis),
+    perSecond: median(({ steady }) => (1_000 * steady.messages) / steady.millis),
     bytesPerSecond: median(bytesPerSecond),
     cpuMicros: isIdle ? null : spread(samples.map(cpuMicros)),
     latency: isTimed ? latencyOf(latencies) : null,
     p99Micros: isTimed ? spread(latencies.map((one) => latencyOf([one]).p99)) : null,
-    wanShare: isIdle ? null : total((one) => one.wanBytes) / total((one) => one.totalBytes),
+    wanShare: isIdle ? null : total((one) => one.wanBytes) / total((one) => one.bytes),
     fastShare: isIdle || fastShares.length === 0 ? null : spread(fastShares).median,
     coreShare: spread(samples.map(coreShare)),
     peakBytes: Math.max(...samples.map((one) => one.peakBytes)),
     ratio: nats && !middle.isNats ? spread(samples.map((one, at) => cost(nats[at]!) / cost(one))) : null,
     ratioOf,
     limit: limitOf(median),
-    keptShare: median((one) => one.keptShare),
+    keptShare: perSecond ? median(({ steady }) => (1_000 * steady.completed) / steady.millis) / perSecond : 1,
     lost: total((one) => one.lost),
     duplicated: total((one) => one.duplicated),
     changed: total((one) => one.changed),
@@ -75,10 +76,9 @@ export function figuresOf(
 }
 
 function limitOf(median: (of: (sample: Sample) => number) => number): Figures["limit"] {
-  const cores = (micros: (sample: Sample) => number): number =>
-    median((one) => micros(one) / one.millis / 1e3);
-  if (cores((one) => one.loadMicros) > FULL_SHARE) return "generator";
-  return cores((one) => one.machineMicros) > FULL_SHARE * availableParallelism() ? "machine" : null;
+  if (median(({ steady }) => steady.loadMicros / steady.millis / 1_000) > FULL_SHARE) return "generator";
+  const cores = median(({ steady }) => steady.machineMicros / steady.millis / 1_000);
+  return cores > FULL_SHARE * availableParallelism() ? "machine" : null;
 }
 
 function cpuMicros({ middleMicros, messages }: Sample): number {
@@ -89,6 +89,6 @@ function coreShare({ middleMicros, millis }: Sample): number {
   return (middleMicros[0]! + middleMicros[1]!) / 2 / millis / 1_000;
 }
 
-function bytesPerSecond({ bytes, millis }: Sample): number {
-  return (1_000 * bytes) / millis;
+function bytesPerSecond({ steady }: Sample): number {
+  return (1_000 * steady.bytes) / steady.millis;
 }

@@ -35,13 +35,12 @@ interface Counters {
   readonly machineMicros: number;
 }
 
+/** The counters reach from an empty path to an empty path, so each message has its whole CPU time in them. */
 export interface Round extends Counters, Faults {
+  /** The part between the lead and the last publication, from which rates are calculated. */
+  readonly steady: Counters;
   /** One way for events, the round trip for requests. Null if no message is timed. */
   readonly latency: Packed | null;
-  /** Bytes of headers and payload, including those before and after the measured time. */
-  readonly totalBytes: number;
-  /** Share of a fixed rate that was completed in the measured time; 1 without a fixed rate. */
-  readonly keptShare: number;
 }
 
 const FLAT_OUT_WINDOW_COUNT = 1_000;
@@ -89,7 +88,7 @@ export class Load {
   async #publishRound(kind: Kind, { traffic, leadMillis, millis }: RoundPlan): Promise<Round> {
     const ledger = this.#ledger;
     ledger.isNoise = kind === "noise";
-    const bytesBefore = ledger.crossedBytes;
+    const start = this.#counters();
     const senders = this.#applications.slice(0, traffic.isOneWay ? 1 : 2);
     const schedules = senders.map((sender) => new Schedule(sender, ledger, kind, traffic, senders.length));
     this.#publishDue = () => {
@@ -100,15 +99,12 @@ export class Load {
     ledger.takeLatency();
     const before = this.#counters();
     await Bun.sleep(millis);
-    const measured = difference(before, this.#counters());
+    const steady = difference(before, this.#counters());
     this.#publishDue = undefined;
     clearInterval(timer);
-    const keptShare = traffic.perSecond
-      ? (1_000 * measured.completed) / measured.millis / traffic.perSecond
-      : 1;
     const faults = await this.#drained(SILENCE_MILLIS);
-    const latency = measured.messages === 0 ? null : ledger.takeLatency();
-    return { ...measured, ...faults, latency, keptShare, totalBytes: ledger.crossedBytes - bytesBefore };
+    const whole = difference(start, this.#counters());
+    return { ...whole, ...faults, steady, latency: whole.messages === 0 ? null : ledger.takeLatency() };
   }
 
   /** Each region copies the other's journal. That takes as long as it takes. */
@@ -127,7 +123,7 @@ export class Load {
     const measured = { ...difference(before, this.#counters()), messages, bytes };
     await Promise.all(this.#streams.map((streams) => streams.deleteMirror()));
     const faults = { lost: wanted - messages, duplicated: 0, changed: 0 };
-    return { ...measured, ...faults, latency: null, keptShare: 1, totalBytes: bytes };
+    return { ...measured, ...faults, steady: measured, latency: null };
   }
 
   async #fillJournals(): Promise<void> {
