@@ -12,9 +12,9 @@ const TELLINGS: InboundEvent[] = ["Missed", "Full", "First", "Last", "Switch", "
 /** The transitions of gateway.md §3.4–§3.7, written again as `to/action`; a dash is an empty cell. Columns as
  *  in TELLINGS. */
 const EXPECTED: Record<InboundMode, string> = {
-  Unknown: "Optimistic/addNoInterest Transitioning/list - - Transitioning/list -",
+  Unknown: "Optimistic/addNoInterest Transitioning/snapshot - - Transitioning/snapshot -",
   Optimistic:
-    "Optimistic/addNoInterest Transitioning/list Optimistic/removeNoInterest - Transitioning/list -",
+    "Optimistic/addNoInterest Transitioning/snapshot Optimistic/removeNoInterest - Transitioning/snapshot -",
   Transitioning: "- - Transitioning/add Transitioning/drop - InterestOnly/finish",
   InterestOnly: "- - InterestOnly/add InterestOnly/drop - -",
 };

@@ -14,14 +14,14 @@ const LINES: OutboundEvent[] = ["RS+", "RS-", "A+", "A-", "Start", "Complete", "
 /** The transitions of gateway.md §3.3, §3.5, §3.7, written again as `to/action`; a dash is an empty cell.
  *  Columns as in LINES. */
 const EXPECTED: Record<OutboundMode, string> = {
-  Unknown: "- Optimistic/addNoInterest - NoInterest/forget Transitioning/list - Optimistic/none",
-  NoInterest: "- Optimistic/addNoInterest Optimistic/open - Transitioning/list - Optimistic/open",
+  Unknown: "- Optimistic/addNoInterest - NoInterest/forget Transitioning/snapshot - Optimistic/none",
+  NoInterest: "- Optimistic/addNoInterest Optimistic/open - Transitioning/snapshot - Optimistic/open",
   Optimistic:
-    "Optimistic/removeNoInterest Optimistic/addNoInterest Optimistic/open NoInterest/forget Transitioning/list - Optimistic/none",
+    "Optimistic/removeNoInterest Optimistic/addNoInterest Optimistic/open NoInterest/forget Transitioning/snapshot - Optimistic/none",
   Transitioning:
-    "Transitioning/add Transitioning/drop Optimistic/open NoInterest/forget Transitioning/list InterestOnly/finish Transitioning/none",
+    "Transitioning/add Transitioning/drop Optimistic/open NoInterest/forget Transitioning/snapshot InterestOnly/finish Transitioning/none",
   InterestOnly:
-    "InterestOnly/add InterestOnly/drop Optimistic/open NoInterest/forget Transitioning/list - InterestOnly/none",
+    "InterestOnly/add InterestOnly/drop Optimistic/open NoInterest/forget Transitioning/snapshot - InterestOnly/none",
 };
 
 /** The lines with which a remote without gateway_iom brings an account into a mode. */
