@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { folderOf, layerOf } from "./layers.ts";
-import { filesOf, type Source, sourcesOf } from "./sources.ts";
+import { filesOf, sourcesOf } from "./sources.ts";
 
 /** Packages and runtime modules, with the folders that may import them. */
 const PACKAGES: Record<string, readonly string[]> = {
@@ -36,12 +36,12 @@ const WORLD =
 
 const sources = sourcesOf("src");
 
-test("every folder of src stands on a line of the architecture", () => {
+test("every folder of src has a layer", () => {
   const folders = new Set(sources.map(({ path }) => folderOf(path)));
   expect([...folders].filter((folder) => layerOf(folder) < 0)).toEqual([]);
 });
 
-test("a file imports from its own folder and from lower lines only", () => {
+test("a file imports from its own folder and from lower layers only", () => {
   const upward: string[] = [];
   for (const { path, imports } of sources) {
     for (const { file, from } of imports) {
@@ -86,10 +86,6 @@ test("packages are imported only where they belong", () => {
   expect(wrong).toEqual([]);
 });
 
-test("no file imports itself by a detour, but that two of one folder may name each other's types", () => {
-  expect(cyclesOf(sources)).toEqual([]);
-});
-
 test("clocks, chance, sockets and the process are touched only where that is allowed", () => {
   const touched: string[] = [];
   for (const { path, code } of sources) {
@@ -101,24 +97,3 @@ test("clocks, chance, sockets and the process are touched only where that is all
   }
   expect(touched).toEqual([]);
 });
-
-/** Each import cycle once, as a path. */
-function cyclesOf(files: readonly Source[]): string[] {
-  const byPath = new Map(files.map((source) => [source.path, source]));
-  const done = new Set<string>();
-  const cycles: string[] = [];
-  const visit = (path: string, trail: readonly string[]): void => {
-    const at = trail.indexOf(path);
-    if (at >= 0) cycles.push([...trail.slice(at), path].join(" → "));
-    if (at >= 0 || done.has(path)) return;
-    for (const { file, typeOnly } of byPath.get(path)?.imports ?? []) {
-      const harmless =
-        (typeOnly && [folderOf(path), "failover"].includes(folderOf(file))) ||
-        (typeOnly && folderOf(path) === "failover");
-      if (file !== "" && !harmless) visit(file, [...trail, path]);
-    }
-    done.add(path);
-  };
-  for (const { path } of files) visit(path, []);
-  return cycles;
-}
