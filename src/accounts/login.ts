@@ -23,8 +23,8 @@ export interface Login {
   readonly user: string;
   readonly publish: Permission | null;
   readonly subscribe: Permission | null;
-  /** Permission to publish responses; absent: none. */
-  readonly responses?: AllowedResponses;
+  /** Permission to publish responses; absent or null: none. */
+  readonly responses?: AllowedResponses | null;
   /** Limits of this connection; absent: only the general limits apply. */
   readonly limits?: ConnectionLimits;
   /** The account has reached its maximum number of connections of this kind. */

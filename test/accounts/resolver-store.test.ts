@@ -12,7 +12,6 @@ import {
   resolverRequest,
 } from "../../src/accounts/jwt/resolver-messages.ts";
 import { ResolverStore } from "../../src/accounts/jwt/resolver-store.ts";
-import { bytesOf } from "../../src/lib/bytes.ts";
 import { processorMillis } from "../support/processor-time.ts";
 import { account, accountJwt, NOW, publicKey, trust } from "./identity.ts";
 
@@ -85,7 +84,7 @@ describe("resolver requests", () => {
       { ask: "update", account: key },
       { ask: "update", account: key },
     ]);
-    expect(resolverRequest(RESOLVER_PACK.subject)).toEqual({ ask: "pack" });
+    expect(resolverRequest(RESOLVER_PACK)).toEqual({ ask: "pack" });
     const others = [
       "",
       "$SYS.REQ.CLAIMS",
@@ -105,18 +104,6 @@ describe("resolver requests", () => {
       expect(replies[0]!.length).toBeLessThan(200);
     }
     expect(processorMillis() - before).toBeLessThan(500);
-  });
-
-  test("can be rejected by an additional check of mappings", async () => {
-    const store = new ResolverStore();
-    const faultOf = (claims: AccountClaims) => (claims.mappings.size > 0 ? "no such function" : null);
-    const host = { trust, store, allowDelete: true, faultOf, server: () => ({}) };
-    const push = async (nats: object) =>
-      answerRequest({ ask: "update", account: null }, bytesOf(await accountJwt(home.keys, nats)), host, NOW);
-    const refused = await push({ mappings: { a: [{ subject: "{{x()}}" }] } });
-    expect(refused.replies[0]).toContain("jwt validation failed - no such function");
-    expect([refused.changed, store.size]).toEqual([[], 0]);
-    expect((await push({})).changed).toEqual([key]);
   });
 });
 

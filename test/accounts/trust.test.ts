@@ -17,7 +17,7 @@ describe("the login of a user", () => {
     const home = await account();
     const bob = await user(home.keys, { ...NO_LIMITS, tags: ["team:red"] }, { exp: in60 });
     expect(granted(login(bob, home.claims))).toMatchObject({
-      ...{ userKey: publicKey(bob.keys), accountKey: publicKey(home.keys), name: "bob", tags: ["team:red"] },
+      ...{ userKey: publicKey(bob.keys), name: "bob", tags: ["team:red"] },
       ...{ publish: null, subscribe: null, allowResponses: null, expiresAt: in60, usesDefaults: true },
       ...{ limits: { subs: -1, payload: -1, data: -1 }, issuer: publicKey(home.keys), bearer: false },
     });

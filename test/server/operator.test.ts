@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:
 import { createAccount, createOperator } from "@nats-io/nkeys";
 import { signNonce } from "../../src/accounts/jwt/nkey.ts";
 import { operatorOf } from "../../src/accounts/jwt/trust.ts";
+import { bytesOf } from "../../src/lib/bytes.ts";
 import { NEVER } from "../../src/lib/clock.ts";
 import { FETCHES_MAX } from "../../src/lib/limits.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
@@ -31,6 +32,12 @@ const SYSTEM = publicKey(createAccount());
 // Some JWTs are issued a minute later than others, which may not depend on how long the tests take.
 beforeAll(() => void setSystemTime(NOW * 1_000));
 afterAll(() => void setSystemTime());
+
+/** Pushes an account's JWT, as `nsc push` does. Returns why it is rejected, or null. */
+function update(server: TestServer, jwt: string): string | null {
+  const answer = server.core.operator!.resolver.answerRequest("$SYS.REQ.CLAIMS.UPDATE", bytesOf(jwt));
+  return answer!.refusal?.text ?? null;
+}
 
 /** A server that trusts the operator and knows these accounts, with the current date. */
 function serverOf(
@@ -301,7 +308,7 @@ describe("an updated account JWT", () => {
     const [cut, stays] = [comes(server, bob), comes(server, ann)];
     for (const peer of [cut, stays]) peer.received();
     const jwt = await renewed(red, { revocations: { [publicKey(bob.keys)]: NOW + 60 } });
-    expect(server.core.operator!.updated(jwt)).toBeNull();
+    expect(update(server, jwt)).toBeNull();
     expect(cut.received()).toEqual(["-ERR 'User Authentication Revoked'"]);
     expect(cut.ended).toBe("Credentials Revoked");
     expect(stays.ended).toBeNull();
@@ -313,9 +320,9 @@ describe("an updated account JWT", () => {
     const server = serverOf([red]);
     const peer = comes(server, bob);
     const revoked = await renewed(red, { revocations: { "*": NOW + 60 } });
-    expect(server.core.operator!.updated(await renewed(red, {}, 65))).toBeNull();
-    expect(server.core.operator!.updated(revoked)).toMatch(/newer/);
-    expect(server.core.operator!.updated(await renewed(red, {}, 70, createOperator()))).toMatch(/not signed/);
+    expect(update(server, await renewed(red, {}, 65))).toBeNull();
+    expect(update(server, revoked)).toMatch(/newer/);
+    expect(update(server, await renewed(red, {}, 70, createOperator()))).toMatch(/not signed/);
     expect(peer.ended).toBeNull();
   });
 
@@ -323,7 +330,7 @@ describe("an updated account JWT", () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
     const peers = [comes(server, bob), comes(server, bob), comes(server, bob)];
-    server.core.operator!.updated(await renewed(red, { limits: { conn: 2 } }));
+    update(server, await renewed(red, { limits: { conn: 2 } }));
     server.settle();
     expect(peers.map(({ ended }) => ended)).toEqual([null, null, "Maximum Account Connections Exceeded"]);
   });
@@ -335,7 +342,7 @@ describe("an updated account JWT", () => {
     const [peer, other] = [comes(server, bob), comes(server, own)];
     for (const each of [peer, other]) each.send("SUB a 1", "SUB b 2");
     for (const each of [peer, other]) each.received();
-    server.core.operator!.updated(await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }));
+    update(server, await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }));
     expect(peer.received()).toEqual([`-ERR 'Permissions Violation for Subscription to "b" (sid "2")'`]);
     expect(other.received()).toEqual([]);
     peer.send("PUB b 2", "hi");
@@ -354,7 +361,7 @@ describe("an updated account JWT", () => {
     responder.send("SUB ask 1");
     asker.send("SUB inbox 1", "PUB ask inbox 1", "?");
     for (const each of [responder, asker]) each.received();
-    server.core.operator!.updated(await renewed(red, { ...rights, limits: { conn: 7 } }));
+    update(server, await renewed(red, { ...rights, limits: { conn: 7 } }));
     responder.send("PUB inbox 1", "!");
     expect(asker.received()).toEqual(["MSG inbox 1 1", "!"]);
   });
@@ -363,9 +370,9 @@ describe("an updated account JWT", () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
     const leaf = leafComes(server, bob);
-    server.core.operator!.updated(await renewed(red, { limits: { conn: 5 } }));
+    update(server, await renewed(red, { limits: { conn: 5 } }));
     expect(leaf.ended).toBeNull();
-    server.core.operator!.updated(await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }, 61));
+    update(server, await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }, 61));
     server.settle();
     expect(leaf.ended).toBe("Authentication Failure");
   });
@@ -394,7 +401,7 @@ describe("an updated account JWT", () => {
     const key = publicKey(red.keys);
     remote.send(`RMSG ${key} a 2`, "hi");
     expect(remote.received()).toEqual([`A- ${key}`]);
-    expect(server.core.operator!.updated(red.jwt)).toBeNull();
+    expect(update(server, red.jwt)).toBeNull();
     expect(readable(remote.received())).toEqual([`start ${key}`, `complete ${key}`]);
     const peer = comes(server, bob);
     peer.send("SUB a 1");
@@ -612,10 +619,10 @@ describe("imports, exports and mappings in account JWTs", () => {
     one.send("PUB orders.1 1", "a", "PUB secret 1", "b");
     expect(two.received()).toEqual(["MSG orders.1 1 1", "a"]);
     expect(server.logged("secret", "the account does not export it").length).toBeGreaterThan(0);
-    server.core.operator!.updated(await renewed(shop, {}));
+    update(server, await renewed(shop, {}));
     one.send("PUB orders.1 1", "c");
     expect(two.received()).toEqual([]);
-    server.core.operator!.updated(await renewed(shop, { exports }, 61));
+    update(server, await renewed(shop, { exports }, 61));
     one.send("PUB orders.1 1", "d");
     expect(two.received()).toEqual(["MSG orders.1 1 1", "d"]);
   });

@@ -3,7 +3,7 @@
 
 import { fieldsOf } from "./claim-reader.ts";
 import { accountFaults } from "./claim-rules.ts";
-import { type AccountClaims, readClaims, readGeneric, timeRefusal } from "./claims.ts";
+import { readClaims, readGeneric, timeRefusal } from "./claims.ts";
 import { isSigned, unsigned } from "./jwt.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
 import { isPublicKey } from "./nkey.ts";
@@ -21,8 +21,8 @@ export const RESOLVER_SUBJECTS = [
   "$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE",
 ] as const;
 
-/** A request that only one resolver answers, so resolvers subscribe in this queue group. */
-export const RESOLVER_PACK = { subject: "$SYS.REQ.CLAIMS.PACK", queue: "responder" } as const;
+/** A request that only one resolver is expected to answer. */
+export const RESOLVER_PACK = "$SYS.REQ.CLAIMS.PACK";
 
 export type ResolverRequest =
   | { readonly ask: "update" /** null: the account that the JWT names. */; readonly account: string | null }
@@ -40,7 +40,7 @@ export function resolverRequest(subject: string): ResolverRequest | null {
       return { ask: "list" };
     case "$SYS.REQ.CLAIMS.DELETE":
       return { ask: "delete" };
-    case RESOLVER_PACK.subject:
+    case RESOLVER_PACK:
       return { ask: "pack" };
   }
   const [, account, what] =
@@ -57,8 +57,6 @@ export interface ResolverHost {
   readonly isCache?: boolean;
   /** Whether accounts may be deleted on request. */
   readonly allowDelete: boolean;
-  /** Returns an error that the claims alone do not reveal, such as a mapping that cannot be compiled. */
-  readonly faultOf?: (claims: AccountClaims) => string | null;
   /** The server information in responses, as in system events. */
   server(): Readonly<Record<string, unknown>>;
 }
@@ -140,8 +138,8 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
     return { replies: [success(host, claims.subject, SKIPPED)], ...NOTHING_CHANGED };
   }
   const faults = accountFaults(claims);
-  const fault = faults.length > 0 ? `validation errors: [${faults.join(" ")}]` : host.faultOf?.(claims);
-  if (fault != null) return failed(host, claims.subject, notValid, refuse("malformed", fault));
+  const fault = `validation errors: [${faults.join(" ")}]`;
+  if (faults.length > 0) return failed(host, claims.subject, notValid, refuse("malformed", fault));
   const account = wanted ?? claims.subject;
   const deny = (refusal: JwtRefusal): ResolverAnswer => failed(host, account, notUpdated, refusal);
   if (claims.subject !== account) {

@@ -312,7 +312,6 @@ function loginOf(claims: UserClaims, rights: UserRights, account: AccountClaims,
   const ends = [claims.expires, until].filter((end) => end > 0);
   return {
     userKey: claims.subject,
-    accountKey: account.subject,
     name: claims.name,
     publish: permissions?.publish ?? null,
     subscribe: permissions?.subscribe ?? null,

@@ -29,7 +29,6 @@ export interface LoginAttempt {
 
 export interface UserLogin {
   readonly userKey: string;
-  readonly accountKey: string;
   readonly name: string;
   /** Null: everything is allowed. */
   readonly publish: Permission | null;

@@ -9,6 +9,7 @@ import {
   type ResponseType,
   type ServiceImportOptions,
   type StreamImportOptions,
+  THRESHOLD_MILLIS,
   withJetStream,
 } from "../../routing/imports/options.ts";
 import type { Parsed } from "../schema/address.ts";
@@ -121,9 +122,6 @@ export type ExportSettings = ValueOf<typeof EXPORT>;
 export type ImportSettings = ValueOf<typeof IMPORT>;
 
 export type MappingsSettings = ValueOf<typeof MAPPINGS>;
-
-/** Default time to wait for a response. Source: nats-server 2.15, const.go. */
-const THRESHOLD_MILLIS = 120_000;
 
 export type ExportKind = "stream" | "service";
 

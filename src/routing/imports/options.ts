@@ -3,8 +3,8 @@
 import type { Millis } from "../../lib/clock.ts";
 
 const REQUESTS = "$JS.API.>";
-/** How long a request waits for responses. Source: nats-server 2.15, const.go. */
-const THRESHOLD_MILLIS = 120_000;
+/** How long a request waits for responses by default. Source: nats-server 2.15, const.go. */
+export const THRESHOLD_MILLIS = 120_000;
 
 export interface StreamImportOptions {
   /** The exporting account. */

@@ -8,6 +8,7 @@ import type { Forwarder } from "../../routing/forward.ts";
 import { ServiceImport } from "../../routing/imports/imports.ts";
 import { internalInterest } from "../../routing/imports/internal-interest.ts";
 import type { ServiceImportOptions } from "../../routing/imports/options.ts";
+import { THRESHOLD_MILLIS } from "../../routing/imports/options.ts";
 import type { Handler, SystemSubscriptions } from "../../routing/receivers/system-subscriptions.ts";
 import type { Trace } from "../../routing/trace/trace.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -40,8 +41,6 @@ interface LocalHandler {
   readonly handler: Handler;
 }
 
-/** Source: nats-server 2.15, const.go. */
-const THRESHOLD_MILLIS = 120_000;
 const NOTHING = new Uint8Array(0);
 const INTEREST_ONLY_TAG = 1;
 

@@ -11,11 +11,10 @@ import {
   type ResponseType,
   type ServiceImportOptions,
   type StreamImportOptions,
+  THRESHOLD_MILLIS,
   withJetStream,
 } from "../../routing/imports/options.ts";
 
-/** Time to wait for a service response when the export sets none. Source: nats-server 2.15, const.go. */
-const THRESHOLD_MILLIS = 120_000;
 const NANOS_PER_MILLI = 1_000_000;
 
 const RESPONSES: Readonly<Record<string, ResponseType>> = { Stream: "stream", Chunked: "chunked" };

@@ -141,20 +141,12 @@ export class Operator {
     if (isRefusal(user)) return this.#refused(from, user.text);
     const account = this.#own(claims);
     if (account === 0) return this.#refused(from, "maximum number of accounts exceeded");
-    const { publish, subscribe } = user;
-    const login = { account, publish, subscribe };
+    const { publish, subscribe, allowResponses: responses } = user;
+    const login = { account, publish, subscribe, responses };
     const admission = { said: asked, login, proof: "" };
     const isFull = !this.core.logins.members.admit(from, key, claims.limits, admission);
     const limits = connectionLimits(user, claims);
-    return {
-      account,
-      user: user.userKey,
-      publish,
-      subscribe,
-      limits,
-      isFull,
-      identity: { user, jwt },
-    };
+    return { ...login, user: user.userKey, limits, isFull, identity: { user, jwt } };
   }
 
   /** Another server of this cluster has interest in the account. Regions send messages for it to any server,
@@ -171,12 +163,6 @@ export class Operator {
     const problem = jwt === null ? why : this.#take(jwt, key);
     if (problem !== null) this.core.world.log.warn(`Account ${key} cannot be used: ${problem}`);
     this.#finishFetch(key, waiting, problem !== null);
-  }
-
-  /** Applies a newer JWT of an account to its connections. Returns the reason if it is rejected, else
-   *  null. */
-  updated(jwt: string): string | null {
-    return this.#take(jwt, null);
   }
 
   /** This server as it appears in responses to system requests. */
@@ -299,8 +285,8 @@ export class Operator {
     if (this.#absent.size > MISSING_MAX) this.#absent.delete(oldest!);
   }
 
-  /** Verifies and stores a JWT. `wanted`: the account that it must belong to; null: any account. */
-  #take(jwt: string, wanted: string | null): string | null {
+  /** Verifies and stores a JWT. `wanted`: the account that it must belong to. */
+  #take(jwt: string, wanted: string): string | null {
     const claims = this.#trust.account(jwt, this.#nowSeconds(), wanted);
     if (isRefusal(claims)) return claims.text;
     const stored = this.#keep(jwt, claims);

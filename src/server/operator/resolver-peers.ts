@@ -77,6 +77,6 @@ export function answerClaims(system: System, resolver: AccountResolver, log: Log
   for (const subject of RESOLVER_SUBJECTS) system.subscribe(subject, asked);
   // One resolver is expected to answer this request, but the requester accepts several answers. A memory
   // resolver answers only clients and leaf nodes of this server.
-  if (resolver.isFull) system.subscribe(RESOLVER_PACK.subject, asked);
-  else system.subscribeHere(RESOLVER_PACK.subject, asked);
+  if (resolver.isFull) system.subscribe(RESOLVER_PACK, asked);
+  else system.subscribeHere(RESOLVER_PACK, asked);
 }

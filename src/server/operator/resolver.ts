@@ -142,7 +142,7 @@ export class AccountResolver {
     this.#expire(now);
     if (this.peers === null || this.options === null || now < this.#packAt) return;
     this.#packAt = now + this.options.intervalMillis;
-    this.peers.request(RESOLVER_PACK.subject, this.store.digest, (payload) => this.#merge(textOf(payload)));
+    this.peers.request(RESOLVER_PACK, this.store.digest, (payload) => this.#merge(textOf(payload)));
   }
 
   /** Asks the other resolvers for the updates that this one may have missed. They do not tell deletions. */

@@ -281,11 +281,11 @@ export class ClientSession extends ProtocolSession {
     this.#accept(asked);
   }
 
-  #begin({ account, user, publish, subscribe, responses: own, limits, identity }: Login, now: Millis): void {
+  #begin({ account, user, publish, subscribe, responses, limits, identity }: Login, now: Millis): void {
     this.account = account;
     this.user = user;
     this.identity = identity ?? null;
-    this.#grant({ publish, subscribe, allowResponses: identity?.user.allowResponses ?? own ?? null });
+    this.#grant({ publish, subscribe, allowResponses: responses ?? null });
     this.#limit(limits ?? null);
     this.reader.bind(account);
     this.#connected = true;

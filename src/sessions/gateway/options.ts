@@ -6,21 +6,13 @@ import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
+import { parseServerUrl, type ServerUrl } from "../common/server-url.ts";
 import type { GatewayRuleOptions } from "./rules.ts";
-
-/** The address of a server in a remote cluster. */
-export interface GatewayUrl {
-  readonly host: string;
-  readonly port: number;
-  /** Credentials in the URL; null without. */
-  readonly user: string | null;
-  readonly password: string | null;
-}
 
 export interface RemoteOptions {
   /** `west` stands for `west` and all `west/…`, here and in all maps by remote name. */
   readonly name: string;
-  readonly urls: readonly GatewayUrl[];
+  readonly urls: readonly ServerUrl[];
 }
 
 export interface GatewayOptions {
@@ -82,32 +74,12 @@ export function offersResumable({ others, remotes }: ByRemote<ResumableOptions>)
   return [others, ...remotes.values()].some((options) => !isPlain(options));
 }
 
-/** Host names have at most 253 characters. */
-const URL_LENGTH_MAX = 1_024;
-
 /** Parses `host:port`, as in gateway_urls, or a nats:// or tls:// URL. Returns null for anything else. */
-export function parseGatewayUrl(text: string): GatewayUrl | null {
-  if (text.length > URL_LENGTH_MAX) return null;
-  const url = URL.parse(text.includes("://") ? text : `nats://${text}`);
-  if (url === null || url.hostname === "") return null;
-  const host = url.hostname.startsWith("[") ? url.hostname.slice(1, -1) : url.hostname;
-  const port = url.port === "" ? 7222 : Number(url.port);
-  if (port === 0) return null;
-  const user = url.username === "" ? null : decoded(url.username);
-  const password = url.password === "" ? null : decoded(url.password);
-  return { host, port, user, password };
-}
-
-/** Percent-decodes the text. Returns it unchanged if it is not valid, because remotes may send any text. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+export function parseGatewayUrl(text: string): ServerUrl | null {
+  return parseServerUrl(text.includes("://") ? text : `nats://${text}`, 7222);
 }
 
 /** Returns the same key for all URLs with the same host and port, whatever their credentials. */
-export function urlKey(url: Pick<GatewayUrl, "host" | "port">): string {
+export function urlKey(url: Pick<ServerUrl, "host" | "port">): string {
   return authority(url.host, url.port);
 }

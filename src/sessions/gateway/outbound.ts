@@ -13,10 +13,11 @@ import type { SessionCore } from "../common/core.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import { UNREACHABLE_MILLIS } from "../common/resumable.ts";
+import type { ServerUrl } from "../common/server-url.ts";
 import type { Connection } from "../common/session.ts";
 import type { GatewayHost } from "./host.ts";
 import type { ModeHistory } from "./mode-history.ts";
-import type { GatewayOptions, GatewayUrl } from "./options.ts";
+import type { GatewayOptions } from "./options.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundAccounts } from "./outbound-accounts.ts";
 import { OutboundHandshake } from "./outbound-handshake.ts";
@@ -59,7 +60,7 @@ export class GatewayOutbound extends ProtocolSession {
     connection: Connection,
     /** The remote's name. After a dial of `west`, the first INFO may change it to `west/1`. */
     public gateway: string,
-    readonly url: GatewayUrl,
+    readonly url: ServerUrl,
     readonly options: GatewayOptions,
     core: SessionCore,
     readonly host: GatewayHost,

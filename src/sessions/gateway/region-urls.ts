@@ -3,21 +3,22 @@
 // Regions pass on to each other all URLs that they know. A URL from a third party must therefore expire, or
 // it would outlive the configuration that listed it.
 
+import type { ServerUrl } from "../common/server-url.ts";
 import { isAddress } from "../common/tls-name.ts";
-import { type GatewayUrl, parseGatewayUrl, urlKey } from "./options.ts";
+import { parseGatewayUrl, urlKey } from "./options.ts";
 
 /** region: one of the region's own servers. gossip: any other server; never for a listed region. */
 export type UrlSource = "region" | "gossip";
 
 export class RegionUrls {
-  configured: readonly GatewayUrl[] = [];
-  readonly #learned: Record<UrlSource, GatewayUrl[]> = { region: [], gossip: [] };
+  configured: readonly ServerUrl[] = [];
+  readonly #learned: Record<UrlSource, ServerUrl[]> = { region: [], gossip: [] };
   /** The first host name among the URLs. It outlasts its URL: regions often announce only IP addresses, and
    *  have certificates for the name. */
   #hostName: string | null = null;
 
   /** Configured URLs first, without duplicates. */
-  get all(): GatewayUrl[] {
+  get all(): ServerUrl[] {
     return distinct([...this.configured, ...this.#learned.region, ...this.#learned.gossip]);
   }
 
@@ -39,7 +40,7 @@ export class RegionUrls {
 
   /** The server at `dialed` sent the region's whole list, which replaces all learned URLs. `dialed` stays,
    *  because a region may not know its public address. */
-  replace(texts: readonly string[], dialed: GatewayUrl, max: number): void {
+  replace(texts: readonly string[], dialed: ServerUrl, max: number): void {
     if (texts.length === 0) return;
     this.#learned.region = [];
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) === urlKey(dialed));
@@ -54,20 +55,20 @@ export class RegionUrls {
   }
 
   /** Forgets the URL if only gossip has named it. The last URL stays as long as the region is known. */
-  forgetGossip(failed: GatewayUrl): void {
+  forgetGossip(failed: ServerUrl): void {
     if (this.all.length === 1) return;
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) !== urlKey(failed));
   }
 
   /** Returns the name for the TLS handshake with this URL, like `tlsNameOf`. `listed`: all URLs of the
    *  entry, also those of the region's other servers. */
-  tlsNameOf({ host }: GatewayUrl, listed: readonly GatewayUrl[]): string {
+  tlsNameOf({ host }: ServerUrl, listed: readonly ServerUrl[]): string {
     this.#hostName = [...this.all, ...listed].find((url) => !isAddress(url.host))?.host ?? this.#hostName;
     return isAddress(host) ? (this.#hostName ?? host) : host;
   }
 }
 
 /** Keeps the first URL with each host and port. */
-function distinct(urls: readonly GatewayUrl[]): GatewayUrl[] {
+function distinct(urls: readonly ServerUrl[]): ServerUrl[] {
   return [...Map.groupBy(urls, urlKey).values()].map(([first]) => first!);
 }

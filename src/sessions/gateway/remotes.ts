@@ -18,7 +18,8 @@ import {
   ResumableRemote,
   ResumableRemotes,
 } from "../common/resumable-remotes.ts";
-import { entryOf, type GatewayOptions, type GatewayUrl, isRemoved, urlKey } from "./options.ts";
+import type { ServerUrl } from "../common/server-url.ts";
+import { entryOf, type GatewayOptions, isRemoved, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";
@@ -29,7 +30,7 @@ import { UrlOwners } from "./url-owners.ts";
 export interface DialRequest {
   readonly remote: string;
   readonly outage: Outage;
-  readonly url: GatewayUrl;
+  readonly url: ServerUrl;
   /** The host name for certificate verification. */
   readonly tlsName: string;
 }
@@ -46,7 +47,7 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   explicit = false;
   readonly urls = new RegionUrls();
   /** The rest of this round. The last URL is the one being tried. */
-  round: GatewayUrl[] = [];
+  round: ServerUrl[] = [];
   /** When the region last ended a pause by connecting to us. */
   promptedAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -55,7 +56,7 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   }
 
   /** Whether a dial or a connection uses this URL now. */
-  uses(url: GatewayUrl): boolean {
+  uses(url: ServerUrl): boolean {
     const current = this.round.at(-1);
     return this.state !== "waiting" && current !== undefined && urlKey(current) === urlKey(url);
   }
@@ -229,7 +230,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   protected dialNext(remote: GatewayRemote, now: Millis): void {
     // Only the same server can continue a resumable link, so it is tried first.
     const first = remote.session && urlKey(remote.session.url);
-    const rank = (url: GatewayUrl): number => Number(urlKey(url) === first);
+    const rank = (url: ServerUrl): number => Number(urlKey(url) === first);
     remote.round = shuffled(this.random, remote.urls.all).sort((a, b) => rank(a) - rank(b));
     this.#continueRound(remote, now);
   }

@@ -2,7 +2,8 @@
 // rules allow, and our login. Decision 36 has the reasons.
 
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
-import { entryOf, type GatewayOptions, type GatewayUrl } from "./options.ts";
+import type { ServerUrl } from "../common/server-url.ts";
+import { entryOf, type GatewayOptions } from "./options.ts";
 
 /** Whether a region could gain something under another name: some have rules or a login of their own. */
 export function distinguishesRegions({
@@ -32,7 +33,7 @@ export function mayGossip({ rules, identity }: GatewayOptions, to: string, about
 
 /** Returns the URL with the login to send there. An announced URL gets that of the region's configured URLs:
  *  without one it would get `gateway.authorization`, which is the login of other regions. */
-export function withLogin(options: GatewayOptions, gateway: string, url: GatewayUrl): GatewayUrl {
+export function withLogin(options: GatewayOptions, gateway: string, url: ServerUrl): ServerUrl {
   const listed = entryOf(options, gateway)?.urls ?? [];
   if (listed.includes(url) || !distinguishesRegions(options)) return url;
   const { user, password } = listed.find((each) => each.user !== null) ?? url;

@@ -3,21 +3,22 @@
 // answers there with its own.
 
 import { regionOf } from "../../lib/region-name.ts";
-import { type GatewayOptions, type GatewayUrl, urlKey } from "./options.ts";
+import type { ServerUrl } from "../common/server-url.ts";
+import { type GatewayOptions, urlKey } from "./options.ts";
 
 export class UrlOwners {
   /** Gateway names by `keyOf`. Holds configured URLs only. */
   #owners = new Map<string, string>();
 
-  set(url: GatewayUrl, gateway: string): void {
+  set(url: ServerUrl, gateway: string): void {
     this.#owners.set(keyOf(regionOf(gateway), url), gateway);
   }
 
   /** Returns the configured URLs by gateway name, without those of this server. Forgets removed URLs. */
-  group({ remotes, identity }: GatewayOptions): Map<string, GatewayUrl[]> {
+  group({ remotes, identity }: GatewayOptions): Map<string, ServerUrl[]> {
     const before = this.#owners;
     this.#owners = new Map();
-    const groups = new Map<string, GatewayUrl[]>();
+    const groups = new Map<string, ServerUrl[]>();
     for (const { name, urls } of remotes) {
       for (const url of urls) {
         // Behind NAT, a server may be unable to reach the address that it advertises.
@@ -32,6 +33,6 @@ export class UrlOwners {
   }
 }
 
-function keyOf(entry: string, url: GatewayUrl): string {
+function keyOf(entry: string, url: ServerUrl): string {
   return `${entry} ${urlKey(url)}`;
 }

@@ -155,7 +155,7 @@ export class LeafAccepted extends LeafSession {
     if (login.limits !== undefined) this.#limit(login.limits);
     this.reader.lineMax = this.limits.maxControlLine;
     this.in = new SubjectFilter(login.publish ?? EVERYTHING);
-    const responses = login.identity?.user.allowResponses ?? login.responses ?? null;
+    const responses = login.responses ?? null;
     this.answers = responses && new ResponsePermissions(responses, () => this.core.now());
     this.groups = new SubscribeFilter(login.subscribe ?? EVERYTHING);
     this.out = this.groups.plain.alsoDenying({ deny: asked.denyPub });

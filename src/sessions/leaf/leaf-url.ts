@@ -1,5 +1,6 @@
 // URLs of hubs, as configured and as hubs announce them.
 
+import { decoded } from "../common/server-url.ts";
 import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 
 /** The same text for every spelling of a host and port. */
@@ -60,15 +61,6 @@ function loginOf(login: string | undefined): Pick<LeafUrl, "user" | "password"> 
   const colon = login.indexOf(":");
   if (colon < 0) return { user: decoded(login), password: null };
   return { user: decoded(login.slice(0, colon)), password: decoded(login.slice(colon + 1)) };
-}
-
-/** Unchanged if it is not valid percent-encoding, because hubs can announce anything. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 /** The scheme of announced URLs: TLS and WebSocket as configured, so that a hub cannot turn off TLS. */

@@ -4,16 +4,13 @@ import type { Millis } from "../../lib/clock.ts";
 import type { CompressionOptions } from "../common/compression.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
 import type { ResumableOptions } from "../common/resumable.ts";
+import type { ServerUrl } from "../common/server-url.ts";
 
 /** The URL of a hub. A user without a password is a token (leafnode.md §2.2). */
-export interface LeafUrl {
+export interface LeafUrl extends ServerUrl {
   readonly scheme: "nats" | "tls" | "ws" | "wss";
-  readonly host: string;
-  readonly port: number;
   /** For ws and wss, without `/leafnode`: "" or "/base". */
   readonly path: string;
-  readonly user: string | null;
-  readonly password: string | null;
 }
 
 /** This server's identity, as INFO and CONNECT show it. */

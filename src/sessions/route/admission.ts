@@ -4,7 +4,8 @@
 import type { Connect } from "../../protocol/connect.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
 import type { CloseReason } from "../common/close.ts";
-import type { RouteOptions, RouteUrl } from "./options.ts";
+import type { ServerUrl } from "../common/server-url.ts";
+import type { RouteOptions } from "./options.ts";
 import { UNNAMED } from "./remote-interest.ts";
 
 /** The answer is what the other end is told; null: nothing, because the protocol has no answer for it. */
@@ -30,7 +31,7 @@ export function serverRefusal(
   info: RouteInfo,
   isClientPort: boolean,
   { identity, bridge }: RouteOptions,
-  url: RouteUrl | null,
+  url: ServerUrl | null,
 ): RouteRefusal | null {
   const { cluster, serverId, serverName } = identity;
   const where = url === null ? "a server" : `${url.host}:${url.port}`;

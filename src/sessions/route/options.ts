@@ -4,15 +4,7 @@ import type { Permission } from "../../accounts/permissions/permission.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { RouteIdentity } from "../../protocol/route-writer.ts";
 import type { CompressionOptions } from "../common/compression.ts";
-
-/** The address of a server of this cluster. */
-export interface RouteUrl {
-  readonly host: string;
-  readonly port: number;
-  /** Credentials in the URL; null without. */
-  readonly user: string | null;
-  readonly password: string | null;
-}
+import { parseServerUrl, type ServerUrl } from "../common/server-url.ts";
 
 export interface RouteOptions {
   readonly identity: RouteIdentity;
@@ -20,7 +12,7 @@ export interface RouteOptions {
    *  bridge between them and the regions. Else null. */
   readonly bridge: string | null;
   /** Configured servers. Others are learned from them. */
-  readonly urls: readonly RouteUrl[];
+  readonly urls: readonly ServerUrl[];
   /** Connections to each nats-server that has several too, and accounts with a connection of their own there,
    *  the system account included. 0: one connection carries all accounts. */
   readonly poolSize: number;
@@ -48,18 +40,8 @@ export interface RouteOptions {
   readonly noAdvertise: boolean;
 }
 
-/** Host names have at most 253 characters. */
-const URL_LENGTH_MAX = 1_024;
-
 /** Parses the `nats-route://host:port/` of an INFO; null if it is invalid. */
-export function parseRouteUrl(text: string): RouteUrl | null {
-  if (text.length > URL_LENGTH_MAX) return null;
-  const url = URL.parse(text.replace(/^nats-route:/, "nats:"));
-  if (url === null || url.protocol !== "nats:" || url.hostname === "" || Number(url.port) === 0) return null;
-  return {
-    host: url.hostname.replace(/^\[(.*)\]$/, "$1"),
-    port: Number(url.port),
-    user: null,
-    password: null,
-  };
+export function parseRouteUrl(text: string): ServerUrl | null {
+  const url = /^nats(-route)?:/i.test(text) ? parseServerUrl(text, 0) : null;
+  return url && { ...url, user: null, password: null };
 }

@@ -7,14 +7,15 @@ import { authority } from "../../lib/system-error.ts";
 import type { GossipMode, PoolSlot } from "../../protocol/route-documents.ts";
 import type { CloseReason } from "../common/close.ts";
 import { Remote, Remotes, type RemotesContext } from "../common/remotes.ts";
+import type { ServerUrl } from "../common/server-url.ts";
 import { isAddress, tlsNameOf } from "../common/tls-name.ts";
-import type { RouteOptions, RouteUrl } from "./options.ts";
+import type { RouteOptions } from "./options.ts";
 import type { RouteSession, Solicited } from "./session.ts";
 
 /** A connection to dial; with a pool there are several to one server. In state "joined", the server has a
  *  route that was opened otherwise. In state "itself", the URL leads to this server. */
 export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> implements Solicited {
-  url: RouteUrl;
+  url: ServerUrl;
   isExplicit: boolean;
   readonly gossipMode: GossipMode;
   readonly slot: PoolSlot;
@@ -75,7 +76,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   }
 
   /** Dials a server that another one announced. */
-  learn(url: RouteUrl, gossipMode: GossipMode, now: Millis): void {
+  learn(url: ServerUrl, gossipMode: GossipMode, now: Millis): void {
     const learned = [...this.all.values()].filter(({ isExplicit, slot }) => !isExplicit && slot === 0);
     if (learned.length < IMPLICIT_ROUTE_MAX) this.#add({ url, isExplicit: false, gossipMode, slot: 0 });
     this.tick(now);

@@ -27,18 +27,19 @@ import type { SessionCore } from "../common/core.ts";
 import { Kind } from "../common/kind.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
 import type { RoutedReplies } from "../common/routed-replies.ts";
+import type { ServerUrl } from "../common/server-url.ts";
 import type { Connection } from "../common/session.ts";
 import { refusalText } from "./admission.ts";
 import { RouteHandshake } from "./handshake.ts";
 import type { RouteHost, RouteLogin } from "./host.ts";
 import { RouteInterestSender } from "./interest-sender.ts";
-import type { RouteOptions, RouteUrl } from "./options.ts";
+import type { RouteOptions } from "./options.ts";
 import { PoolShare } from "./pool.ts";
 import { RouteInterest, UNNAMED } from "./remote-interest.ts";
 
 /** How this server came to open a route. */
 export interface Solicited {
-  readonly url: RouteUrl;
+  readonly url: ServerUrl;
   /** The URL is configured, and not learned from another server. */
   readonly isExplicit: boolean;
   readonly gossipMode: GossipMode;

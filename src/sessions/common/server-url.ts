@@ -1,0 +1,31 @@
+// The address of another server, as configured or as a peer announces it. Peers may send any text.
+
+export interface ServerUrl {
+  readonly host: string;
+  readonly port: number;
+  /** Credentials in the URL; null without. */
+  readonly user: string | null;
+  readonly password: string | null;
+}
+
+/** Host names have at most 253 characters. */
+const URL_LENGTH_MAX = 1_024;
+
+/** Parses a URL of any scheme; null if it is invalid. `defaultPort` 0: the URL must have a port. */
+export function parseServerUrl(text: string, defaultPort: number): ServerUrl | null {
+  const url = text.length > URL_LENGTH_MAX ? null : URL.parse(text);
+  if (url === null || url.hostname === "") return null;
+  const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
+  const port = url.port === "" ? defaultPort : Number(url.port);
+  if (port === 0) return null;
+  return { host, port, user: decoded(url.username) || null, password: decoded(url.password) || null };
+}
+
+/** Percent-decodes the text. Returns it unchanged if it is not valid. */
+export function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
