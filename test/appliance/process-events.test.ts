@@ -53,7 +53,7 @@ test("a failed assertion ends the process, also in a socket handler", async () =
     `setTimeout(() => assert(false, "one and one are two"), 1);`,
     `
     import { socketHandlers } from "${ROOT}/net/socket-handlers.ts";
-    import { Link } from "${ROOT}/net/link.ts";
+    import { Link } from "${ROOT}/net/link/link.ts";
     const session = { receive: () => assert(false, "one and one are two"), onException: (e) => { throw e; } };
     const open = (socket) => { socket.data = Object.assign(new Link(log.clock, socket), { session }); };
     const handlers = { ...socketHandlers({ wake() {} }), open };
