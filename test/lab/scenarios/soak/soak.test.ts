@@ -1,10 +1,10 @@
 // The verdicts of the soak on messages, and its plans.
 
 import { expect, test } from "bun:test";
-import { FAULTS } from "../lab/scenarios/soak/faults.ts";
-import { hasTls, planOf } from "../lab/scenarios/soak/plan.ts";
-import { type Circumstances, type Effect, type Event, judge } from "../lab/scenarios/soak/promises.ts";
-import type { Fate } from "../lab/traffic/flow.ts";
+import type { Fate } from "../../traffic/flow.ts";
+import { FAULTS } from "./faults.ts";
+import { hasTls, planOf } from "./plan.ts";
+import { type Circumstances, type Effect, type Event, judge } from "./promises.ts";
 
 const LOST = { arrivedAt: Number.POSITIVE_INFINITY, copies: 0 };
 
