@@ -3,7 +3,7 @@
 
 import type { JsonObject, Kind } from "../../test/lab/member.ts";
 import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
-import { type Flow, Load, type Sent } from "../../test/lab/traffic/load.ts";
+import { Load, type Offer, type Sent } from "../../test/lab/traffic/load.ts";
 import { cpuNanos } from "../lib/proc.ts";
 import { interest } from "./interest.ts";
 
@@ -126,7 +126,7 @@ export const SITUATIONS: readonly Situation[] = [
 async function across<T>(
   kind: Kind,
   bytesPerSecond: number,
-  flows: readonly Flow[],
+  flows: readonly Offer[],
   play: (load: Load, world: LinkWorld) => Promise<T>,
   link: JsonObject = {},
 ): Promise<T> {
@@ -139,7 +139,7 @@ async function across<T>(
 }
 
 /** Noise in the first account that would use `times` the rate of the thin link. */
-function bulk(times: number, from: number, to: number): Flow {
+function bulk(times: number, from: number, to: number): Offer {
   const perSecond = (times * THIN) / BODY_BYTES;
   return { account: ACCOUNTS[0], subject: "bulk", perSecond, body: BODY_BYTES, from, to };
 }
@@ -147,7 +147,7 @@ function bulk(times: number, from: number, to: number): Flow {
 /** Four times what the link transports, and then only a few messages. */
 function overload(kind: Kind, quick: boolean): Promise<Measured> {
   const [full, end] = quick ? [6, 12] : [100, 130];
-  const few: Flow = { ...bulk(1, full, end), subject: "after", perSecond: 10, body: 100 };
+  const few: Offer = { ...bulk(1, full, end), subject: "after", perSecond: 10, body: 100 };
   const play = async (load: Load, world: LinkWorld): Promise<Measured> => {
     const opened = world.connections;
     await load.run(0);
@@ -157,8 +157,8 @@ function overload(kind: Kind, quick: boolean): Promise<Measured> {
       values: {
         "age p50": many.age(50),
         "age p99": many.age(99),
-        "not delivered": (100 * many.lost) / many.count,
-        "of these not counted": (100 * (await uncounted(many, world))) / many.count,
+        "not delivered": (100 * many.delivery.lost) / many.delivery.sent,
+        "of these not counted": (100 * (await uncounted(many, world))) / many.delivery.sent,
         "connections lost": world.connections - opened,
         "messages on time again after": (onTime?.at ?? end) - full,
       },
@@ -171,11 +171,15 @@ function overload(kind: Kind, quick: boolean): Promise<Measured> {
 /** Two urgent messages a second beside 1.6 times what the link transports. */
 function urgent(kind: Kind, quick: boolean): Promise<Measured> {
   const seconds = quick ? 6 : 40;
-  const alarms: Flow = { ...bulk(1, 0, seconds), subject: "alarms.fire", perSecond: 2, body: 100 };
+  const alarms: Offer = { ...bulk(1, 0, seconds), subject: "alarms.fire", perSecond: 2, body: 100 };
   const play = async (load: Load): Promise<Measured> => {
     await load.run(quick ? 0 : 10);
     const alarm = load.flows[1]!;
-    const values = { "age p50": alarm.age(50), "age p99": alarm.age(99), "not delivered": alarm.lost };
+    const values = {
+      "age p50": alarm.age(50),
+      "age p99": alarm.age(99),
+      "not delivered": alarm.delivery.lost,
+    };
     return { values, points: medianAges(alarm) };
   };
   const lanes = [{ name: "alarms", subjects: ["alarms.>"], priority: 10 }];
@@ -211,7 +215,7 @@ async function json(kind: Kind, quick: boolean): Promise<Measured> {
 
 /** Bytes on the wire for each byte of payload, and how their number rises, in kB. */
 function wireBytes(kind: Kind, perSecond: number, to: number) {
-  const events: Flow = {
+  const events: Offer = {
     account: ACCOUNTS[0],
     subject: "devices.report",
     perSecond,
@@ -225,7 +229,7 @@ function wireBytes(kind: Kind, perSecond: number, to: number) {
     const ended = load.run(1);
     for (; load.now < to; await Bun.sleep(200)) points.push([load.now, (world.wireBytes - before) / 1_000]);
     await ended;
-    return { points, ratio: (world.wireBytes - before) / load.flows[0]!.bytes };
+    return { points, ratio: (world.wireBytes - before) / load.flows[0]!.flow.sizes.reduce((a, b) => a + b) };
   });
 }
 
@@ -238,16 +242,18 @@ async function cost(kind: Kind, quick: boolean): Promise<Measured> {
 
 /** The first half of the time warms up the servers. null: this process had no time to measure. */
 function processorMicros(kind: Kind, to: number, link: JsonObject): Promise<number | null> {
-  const events: Flow = { ...bulk(1, 0, to), subject: "devices.report", perSecond: 10_000, body: "event" };
+  const events: Offer = { ...bulk(1, 0, to), subject: "devices.report", perSecond: 10_000, body: "event" };
   const play = async (load: Load, world: LinkWorld): Promise<number | null> => {
     const nanos = (): number =>
       cpuNanos(world.member("EAST").process.pid) + cpuNanos(world.member("WEST").process.pid);
     const [sent] = load.flows as [Sent];
     const ended = load.run(1);
     await Bun.sleep(to * 500);
-    const [before, count] = [nanos(), sent.count];
+    const [before, count] = [nanos(), sent.flow.fates.length];
     await ended;
-    return sent.count === count ? null : (nanos() - before) / (sent.count - count) / 1_000;
+    return sent.flow.fates.length === count
+      ? null
+      : (nanos() - before) / (sent.flow.fates.length - count) / 1_000;
   };
   return across(kind, Number.POSITIVE_INFINITY, [events], play, link);
 }
@@ -255,7 +261,7 @@ function processorMicros(kind: Kind, to: number, link: JsonObject): Promise<numb
 /** All connections are reset, and for some seconds there is no link. */
 function outage(kind: Kind, quick: boolean): Promise<Measured> {
   const [from, to, end] = quick ? [2, 6, 8] : [5, 15, 20];
-  const flow: Flow = {
+  const flow: Offer = {
     account: ACCOUNTS[0],
     subject: "orders",
     perSecond: 100,
@@ -272,17 +278,17 @@ function outage(kind: Kind, quick: boolean): Promise<Measured> {
     await ended;
     const [orders] = load.flows as [Sent];
     const values = {
-      "not delivered": orders.lost,
+      "not delivered": orders.delivery.lost,
       "of these not counted": await uncounted(orders, world),
-      "delivered twice": orders.duplicated,
-      "out of order": orders.reordered,
+      "delivered twice": orders.delivery.duplicated,
+      "out of order": orders.delivery.reordered,
     };
     return { values, points: deliveredBySecond(orders) };
   });
 }
 
 /** Messages that did not arrive, and that the sending server doesn't count as dropped either. */
-async function uncounted({ lost }: Sent, world: LinkWorld): Promise<number> {
+async function uncounted({ delivery: { lost } }: Sent, world: LinkWorld): Promise<number> {
   return Math.max(0, lost - (await world.dropped()));
 }
 
@@ -299,12 +305,11 @@ function medianAges({ arrivals }: Sent): [number, number][] {
 }
 
 /** The share of messages that arrived sooner or later, by the second in which they were due. */
-function deliveredBySecond({ arrivals, flow, count: published }: Sent): [number, number][] {
-  const counts = Array.from({ length: flow.to }, () => 0);
-  for (const number of new Set(arrivals.map((one) => one.number)))
-    counts[Math.floor(number / flow.perSecond)]!++;
+function deliveredBySecond({ arrivals, offer, delivery }: Sent): [number, number][] {
+  const counts = Array.from({ length: offer.to }, () => 0);
+  for (const { number } of arrivals) counts[Math.floor(number / offer.perSecond)]!++;
   return counts.map((count, second) => {
-    const due = Math.min(flow.perSecond, published - second * flow.perSecond);
+    const due = Math.min(offer.perSecond, delivery.sent - second * offer.perSecond);
     return [second, (100 * count) / due];
   });
 }

@@ -3,7 +3,7 @@
 
 import { table } from "../../src/cli/output.ts";
 import { LinkWorld } from "../../test/lab/topology/link-world.ts";
-import { type Flow, Load, type Sent } from "../../test/lab/traffic/load.ts";
+import { Load, type Offer } from "../../test/lab/traffic/load.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { Steps } from "../terminal.ts";
 
@@ -21,7 +21,7 @@ const LINK = {
   price_per_gb: PRICE_PER_GB,
 };
 
-const ALARMS: Flow = {
+const ALARMS: Offer = {
   account: "A",
   subject: "alarms.fire",
   perSecond: 5,
@@ -29,9 +29,9 @@ const ALARMS: Flow = {
   from: 0,
   to: SECONDS,
 };
-const REPORTS: Flow = { ...ALARMS, subject: "reports.daily", perSecond: 100 };
+const REPORTS: Offer = { ...ALARMS, subject: "reports.daily", perSecond: 100 };
 /** Random bytes, which can't be compressed, as much as 1.6 such links take. */
-const PHOTOS: Flow = { ...ALARMS, account: "B", subject: "photos.new", perSecond: 200, body: 1_000 };
+const PHOTOS: Offer = { ...ALARMS, account: "B", subject: "photos.new", perSecond: 200, body: 1_000 };
 
 export async function showSlowLink(output: Steps): Promise<void> {
   output.section("A link of 1 Mbit/s that gets 1.8 times as much, and is disconnected for 2 seconds");
@@ -52,20 +52,20 @@ export async function showSlowLink(output: Steps): Promise<void> {
 }
 
 async function showArrivals(output: Steps, { flows }: Load, world: LinkWorld): Promise<void> {
-  const lost = (): number => flows.reduce((sum, sent) => sum + sent.lost, 0);
+  const lost = (): number => flows.reduce((sum, sent) => sum + sent.delivery.lost, 0);
   await until("everything has arrived or was dropped", async () => lost() === (await world.dropped())).catch(
     () => {},
   );
   const rows = flows.map((sent) => [
-    sent.flow.subject,
-    grouped(sent.count),
-    grouped(sent.count - sent.lost),
+    sent.offer.subject,
+    grouped(sent.delivery.sent),
+    grouped(sent.delivery.sent - sent.delivery.lost),
     secondsText(sent.age(50)),
     secondsText(sent.age(100)),
   ]);
   const head = ["", "published", "arrived", "median age", "highest age"];
   output.show(table([head, ...rows], 1).join("\n"));
-  const [alarms] = flows as [Sent];
+  const alarms = flows[0]!.delivery;
   output.check(
     "every alarm arrived once and in order, before all that waited",
     alarms.lost + alarms.duplicated + alarms.reordered === 0,

@@ -2,7 +2,7 @@
 
 import { regionOf } from "../../src/lib/region-name.ts";
 import { World } from "../lab/topology/world.ts";
-import { SteadyTraffic } from "../lab/traffic/delivery.ts";
+import { Flow } from "../lab/traffic/flow.ts";
 import { reaches } from "../lab/traffic/messages.ts";
 
 const ACCOUNTS = ["ORDERS", "SYS"];
@@ -39,7 +39,7 @@ export async function sidecarsUp(): Promise<Scene> {
   for (const name of ["frankfurt/2", "singapore/2"]) await world.member(name).start();
   await world.member("singapore/2").process.logged(/Region "frankfurt" can be reached/, 60_000);
   await world.member("singapore/2").stop();
-  const traffic = [new SteadyTraffic(here!, there!), new SteadyTraffic(there!, here!)];
+  const traffic = [Flow.steady(here!, there!), Flow.steady(there!, here!)];
   return {
     url: `${world.member("frankfurt/1").monitorUrl}/ui/`,
     async close() {

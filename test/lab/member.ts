@@ -82,6 +82,12 @@ export class Member {
     return this.#process?.log ?? "";
   }
 
+  /** Returns a function that returns what the server has logged since this call, also after a restart. */
+  logFromNow(): () => string {
+    const [process, { length }] = [this.#process, this.log];
+    return () => (process?.log.slice(length) ?? "") + (this.#process === process ? "" : this.log);
+  }
+
   get running(): boolean {
     return this.#process?.running ?? false;
   }

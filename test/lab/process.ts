@@ -1,4 +1,4 @@
-// A server under test as a child process: start, wait for log lines, stop, kill and freeze.
+// A server under test as a child process: start, wait for log lines, stop and kill.
 
 import { afterAll } from "bun:test";
 import type { Subprocess } from "bun";
@@ -123,15 +123,6 @@ export class ServerProcess {
   /** Sends SIGKILL without waiting for the exit. */
   killNow(): void {
     this.#child.kill("SIGKILL");
-  }
-
-  /** Stops the process with SIGSTOP: its sockets stay open, but it doesn't read them. */
-  freeze(): void {
-    this.#child.kill("SIGSTOP");
-  }
-
-  thaw(): void {
-    this.#child.kill("SIGCONT");
   }
 
   async #follow(stream: ReadableStream<Uint8Array>): Promise<void> {

@@ -3,12 +3,12 @@
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { connect, type Socket } from "node:net";
-import type { NatsConnection } from "@nats-io/transport-node";
 import { HAS_STAND_IN, type Member } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
-import { reaches, unique } from "../../lab/traffic/messages.ts";
+import { ageMillis } from "../../lab/traffic/delivery.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -69,13 +69,14 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two regions whose monitoring port
       world.client("B", { account: "ONE" }),
     ]);
     const before = await memory();
-    const flow = await flowing(here, there);
+    const flow = await Flow.established(here, there);
     let isOver = false;
     const attacked = attack(() => isOver);
     await Bun.sleep(ATTACK_MILLIS);
     isOver = true;
     for (const socket of sockets) socket.destroy();
-    const latest = await flow.end();
+    await flow.intact();
+    expect(flow.fates.length).toBeGreaterThan(100);
     await attacked;
     await until(
       "monitoring answers again",
@@ -83,31 +84,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two regions whose monitoring port
     );
     expect((await memory()) - before).toBeLessThan(GROWTH_BYTES);
     expect(isthmus.log).not.toMatch(/Slow Consumer|panic|failed:/);
-    return latest;
-  }
-
-  /** Sends a message with its time every five milliseconds. */
-  async function flowing(from: NatsConnection, to: NatsConnection): Promise<{ end(): Promise<number> }> {
-    const subject = unique("flow");
-    let [sent, came, latest] = [0, 0, 0];
-    to.subscribe(subject, {
-      callback: (_, message) => {
-        came++;
-        latest = Math.max(latest, performance.now() - Number(message.string()));
-      },
-    });
-    await reaches(from, to);
-    const timer = setInterval(() => {
-      from.publish(subject, String(performance.now()));
-      sent++;
-    }, 5);
-    const end = async (): Promise<number> => {
-      clearInterval(timer);
-      await until("every message came", () => came === sent);
-      expect(sent).toBeGreaterThan(100);
-      return latest;
-    };
-    return { end };
+    return ageMillis(flow.fates, 100)!;
   }
 
   /** Runs `count` loops of this action in parallel until it is over. */

@@ -2,9 +2,9 @@
 // they had one server.
 
 import { afterAll, afterEach, beforeAll, describe, test } from "bun:test";
-import { losesNothing } from "../../lab/faults/cut-link.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
+import { losesNothing } from "../../lab/traffic/outage.ts";
 import { Crossing } from "./crossing.ts";
 import { everywhere } from "./everywhere.ts";
 import { interest } from "./interest.ts";

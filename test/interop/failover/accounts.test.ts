@@ -3,6 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
+import { freeze } from "../../lab/faults/faults.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
@@ -25,7 +26,7 @@ describeWith("a pair with many accounts beside three nats-servers", ["2.15"], ()
       return leafs.length === accounts.length;
     };
     const before = await opened();
-    active.process.freeze();
+    freeze(active);
     await until("the standby carries all accounts", carriesAll, 30_000);
     expect((await opened()) - before).toBeWithin(accounts.length, 2 * accounts.length);
   });

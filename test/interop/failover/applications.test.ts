@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { headers, type NatsConnection, nanos } from "@nats-io/transport-node";
+import { freeze, type Repair } from "../../lab/faults/faults.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor, outbound, rttMillis } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -70,7 +71,7 @@ describeWith("a failover between two Isthmus servers", ["isthmus", "2.15"], () =
   afterAll(() => rmSync(store, { recursive: true, force: true }));
 
   /** Freezes the active server when the standby seems to be the nearer one to the region. */
-  const freeze = async (active: Member): Promise<void> => {
+  const frozen = async (active: Member): Promise<Repair> => {
     const region = pair().world.member("WEST");
     const distanceOf = async (name: string) => rttMillis((await outbound(region, name))?.rtt) ?? 0;
     const names = [active.name, pair().standby.name];
@@ -82,7 +83,7 @@ describeWith("a failover between two Isthmus servers", ["isthmus", "2.15"], () =
       },
       30_000,
     );
-    active.process.freeze();
+    return freeze(active);
   };
 
   test.each(["stop", "kill", "freeze"] as const)(
@@ -110,10 +111,10 @@ describeWith("a failover between two Isthmus servers", ["isthmus", "2.15"], () =
         );
       };
       await work();
-      await (how === "freeze" ? freeze(active) : active[how]());
+      const thaw = await (how === "freeze" ? frozen(active) : active[how]());
       await work();
-      if (how === "freeze") {
-        active.process.thaw();
+      if (thaw !== undefined) {
+        thaw();
         await work();
       }
       for (const { stop } of uses) stop();

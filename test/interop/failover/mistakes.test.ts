@@ -4,6 +4,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
+import { cut } from "../../lab/faults/faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { direct } from "../../lab/scenarios/pair/cuts.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
@@ -67,7 +68,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
 
   test("with a firewall between them find each other at the cluster, and warn", async () => {
     await using pair = await Pair.start({ cabled: true, except: SECOND_STOPPED });
-    for (const [tap, dialer] of direct(pair)) tap.sever(dialer);
+    cut("sever", direct(pair));
     const act = async ({ standby }: Pair): Promise<void> => {
       await standby.start();
       await standby.process.logged(/No gateway connection to "east\/1", which is active/);

@@ -13,7 +13,7 @@ import { ISTHMUS_COMMAND, type JsonObject, type Kind, Member } from "../../lab/m
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { SteadyTraffic } from "../../lab/traffic/delivery.ts";
+import { underTraffic } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -113,16 +113,8 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
 
   /** Expects that each message arrives once in both directions while `change` runs. */
   async function losesNothing(change: () => Promise<unknown>): Promise<void> {
-    const flows = [new SteadyTraffic(east, west), new SteadyTraffic(west, east)];
-    try {
-      await until("messages cross", () => flows.every(({ count }) => count > 10));
-      await change();
-      await roles();
-      const whole = { lost: 0, duplicated: 0 };
-      expect(await Promise.all(flows.map((flow) => flow.stop()))).toMatchObject([whole, whole]);
-    } finally {
-      for (const flow of flows) flow.stopPublishing();
-    }
+    const deliveries = await underTraffic([[east, west]], () => change().then(roles));
+    for (const each of deliveries) expect(each).toMatchObject({ lost: 0, duplicated: 0 });
   }
 
   async function bySignal(name: string): Promise<void> {

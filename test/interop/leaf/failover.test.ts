@@ -8,15 +8,14 @@ import { leafs, leafsTo } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { allReach, type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
+import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(40_000);
 guardProcesses();
 
-/** Number of messages that each publisher sends at once, and the interval. */
-const BATCH = 10;
-const BATCH_MILLIS = 10;
+const RATE = { batch: 10, everyMillis: 10 };
 
 let world: World | undefined;
 afterEach(async () => {
@@ -123,12 +122,9 @@ async function survivesKill(joined: World, ...clusters: readonly string[]): Prom
   const stays = hubs.find((hub) => hub !== victim)!;
   const far = await clientOf(joined, clusters, stays);
   const near = await joined.client("SPOKE");
-  const stem = unique("load");
-  const [up, down] = [await collect(far, `${stem}.up`), await collect(near, `${stem}.down`)];
-  await allReach(near, far);
-  const loads = [new Load(near, `${stem}.up`), new Load(far, `${stem}.down`)];
-  await up.has(200);
-  await down.has(200);
+  const flows = [await Flow.established(near, far, RATE), await Flow.established(far, near, RATE)];
+  const allFlow = (count: number) => Promise.all(flows.map((flow) => flow.flows(count)));
+  await allFlow(200);
 
   await victim.kill();
   const heir = await until("the spoke has another hub", async () => {
@@ -136,17 +132,16 @@ async function survivesKill(joined: World, ...clusters: readonly string[]): Prom
     return now === victim ? undefined : now;
   });
   await allReach(near, far);
-  const resumed = [up.count, down.count];
-  await up.has(resumed[0]! + 200);
-  await down.has(resumed[1]! + 200);
+  await allFlow(200);
 
   // The killed hub starts again, which must not affect spokes that are connected to another one.
   await victim.start();
-  await up.has(resumed[0]! + 500);
-  await down.has(resumed[1]! + 500);
-  const sent = await Promise.all(loads.map((load) => load.stop()));
-  await allReach(near, far);
-  for (const [i, received] of [up, down].entries()) onceAndInOrder(received, sent[i]!);
+  await allFlow(300);
+  for (const flow of flows) {
+    expect(await flow.stop(10_000)).toMatchObject({ duplicated: 0, reordered: 0 });
+    // At most one run of messages is lost, at the interruption.
+    expect(flow.fates.map(({ copies }) => copies).join("")).toMatch(/^1+(?:0+1+)?$/);
+  }
   expect((await linkedTo(spoke, hubs)).name).toBe(heir.name);
 }
 
@@ -164,39 +159,4 @@ function clientOf(joined: World, clusters: readonly string[], at: Member): Promi
     if (index >= 0) return joined.client(cluster, { index });
   }
   throw new Error(`${at.name} is of none of ${clusters}`);
-}
-
-/** Sends numbered messages at a constant rate until it is stopped. */
-class Load {
-  #sent = 0;
-  readonly #timer: Timer;
-  readonly #client: NatsConnection;
-
-  constructor(client: NatsConnection, subject: string) {
-    this.#client = client;
-    this.#timer = setInterval(() => {
-      for (let i = 0; i < BATCH; i++) client.publish(subject, String(this.#sent++));
-    }, BATCH_MILLIS);
-  }
-
-  /** Returns the total number of messages sent. */
-  async stop(): Promise<number> {
-    clearInterval(this.#timer);
-    await this.#client.flush();
-    return this.#sent;
-  }
-}
-
-/** Checks that there are no duplicates, that the order is correct, and that there is at most one gap, at the
- *  interruption. */
-function onceAndInOrder(received: Collector, sent: number): void {
-  const numbers = received.texts.map(Number);
-  const gaps: string[] = [];
-  for (const [i, number] of numbers.entries()) {
-    const before = i === 0 ? -1 : numbers[i - 1]!;
-    expect(number).toBeGreaterThan(before);
-    if (number !== before + 1) gaps.push(`${before}..${number}`);
-  }
-  expect(numbers.at(-1)).toBe(sent - 1);
-  expect(gaps.length).toBeLessThanOrEqual(1);
 }

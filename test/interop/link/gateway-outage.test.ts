@@ -6,11 +6,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { losesNothing } from "../../lab/faults/cut-link.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
+import { losesNothing } from "../../lab/traffic/outage.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);

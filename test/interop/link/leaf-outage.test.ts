@@ -8,12 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { losesNothing } from "../../lab/faults/cut-link.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
+import { losesNothing } from "../../lab/traffic/outage.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);

@@ -8,6 +8,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -64,19 +65,10 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
       world.client("A", { account: "ONE" }),
       world.client("B", { account: "ONE" }),
     ]);
-    const up = await collect(here, "up.>");
-    const down = await collect(there, "down.>");
-    await reaches(here, there);
-    await reaches(there, here);
+    const rate = { batch: 50, everyMillis: 2 };
+    const flows = [await Flow.established(here, there, rate), await Flow.established(there, here, rate)];
     const before = (await gatewayz(isthmus)).outbound_gateways["B"];
-    let sent = 0;
-    const load = setInterval(() => {
-      for (let i = 0; i < 50; i++, sent++) {
-        here.publish("down.x", String(sent));
-        there.publish("up.x", String(sent));
-      }
-    }, 2);
-    await until("the load runs", () => down.count > 500);
+    await flows[0]!.flows(500);
     const { gateway } = world.member("C").ports;
     const said = await isthmus.reload((config) =>
       withGateways(config, (all) => [...all, { name: "C", url: `nats://127.0.0.1:${gateway}` }]),
@@ -85,14 +77,8 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
     expect(said).toContain("Reloaded configuration: 1 change");
     await world.gatewayLinked("A", "C");
     await world.gatewayLinked("C", "A");
-    const middle = down.count;
-    await until("the load went on", () => down.count > middle + 500);
-    clearInterval(load);
-    await down.has(sent);
-    await up.has(sent);
-    const all = Array.from({ length: sent }, (_, i) => String(i));
-    expect(down.texts).toEqual(all);
-    expect(up.texts).toEqual(all);
+    await flows[0]!.flows(500);
+    await Promise.all(flows.map((flow) => flow.intact()));
     const after = (await gatewayz(isthmus)).outbound_gateways["B"];
     expect(after?.connection?.cid).toBe(before!.connection!.cid);
   });
@@ -135,12 +121,8 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
       world.client("A", { account: "ONE" }),
       world.client("B", { account: "ONE" }),
     ]);
-    const stem = unique("ways");
-    const up = await collect(here, `${stem}.>`);
-    await reaches(there, here);
+    const flow = await Flow.established(there, here, { everyMillis: 2 });
     const before = (await gatewayz(isthmus)).outbound_gateways["B"]!.connection!.cid;
-    let sent = 0;
-    const load = setInterval(() => there.publish(`${stem}.x`, String(sent++)), 2);
     const rule = { export: { deny: ["secret"] } };
     await isthmus.reload((config) =>
       withGateways(config, (all) => all.map((each) => (each["name"] === "B" ? { ...each, ...rule } : each))),
@@ -149,11 +131,8 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
       const { state, connection } = (await gatewayz(isthmus)).outbound_gateways["B"]!;
       return state === "connected" && connection?.cid !== before;
     });
-    const middle = up.count;
-    await until("the load went on", () => up.count > middle + 100);
-    clearInterval(load);
-    await up.has(sent);
-    expect(up.texts).toEqual(Array.from({ length: sent }, (_, i) => String(i)));
+    await flow.flows(100);
+    await flow.intact();
   });
 
   test("a reload that removes a region closes its connections and rejects new ones", async () => {

@@ -4,6 +4,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { connect } from "@nats-io/transport-node";
+import { freeze } from "../../lab/faults/faults.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
@@ -104,14 +105,13 @@ describeWith(
     });
 
     test("a server that falls silent is given up, and found again", async () => {
-      const { process } = world.member("M", RIGHT);
-      process.freeze();
+      const thaw = freeze(world.member("M", RIGHT));
       await until(
         "the route is closed",
         () => world.member("M", OWN).log.split("closed: Stale Connection").length > POOL,
       );
       expect((await routez()).routes).toEqual([]);
-      process.thaw();
+      thaw();
       await rightOnesReach();
     });
   },

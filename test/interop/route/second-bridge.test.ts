@@ -7,7 +7,8 @@ import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { type Delivery, SteadyTraffic } from "../../lab/traffic/delivery.ts";
+import type { Delivery } from "../../lab/traffic/delivery.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -58,12 +59,9 @@ describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
       world.client("WEST"),
       world.client("SOUTH"),
     ]);
-    const bridged = [new SteadyTraffic(home, west), new SteadyTraffic(south, home)];
-    const all = [...bridged, new SteadyTraffic(west, south), new SteadyTraffic(south, west)];
-    const flows = (): Promise<true> => {
-      const enough = all.map(({ count }) => count + 100);
-      return until("messages flow", () => all.every(({ count }, i) => count >= enough[i]!), WITHIN_MILLIS);
-    };
+    const bridged = [Flow.steady(home, west), Flow.steady(south, home)];
+    const all = [...bridged, Flow.steady(west, south), Flow.steady(south, west)];
+    const flows = () => Promise.all(all.map((flow) => flow.flows(100, WITHIN_MILLIS)));
     let results: Delivery[];
     try {
       await flows();

@@ -13,10 +13,10 @@ import type { JsonObject } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { logFromNow, regionAt } from "../../lab/scenarios/pair/pair.ts";
+import { regionAt } from "../../lab/scenarios/pair/pair.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { SteadyTraffic } from "../../lab/traffic/delivery.ts";
+import { underTraffic } from "../../lab/traffic/flow.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -83,18 +83,14 @@ async function roles(): Promise<{ active: string; standby: string }> {
 /** Expects that each message of the main account arrives once. Returns what the sidecars logged meanwhile. */
 async function losesNothing(change: () => Promise<unknown>): Promise<string> {
   const [east, west] = [await clientOf("EAST", main), await clientOf("WEST", main)];
-  const flows = [new SteadyTraffic(east, west), new SteadyTraffic(west, east)];
-  const flow = () => Promise.all(flows.map((each) => each.flows(10, WITHIN_MILLIS)));
-  try {
-    await flow();
-    const logs = SIDECARS.map((name) => logFromNow(world.member(name)));
-    await change();
-    await flow();
-    for (const each of flows) expect(await each.stop()).toMatchObject({ lost: 0, duplicated: 0 });
-    return logs.map((read) => read()).join("");
-  } finally {
-    for (const each of flows) each.stopPublishing();
-  }
+  let logs: (() => string)[] = [];
+  const logged = (): Promise<unknown> => {
+    logs = SIDECARS.map((name) => world.member(name).logFromNow());
+    return change();
+  };
+  for (const each of await underTraffic([[east, west]], logged, { withinMillis: WITHIN_MILLIS }))
+    expect(each).toMatchObject({ lost: 0, duplicated: 0 });
+  return logs.map((read) => read()).join("");
 }
 
 const INTERRUPTION = /is active|Gateway connection closed|closed.*"MAIN"|Reload/i;

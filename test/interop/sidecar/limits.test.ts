@@ -11,7 +11,7 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { logFromNow, Pair } from "../../lab/scenarios/pair/pair.ts";
+import { Pair } from "../../lab/scenarios/pair/pair.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { descriptionOf, type Layout, SMALLEST, socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -96,7 +96,7 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
 
   /** The sizes of what arrives if `send` runs between two small messages. No connection may close. */
   async function arriving(from: NatsConnection, to: NatsConnection, send: (subject: string) => unknown) {
-    const logs = [...pair.servers, beside].map(logFromNow);
+    const logs = [...pair.servers, beside].map((server) => server.logFromNow());
     const subject = unique("open");
     const got = await collect(to, `${subject}.>`);
     await reaches(from, to);
@@ -203,7 +203,7 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
   test("a switchover leaves no holes where 600 subjects meet a limit of 1,000 subscriptions", async () => {
     const { west, heard } = await subscribed(600);
     await until("all subjects are heard", async () => (await heard()) === 600);
-    const logs = pair.servers.map(logFromNow);
+    const logs = pair.servers.map((server) => server.logFromNow());
     await pair.yield();
     await pair.settled();
     await clusterHas(600);

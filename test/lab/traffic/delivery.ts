@@ -1,14 +1,14 @@
-// Numbered messages at a steady rate, and what became of them: lost, duplicated, reordered, and the longest
-// time without a delivery.
+// What became of numbered messages: lost, duplicated, reordered, their age, and the longest gap.
 
-import type { NatsConnection } from "@nats-io/transport-node";
-import { until } from "../wait.ts";
-import { unique } from "./messages.ts";
-
-const INTERVAL_MILLIS = 5;
-/** How long `stop` waits for the last message, and then for copies and for reordered ones. */
-const LAST_MILLIS = 2_000;
-const LATE_MILLIS = 100;
+/** One message. Times are those of `performance.now()`. */
+export interface Fate {
+  /** When its subscription was made, if it has one of its own; else `sentAt`. */
+  readonly since: number;
+  readonly sentAt: number;
+  /** Of its first copy. Infinity: it has not arrived. */
+  arrivedAt: number;
+  copies: number;
+}
 
 export interface Delivery {
   readonly sent: number;
@@ -17,69 +17,60 @@ export interface Delivery {
   /** Messages that arrived behind a later one, and the longest time by which one did. */
   readonly reordered: number;
   readonly reorderedByMillis: number;
+  /** The longest time between two arrivals. */
   readonly longestGapMillis: number;
 }
 
-export class SteadyTraffic {
-  readonly #subject = unique("steady");
-  /** By number: when that message or a later one first arrived. */
-  readonly #reachedAt: number[] = [];
-  readonly #distinct = new Set<number>();
-  readonly #reorderedByMillis: number[] = [];
-  readonly #timer: Timer;
-  #sent = 0;
-  #count = 0;
-  #lastAt = performance.now();
-  #longestGapMillis = 0;
+/** `fates` are in the order of sending, here and below. */
+export function deliveryOf(fates: readonly Fate[]): Delivery {
+  const arrivals = fates.flatMap(({ copies, arrivedAt }) => (copies > 0 ? [arrivedAt] : []));
+  const gaps = arrivals.sort((a, b) => a - b).map((at, i) => at - (arrivals[i - 1] ?? at));
+  const lags = lagsOf(fates).filter((millis) => millis > 0);
+  return {
+    sent: fates.length,
+    lost: fates.length - arrivals.length,
+    duplicated: sum(fates.map(({ copies }) => copies)) - arrivals.length,
+    reordered: lags.length,
+    reorderedByMillis: Math.ceil(longest(lags)),
+    longestGapMillis: Math.round(longest(gaps)),
+  };
+}
 
-  /** Begins to publish from one client to the other. The interest must have time to propagate. */
-  constructor(from: NatsConnection, to: NatsConnection) {
-    to.subscribe(this.#subject, { callback: (_, message) => this.#arrive(Number(message.string())) });
-    // Most clusters want their own messages too.
-    from.subscribe(this.#subject, { callback: () => {} });
-    this.#timer = setInterval(() => from.publish(this.#subject, String(this.#sent++)), INTERVAL_MILLIS);
-  }
+/** For each message, when it or a later one first arrived. Infinity if none has. */
+export function reachedTimes(fates: readonly Fate[]): number[] {
+  const times = fates.map(({ arrivedAt }) => arrivedAt);
+  for (let i = times.length - 2; i >= 0; i--) times[i] = Math.min(times[i]!, times[i + 1]!);
+  return times;
+}
 
-  #arrive(number: number): void {
-    const now = performance.now();
-    if (this.#count > 0) this.#longestGapMillis = Math.max(this.#longestGapMillis, now - this.#lastAt);
-    this.#lastAt = now;
-    this.#count++;
-    if (this.#distinct.has(number)) return;
-    this.#distinct.add(number);
-    if (number < this.#reachedAt.length) this.#reorderedByMillis.push(now - this.#reachedAt[number]!);
-    while (this.#reachedAt.length <= number) this.#reachedAt.push(now);
-  }
+/** For each message, how long after a later one it arrived; 0 if it was in order or is lost. */
+export function lagsOf(fates: readonly Fate[]): number[] {
+  return reachedTimes(fates).map((at, i) => (fates[i]!.copies > 0 ? fates[i]!.arrivedAt - at : 0));
+}
 
-  /** Number of deliveries so far. */
-  get count(): number {
-    return this.#count;
-  }
+/** The age at arrival of this part of the messages; null if none arrived. */
+export function ageMillis(fates: readonly Fate[], percentile: number): number | null {
+  const ages = fates.flatMap(({ copies, arrivedAt, sentAt }) => (copies > 0 ? [arrivedAt - sentAt] : []));
+  return ages.sort((a, b) => a - b)[Math.floor((ages.length - 1) * (percentile / 100))] ?? null;
+}
 
-  /** Waits until the message arrives that is published `count` messages from now, or a later one. */
-  async flows(count: number, withinMillis: number): Promise<void> {
-    const number = this.#sent + count;
-    await until("new messages arrive", () => this.#reachedAt.length > number, withinMillis);
-  }
+/** The sums of the counts, and the longest of the times. */
+export function totalOf(deliveries: readonly Delivery[]): Delivery {
+  const all = (key: keyof Delivery): number[] => deliveries.map((each) => each[key]);
+  return {
+    sent: sum(all("sent")),
+    lost: sum(all("lost")),
+    duplicated: sum(all("duplicated")),
+    reordered: sum(all("reordered")),
+    reorderedByMillis: longest(all("reorderedByMillis")),
+    longestGapMillis: longest(all("longestGapMillis")),
+  };
+}
 
-  stopPublishing(): void {
-    clearInterval(this.#timer);
-  }
+function sum(values: readonly number[]): number {
+  return values.reduce((a, b) => a + b, 0);
+}
 
-  /** Stops publishing, waits for late messages, and counts from the first delivery on. */
-  async stop(): Promise<Delivery> {
-    this.stopPublishing();
-    // A last message that never arrives counts as lost.
-    await this.flows(-1, LAST_MILLIS).catch(() => {});
-    await Bun.sleep(LATE_MILLIS);
-    const sent = this.#sent - this.#distinct.values().reduce((a, b) => Math.min(a, b), this.#sent);
-    return {
-      sent,
-      lost: sent - this.#distinct.size,
-      duplicated: this.#count - this.#distinct.size,
-      reordered: this.#reorderedByMillis.length,
-      reorderedByMillis: Math.ceil(Math.max(0, ...this.#reorderedByMillis)),
-      longestGapMillis: Math.round(this.#longestGapMillis),
-    };
-  }
+export function longest(millis: readonly number[]): number {
+  return millis.reduce((a, b) => Math.max(a, b), 0);
 }

@@ -1,12 +1,13 @@
-// Load for a link: flows of messages at a steady rate from one region to the other. Counts what arrives, and
-// how old it is then.
+// Load for a slow link: flows from one region to the other, each at its own rate and for its own time.
 
 import { randomFillSync } from "node:crypto";
-import type { Msg, NatsConnection } from "@nats-io/transport-node";
+import type { NatsConnection } from "@nats-io/transport-node";
 import type { LinkWorld } from "../topology/link-world.ts";
+import { ageMillis, type Delivery, deliveryOf } from "./delivery.ts";
+import { Flow } from "./flow.ts";
 import { reaches } from "./messages.ts";
 
-export interface Flow {
+export interface Offer {
   readonly account: string;
   readonly subject: string;
   readonly perSecond: number;
@@ -17,107 +18,82 @@ export interface Flow {
   readonly to: number;
 }
 
-/** One message that arrived, with times in seconds after the start. */
-export interface Arrival {
-  readonly number: number;
-  readonly sentAt: number;
-  readonly at: number;
-}
-
 const STEP_MILLIS = 5;
 
-/** The messages of one flow. */
+/** The messages of one offer. Times are in seconds after the start of the load. */
 export class Sent {
-  count = 0;
-  /** Of all payloads. */
-  bytes = 0;
-  readonly arrivals: Arrival[] = [];
+  readonly flow: Flow;
 
-  constructor(readonly flow: Flow) {}
-
-  /** Messages that did not arrive. */
-  get lost(): number {
-    return this.count - new Set(this.arrivals.map(({ number }) => number)).size;
+  constructor(
+    readonly offer: Offer,
+    private readonly load: Load,
+    from: NatsConnection,
+    to: NatsConnection,
+  ) {
+    this.flow = new Flow(from, [to], { subject: offer.subject, body: (n) => bodyOf(offer, n, load.now) });
   }
 
-  get duplicated(): number {
-    return this.arrivals.length - new Set(this.arrivals.map(({ number }) => number)).size;
+  get delivery(): Delivery {
+    return deliveryOf(this.flow.fates);
   }
 
-  /** Messages that arrived before an earlier one. */
-  get reordered(): number {
-    return this.arrivals.filter(({ number }, at) => number < (this.arrivals[at - 1]?.number ?? 0)).length;
+  /** The messages that have arrived, in the order of their numbers. */
+  get arrivals(): { number: number; sentAt: number; at: number }[] {
+    const seconds = (at: number): number => (at - this.load.begunAt) / 1_000;
+    return this.flow.fates.flatMap(({ sentAt, arrivedAt, copies }, number) =>
+      copies > 0 ? [{ number, sentAt: seconds(sentAt), at: seconds(arrivedAt) }] : [],
+    );
   }
 
-  /** The age at arrival, in seconds, of this part of the messages; null if none arrived. */
+  /** The age at arrival of this part of the messages; null if none arrived. */
   age(percentile: number): number | null {
-    const ages = this.arrivals.map(({ at, sentAt }) => at - sentAt).sort((a, b) => a - b);
-    return ages[Math.floor((ages.length - 1) * (percentile / 100))] ?? null;
+    const millis = ageMillis(this.flow.fates, percentile);
+    return millis === null ? null : millis / 1_000;
   }
 }
 
 export class Load {
-  readonly flows: readonly Sent[];
-  #begun = 0;
+  readonly flows: Sent[] = [];
+  begunAt = 0;
 
-  private constructor(
-    private readonly senders: readonly NatsConnection[],
-    flows: readonly Flow[],
-  ) {
-    this.flows = flows.map((flow) => new Sent(flow));
-  }
-
-  /** Connects a sender in the east and a receiver in the west for each flow, and waits until messages
-   *  arrive. */
-  static async connect(world: LinkWorld, flows: readonly Flow[]): Promise<Load> {
-    const senders = await Promise.all(flows.map(({ account }) => world.client("EAST", account)));
-    const load = new Load(senders, flows);
-    for (const [at, sent] of load.flows.entries()) {
-      const receiver = await world.client("WEST", sent.flow.account);
-      receiver.subscribe(sent.flow.subject, { callback: (_, message) => load.#arrived(sent, message) });
-      await reaches(senders[at]!, receiver);
+  /** Connects a sender in the east and a receiver in the west for each offer, and waits for the interest. */
+  static async connect(world: LinkWorld, offers: readonly Offer[]): Promise<Load> {
+    const load = new Load();
+    for (const offer of offers) {
+      const [from, to] = [
+        await world.client("EAST", offer.account),
+        await world.client("WEST", offer.account),
+      ];
+      load.flows.push(new Sent(offer, load, from, to));
+      await reaches(from, to);
     }
     return load;
   }
 
   /** Seconds since the start. */
   get now(): number {
-    return (performance.now() - this.#begun) / 1_000;
+    return (performance.now() - this.begunAt) / 1_000;
   }
 
-  /** Publishes until the last flow ends. Then it waits until everything has arrived, or for `mostSeconds`. */
+  /** Publishes until the last offer ends. Then it waits until all has arrived, or for `mostSeconds`. */
   async run(mostSeconds: number): Promise<void> {
-    this.#begun = performance.now();
-    const end = Math.max(...this.flows.map(({ flow }) => flow.to));
-    while (this.now < end) {
-      for (const [at, sent] of this.flows.entries()) this.#publishDue(sent, this.senders[at]!);
-      await Bun.sleep(STEP_MILLIS);
+    this.begunAt = performance.now();
+    const end = Math.max(...this.flows.map(({ offer }) => offer.to));
+    for (; this.now < end; await Bun.sleep(STEP_MILLIS)) {
+      for (const { offer, flow } of this.flows) {
+        const due = Math.floor((Math.min(this.now, offer.to) - offer.from) * offer.perSecond);
+        while (flow.fates.length < due) flow.send();
+      }
     }
-    while (this.now < end + mostSeconds && this.flows.some(({ lost }) => lost > 0)) await Bun.sleep(100);
-  }
-
-  #publishDue(sent: Sent, sender: NatsConnection): void {
-    const { flow } = sent;
-    const due = Math.floor((Math.min(this.now, flow.to) - flow.from) * flow.perSecond);
-    for (; sent.count < due; sent.count++) {
-      const body = bodyOf(flow, sent.count, this.now);
-      sender.publish(flow.subject, body);
-      sent.bytes += body.length;
-    }
-  }
-
-  #arrived(sent: Sent, message: Msg): void {
-    const [, number, sentAt] = /(\d+)[^\d]+([\d.]+)/.exec(
-      Buffer.from(message.data).toString("latin1", 0, 60),
-    )!;
-    sent.arrivals.push({ number: Number(number), sentAt: Number(sentAt), at: this.now });
+    const isMissing = ({ flow }: Sent): boolean => flow.fates.some(({ copies }) => copies === 0);
+    while (this.now < end + mostSeconds && this.flows.some(isMissing)) await Bun.sleep(100);
   }
 }
 
 const noise = new Uint8Array(1 << 20);
 
 /** Both kinds begin with the number and the time. */
-function bodyOf({ body }: Flow, number: number, at: number): Uint8Array {
+function bodyOf({ body }: Offer, number: number, at: number): Uint8Array {
   if (body === "event") return Buffer.from(JSON.stringify(eventOf(number, at)));
   if (noise[0] === 0) randomFillSync(noise);
   const from = (number * 7_919) % (noise.length - body);

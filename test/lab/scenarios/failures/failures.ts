@@ -1,11 +1,12 @@
 // The failures of the tour in order: how each is caused, the reason code that must be shown, and how it is
 // repaired.
 
-import type { NatsConnection } from "@nats-io/transport-node";
+import { kill, type Repair, stall } from "../../faults/faults.ts";
+import type { LinkTap, Way } from "../../faults/link-tap.ts";
 import type { JsonObject, Member } from "../../member.ts";
 import { connectRaw } from "../../raw/raw-client.ts";
 import { withRemotes } from "../../topology/sidecars.ts";
-import { until } from "../../wait.ts";
+import { Flow } from "../../traffic/flow.ts";
 import { EDGE_LINK, type TourWorld } from "./world.ts";
 
 /** What the failure affects: a region, an entry of `remotes`, or closed connections. */
@@ -22,16 +23,20 @@ export interface Failure {
   /** How the tour causes the failure. */
   readonly how: string;
   /** Causes the failure; returns a function that repairs it. */
-  make(tour: TourWorld): Promise<() => Promise<unknown>>;
+  make(tour: TourWorld): Promise<Repair>;
 }
 
 const NORTH = { kind: "gateway", name: "north" } as const;
 const WEST = { kind: "gateway", name: "west" } as const;
 const HUB = { kind: "leaf", name: "hub" } as const;
 
-const CHUNK = new Uint8Array(65_536);
-const PUMP_MILLIS = 20;
-const CHUNKS_A_PUMP = 8;
+/** About 25 MB a second. */
+const FLOOD = {
+  subject: "tour.flood",
+  batch: 8,
+  everyMillis: 20,
+  body: (n: number) => `${n}`.padEnd(65_536),
+};
 
 /** Ordered so that no code is visible before its own failure. */
 export const FAILURES: readonly Failure[] = [
@@ -40,26 +45,14 @@ export const FAILURES: readonly Failure[] = [
     code: "Dial Failed",
     subject: NORTH,
     how: "The only server of region north gets SIGKILL.",
-    make: async ({ world }) => {
-      await world.member("north").kill();
-      return () => world.member("north").start();
-    },
+    make: ({ world }) => kill(world.member("north")),
   },
   {
     title: "Network blocked",
     code: "Stale Connection",
     subject: WEST,
     how: "The network between Isthmus and region west drops all data but keeps the connections open.",
-    make: async ({ world }) => {
-      const wire = world.tap("west");
-      wire.stall("forth");
-      wire.stall("back");
-      return async () => {
-        wire.resume("forth");
-        wire.resume("back");
-        wire.cut();
-      };
-    },
+    make: async ({ world }) => block(world.tap("west"), "forth", "back"),
   },
   {
     title: "Network blocked under load",
@@ -67,17 +60,13 @@ export const FAILURES: readonly Failure[] = [
     subject: WEST,
     how: "Region west subscribes to a subject with high traffic, and then the network stops.",
     make: async ({ world }) => {
-      const west = await world.client("west");
-      const flooded = received(west, "tour.flood");
-      await west.flush();
-      const stop = flood(await world.client("east"), "tour.flood");
-      await until("the flood arrives in west", () => flooded() > 0);
-      world.tap("west").stall("forth");
-      return async () => {
-        stop();
-        world.tap("west").resume("forth");
-        world.tap("west").cut();
-        await world.closeClients();
+      const flood = await Flow.established(await world.client("east"), await world.client("west"), FLOOD);
+      await flood.flows(0);
+      const unblock = block(world.tap("west"), "forth");
+      return () => {
+        flood.stopPublishing();
+        unblock();
+        return world.closeClients();
       };
     },
   },
@@ -142,9 +131,9 @@ export const FAILURES: readonly Failure[] = [
       link.send("SUB tour.flood 1\r\nPING\r\n");
       await link.next("PONG");
       link.pause();
-      const stop = flood(await world.client("east"), "tour.flood");
+      const flood = new Flow(await world.client("east"), [], FLOOD).start();
       return async () => {
-        stop();
+        flood.stopPublishing();
         link.close();
         await world.closeClients();
       };
@@ -184,17 +173,11 @@ function withKeys({ world }: TourWorld, server: string, block: "gateway" | "leaf
   return misconfigure(world.member(server), change);
 }
 
-/** Counts the messages of a subject. */
-function received(client: NatsConnection, subject: string): () => number {
-  let count = 0;
-  client.subscribe(subject, { callback: () => void count++ });
-  return () => count;
-}
-
-/** Publishes about 25 MB per second until it is stopped. */
-function flood(client: NatsConnection, subject: string): () => void {
-  const timer = setInterval(() => {
-    for (let i = 0; i < CHUNKS_A_PUMP && !client.isClosed(); i++) client.publish(subject, CHUNK);
-  }, PUMP_MILLIS);
-  return () => clearInterval(timer);
+/** The repair also resets the connections, which Isthmus has given up by then. */
+function block(tap: LinkTap, ...ways: readonly Way[]): Repair {
+  const resume = stall([tap], ...ways);
+  return () => {
+    resume();
+    tap.cut();
+  };
 }

@@ -27,19 +27,6 @@ export interface Promises {
   readonly changes?: number;
 }
 
-export function totalOf(deliveries: readonly Delivery[]): Delivery {
-  const sum = (of: keyof Delivery): number => deliveries.reduce((total, each) => total + each[of], 0);
-  const longest = (of: keyof Delivery): number => Math.max(...deliveries.map((each) => each[of]));
-  return {
-    sent: sum("sent"),
-    lost: sum("lost"),
-    duplicated: sum("duplicated"),
-    reordered: sum("reordered"),
-    reorderedByMillis: longest("reorderedByMillis"),
-    longestGapMillis: longest("longestGapMillis"),
-  };
-}
-
 /** Returns a sentence for each. */
 export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
   const { sent, lost, duplicated, reordered, reorderedByMillis, changes, loops, machineMillis } = outcome;

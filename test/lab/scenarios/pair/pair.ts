@@ -9,9 +9,10 @@ import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
 import { descriptionOf, type Layout, SMALLEST, socketOf } from "../../topology/sidecars.ts";
 import { World } from "../../topology/world.ts";
-import { SteadyTraffic } from "../../traffic/delivery.ts";
+import { totalOf } from "../../traffic/delivery.ts";
+import { underTraffic } from "../../traffic/flow.ts";
 import { until } from "../../wait.ts";
-import { type Outcome, type Promises, totalOf } from "./outcome.ts";
+import type { Outcome, Promises } from "./outcome.ts";
 
 /** Messages before and after a step, in each direction. */
 const MESSAGES = 30;
@@ -117,22 +118,25 @@ export class Pair {
    *  nats-servers of EAST that have clients. */
   async measure(act: () => Promise<unknown>, hubs: readonly number[] = [0]): Promise<Outcome> {
     const ends = await this.#clients(hubs);
-    const traffic = ends.flatMap(([a, b]) => [new SteadyTraffic(a, b), new SteadyTraffic(b, a)]);
-    const flow = () => Promise.all(traffic.map((each) => each.flows(MESSAGES, this.#withinMillis)));
+    const members = this.world.members();
+    let logs: (() => string)[] = [];
+    let delay: MachineDelay | undefined;
+    const observed = (): Promise<unknown> => {
+      logs = members.map((member) => member.logFromNow());
+      delay = new MachineDelay(members);
+      return act();
+    };
     try {
-      await flow();
-      const logs = this.world.members().map((member) => ({ name: member.name, read: logFromNow(member) }));
-      using delay = new MachineDelay(this.world.members());
-      await act();
-      await flow();
-      const total = totalOf(await Promise.all(traffic.map((each) => each.stop())));
-      const changes = logs.flatMap(
-        ({ name, read }) => read().match(RegExp(`"${name}" is active[,:]`, "g")) ?? [],
+      const total = totalOf(
+        await underTraffic(ends, observed, { count: MESSAGES, withinMillis: this.#withinMillis }),
       );
-      const loops = logs.flatMap(({ read }) => read().match(LOOP) ?? []);
-      return { ...total, changes: changes.length, loops, machineMillis: delay.millis };
+      const changes = members.flatMap(
+        ({ name }, i) => logs[i]!().match(RegExp(`"${name}" is active[,:]`, "g")) ?? [],
+      );
+      const loops = logs.flatMap((read) => read().match(LOOP) ?? []);
+      return { ...total, changes: changes.length, loops, machineMillis: delay!.millis };
     } finally {
-      for (const each of traffic) each.stopPublishing();
+      delay?.[Symbol.dispose]();
       await Promise.all(ends.flat().map((client) => client.close()));
     }
   }
@@ -167,11 +171,4 @@ type RegionView = Pick<RegionStatus, "active" | "reason" | "servers"> & { readon
 /** What a server says of its region in /gatewayz. */
 export async function regionAt(server: Member): Promise<RegionView> {
   return (await monitor<{ region: RegionView }>(server, "gatewayz")).region;
-}
-
-/** Returns a function that returns what the server has logged since this call, also after a restart. */
-export function logFromNow(member: Member): () => string {
-  if (member.log === "") return () => member.log;
-  const { process, log } = member;
-  return () => process.log.slice(log.length) + (member.process === process ? "" : member.log);
 }

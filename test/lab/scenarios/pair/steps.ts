@@ -1,6 +1,7 @@
 // What an operator does to the servers of a region, and what can happen to their processes.
 
 import { PRESENCE_PREFIX } from "../../../../src/failover/presence.ts";
+import { during, freeze, kill } from "../../faults/faults.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/gatewayz.ts";
 import { withGateways } from "../../topology/sidecars.ts";
@@ -76,24 +77,19 @@ export const FREEZE: Step = {
   // A process that froze in a flush completes it. Over a thousand messages wait for it in its sockets.
   lateCountMax: 20,
   changes: 1,
-  act: (pair) => frozen(pair.active, outage(pair)),
+  act: (pair) => during(freeze(pair.active), outage(pair)),
 };
 
 export const STANDBY_FREEZES: Step = {
   name: "the standby freezes for 5 s",
   ...UNNOTICED,
-  act: ({ standby }) => frozen(standby, Bun.sleep(LONG_OUTAGE_MILLIS)),
+  act: ({ standby }) => during(freeze(standby), LONG_OUTAGE_MILLIS),
 };
 
 export const HUB_KILLED: Step = {
   name: "the nats-server of the active server is killed",
   changes: 0,
-  async act(pair) {
-    const hub = pair.world.member("EAST", await pair.hub());
-    await hub.kill();
-    await Bun.sleep(OUTAGE_MILLIS);
-    await hub.start();
-  },
+  act: async (pair) => during(kill(pair.world.member("EAST", await pair.hub())), OUTAGE_MILLIS),
 };
 
 /** The time of a fault of the active server. It lasts longer if the standby has not taken over by then. */
@@ -121,9 +117,4 @@ export async function inTurn(pair: Pair, act: (server: Member) => Promise<unknow
     await act(server);
     await pair.settled();
   }
-}
-
-function frozen({ process }: Member, time: Promise<unknown>): Promise<unknown> {
-  process.freeze();
-  return time.finally(() => process.thaw());
 }

@@ -1,6 +1,7 @@
 // Messages that a link cannot carry: what is lost of them, and what the servers say that they have dropped.
 
 import type { Member } from "../../member.ts";
+import { type Delivery, deliveryOf } from "../../traffic/delivery.ts";
 import { Flow } from "../../traffic/flow.ts";
 import { reaches } from "../../traffic/messages.ts";
 import { until } from "../../wait.ts";
@@ -9,10 +10,9 @@ import { TICK_MILLIS } from "./traffic.ts";
 
 export class BulkOutcome {
   constructor(
-    readonly lost: number,
+    readonly delivery: Delivery,
+    /** What the servers have counted as dropped. */
     readonly counted: number,
-    readonly duplicated: number,
-    readonly reordered: number,
     /** When the link was restored. */
     readonly overAt: number,
   ) {}
@@ -33,7 +33,9 @@ export async function withBulk(
 ): Promise<BulkOutcome> {
   await using sender = await topology.client(from, ACCOUNTS[1]);
   await using receiver = await topology.client(to, ACCOUNTS[1]);
-  const flow = new Flow("messages", `bulk.${Date.now()}`, sender, [receiver]);
+  let isOffering = true;
+  const body = (number: number): string => `${number} ${isOffering ? noise() : ""}`;
+  const flow = new Flow(sender, [receiver], { subject: `bulk.${Date.now()}`, body });
   await reaches(sender, receiver, WITHIN_MILLIS);
   const servers = [from, to]
     .flatMap((place) => topology.serversOf(PLACES[place][0]))
@@ -41,9 +43,10 @@ export async function withBulk(
   const before = await dropped(servers);
   await disturb(async (millis) => {
     for (const end = performance.now() + millis; performance.now() < end; await Bun.sleep(TICK_MILLIS))
-      for (let i = 0; i < MESSAGES_A_TICK; i++) flow.send(noise());
+      for (let i = 0; i < MESSAGES_A_TICK; i++) flow.send();
   });
   const overAt = performance.now();
+  isOffering = false;
   await reaches(sender, receiver, WITHIN_MILLIS);
   const sendLast = async (): Promise<boolean> => {
     flow.send();
@@ -51,14 +54,7 @@ export async function withBulk(
     return flow.hasLastArrived;
   };
   await until("the link has caught up", sendLast, WITHIN_MILLIS);
-  const { fates } = flow.take();
-  const arrived = fates.filter(({ copies }) => copies > 0);
-  const duplicated = arrived.filter(({ copies }) => copies > 1);
-  const reordered = arrived.filter(
-    ({ arrivedAt }, i) => arrivedAt > (arrived[i + 1]?.arrivedAt ?? arrivedAt),
-  );
-  const counted = (await dropped(servers)) - before;
-  return new BulkOutcome(fates.length - arrived.length, counted, duplicated.length, reordered.length, overAt);
+  return new BulkOutcome(deliveryOf(flow.fates), (await dropped(servers)) - before, overAt);
 }
 
 /** A payload that compression does not make much shorter. */

@@ -2,13 +2,23 @@
 // restarted, so that a leak in them has time to show.
 
 import { regionOf } from "../../../../src/lib/region-name.ts";
+import {
+  type Cable,
+  cut,
+  delay,
+  during,
+  freeze,
+  gatewayCables,
+  hubCables,
+  isolate,
+  kill,
+  throttle,
+} from "../../faults/faults.ts";
 import type { LinkTap } from "../../faults/link-tap.ts";
 import { commandFor, type Member } from "../../member.ts";
 import { whyNoLastRelease } from "../../tools/last-release.ts";
 import { withGateways } from "../../topology/sidecars.ts";
 import { until } from "../../wait.ts";
-import { between, type Cable, cut, toCluster } from "../pair/cuts.ts";
-import { logFromNow } from "../pair/pair.ts";
 import { inTurn } from "../pair/steps.ts";
 import { withBulk } from "./bulk.ts";
 import { probe } from "./holdings.ts";
@@ -74,17 +84,8 @@ function at(
 const ACTIVE = PAIRS.map((region) => `${region} active`);
 const STANDBY = PAIRS.map((region) => `${region} standby`);
 
-const killed: Act = async (server, { millis }) => {
-  await server.kill();
-  await Bun.sleep(millis);
-  await server.start();
-};
-
-const frozen: Act = async ({ process }, { millis }) => {
-  process.freeze();
-  await Bun.sleep(millis);
-  process.thaw();
-};
+const killed: Act = (server, { millis }) => during(kill(server), millis);
+const frozen: Act = (server, { millis }) => during(freeze(server), millis);
 
 const KILLS: readonly Fault[] = [
   ...at(["east active"], "kill: the active server", GONE_MILLIS, killed, { seconds: SHORT }),
@@ -107,43 +108,34 @@ const FREEZES: readonly Fault[] = [
   ...at(["SOUTH", "DEPOT"], "freeze: a nats-server", "wait", frozen, { seconds: SHORT }),
 ];
 
-const gatewayCables = (topology: Topology, some: readonly Member[], others: readonly Member[]): Cable[] =>
-  some.flatMap((one) => others.flatMap((other) => (one === other ? [] : between(topology.east, one, other))));
-
-const unplugged: Act = (server, { topology, millis }) => {
-  const others = [...topology.gateways, topology.server("SOUTH")];
-  const cables = [...toCluster(topology.east, server), ...gatewayCables(topology, [server], others)];
-  return cut("unplug", cables, Bun.sleep(millis));
-};
+const unplugged: Act = (server, { topology, millis }) => during(isolate(topology.world, server), millis);
 
 const hubsCut =
   (how: "unplug" | "sever"): Act =>
   (server, { topology, millis }) =>
-    cut(how, toCluster(topology.east, server), Bun.sleep(millis));
+    during(cut(how, hubCables(topology.world, server)), millis);
 
-const directCut =
-  (how: "unplug" | "sever"): Act =>
+/** Cuts the gateways between the server and a region, by default its own. */
+const gatewaysCut =
+  (how: "unplug" | "sever", part?: Part): Act =>
   (server, { topology, millis }) => {
-    const peers = topology.serversOf(regionOf(server.name) as Part);
-    return cut(how, gatewayCables(topology, [server], peers), Bun.sleep(millis));
+    const others = topology.serversOf(part ?? (regionOf(server.name) as Part));
+    return during(cut(how, gatewayCables(topology.world, [server], others)), millis);
   };
-
-const regionLost: Act = (server, { topology, millis }) =>
-  cut("sever", gatewayCables(topology, [server], topology.serversOf("SOUTH")), Bun.sleep(millis));
 
 const routesCut: Act = ({ name }, { topology: { world }, millis }) => {
   const outward = world.cables("PORT").routes.map((tap): Cable => [tap, name]);
   const inward = world.cables(name).routes[0]!;
   // A nats-server dials without a pause if its new routes are reset. So these wait instead.
   inward.cut();
-  return cut("sever", outward, cut("unplug", [[inward]], Bun.sleep(millis)));
+  return during(cut("sever", outward), during(cut("unplug", [[inward]]), millis));
 };
 
 /** What waits for the link must be counted as dropped. */
 const notResumed: Act = (server, { topology, millis }) =>
   withBulk(topology, "north", "edge", (send) => {
     const sent = Bun.sleep(SILENT_MILLIS).then(() => send(1_000));
-    return cut("sever", toCluster(topology.east, server), Promise.all([sent, Bun.sleep(millis)]));
+    return during(cut("sever", hubCables(topology.world, server)), Promise.all([sent, Bun.sleep(millis)]));
   });
 
 function regionsCut(how: "unplug" | "sever", name: string, effect: Effect, links: [Part, Part][]): Fault[] {
@@ -153,12 +145,10 @@ function regionsCut(how: "unplug" | "sever", name: string, effect: Effect, links
     parts: [one, other],
     holds: [`${one} to ${other}`],
     seconds: SHORT,
-    act: ({ topology, millis }) =>
-      cut(
-        how,
-        gatewayCables(topology, topology.serversOf(one), topology.serversOf(other)),
-        Bun.sleep(millis),
-      ),
+    act: ({ topology, millis }) => {
+      const cables = gatewayCables(topology.world, topology.serversOf(one), topology.serversOf(other));
+      return during(cut(how, cables), millis);
+    },
   }));
 }
 
@@ -181,12 +171,12 @@ const CUTS: readonly Fault[] = [
   ...at(ACTIVE, "cut: the active server's way to the cluster is reset", SILENT_MILLIS, hubsCut("sever"), {
     seconds: SHORT,
   }),
-  ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, regionLost, {
+  ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, gatewaysCut("sever", "SOUTH"), {
     seconds: LONG,
     switchesOver: true,
   }),
-  ...at(STANDBY, "cut: the direct link is silent", "lossless", directCut("unplug"), { seconds: LONG }),
-  ...at(STANDBY, "cut: the direct link is reset", "lossless", directCut("sever"), { seconds: SHORT }),
+  ...at(STANDBY, "cut: the direct link is silent", "lossless", gatewaysCut("unplug"), { seconds: LONG }),
+  ...at(STANDBY, "cut: the direct link is reset", "lossless", gatewaysCut("sever"), { seconds: SHORT }),
   ...regionsCut("sever", "cut: a gateway between Isthmus servers is reset", "wait", RESUMABLE_LINKS),
   ...regionsCut("unplug", "cut: a gateway is silent", "wait", [...RESUMABLE_LINKS, ...TO_SOUTH]),
   ...regionsCut("sever", "cut: a gateway to a nats-server is reset", "loss", TO_SOUTH),
@@ -218,11 +208,7 @@ const SLOW: readonly Fault[] = [
       parts: [part],
       holds: [`taps of ${part}`],
       seconds: LONG,
-      async act({ topology, millis }) {
-        for (const tap of tapsOf(topology, part)) tap.delay(DELAY_MILLIS);
-        await Bun.sleep(millis);
-        for (const tap of tapsOf(topology, part)) tap.delay(0);
-      },
+      act: ({ topology, millis }) => during(delay(tapsOf(topology, part), DELAY_MILLIS), millis),
     }),
   ),
   full("EAST", "WEST", "west", ["east", "west"]),
@@ -238,11 +224,9 @@ function full(from: Place, to: Place, narrow: Part, parts: readonly Part[]): Fau
     holds: [`taps of ${narrow}`, "bulk"],
     seconds: [7, 12],
     act: ({ topology, millis }) =>
-      withBulk(topology, from, to, async (send) => {
-        for (const tap of tapsOf(topology, narrow)) tap.throttle("forth", FULL_BYTES_PER_SECOND);
-        await send(millis);
-        for (const tap of tapsOf(topology, narrow)) tap.throttle("forth", Number.POSITIVE_INFINITY);
-      }),
+      withBulk(topology, from, to, (send) =>
+        during(throttle(tapsOf(topology, narrow), FULL_BYTES_PER_SECOND), send(millis)),
+      ),
   };
 }
 
@@ -287,7 +271,7 @@ async function changePassword({ topology }: Scene): Promise<void> {
     [next, old],
     [next, next],
   ] as const) {
-    const logs = topology.gateways.map(logFromNow);
+    const logs = topology.gateways.map((server) => server.logFromNow());
     for (const server of topology.gateways) topology.writePasswords(server, password, other);
     await until("all have reloaded", () => logs.every((read) => read().includes("Reloaded")), WITHIN_MILLIS);
   }

@@ -6,7 +6,6 @@ import type { Member } from "../../member.ts";
 import { descriptorsOf } from "../../sockets.ts";
 import { socketOf } from "../../topology/sidecars.ts";
 import { until } from "../../wait.ts";
-import { logFromNow } from "../pair/pair.ts";
 import type { Topology } from "./topology.ts";
 
 export interface Holding {
@@ -66,7 +65,7 @@ export class Holdings {
     const { topology } = this;
     const look = async () => {
       await topology.whole(REST_MILLIS);
-      const logs = topology.gateways.map(logFromNow);
+      const logs = topology.gateways.map((server) => server.logFromNow());
       await Bun.sleep(FORGET_MILLIS);
       const servers = [...topology.roles()].filter(([, { kind }]) => kind === "isthmus");
       const all = await Promise.all(

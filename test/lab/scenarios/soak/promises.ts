@@ -2,8 +2,15 @@
 // and on time, unless a fault makes an exception for its path and its time.
 
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../../src/failover/times.ts";
-import type { Delivery } from "../../traffic/delivery.ts";
-import type { Fate, FlowKind } from "../../traffic/flow.ts";
+import {
+  type Delivery,
+  deliveryOf,
+  type Fate,
+  lagsOf,
+  longest,
+  reachedTimes,
+} from "../../traffic/delivery.ts";
+import type { FlowKind } from "../../traffic/flow.ts";
 import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
 import type { Part } from "./topology.ts";
 
@@ -79,47 +86,36 @@ export function judge(
   const isSwitchedOver = round.changed.some((part) => path.parts.includes(part));
   const found = new Map<string, Fate[]>();
   const note = (what: string, fate: Fate): void => void found.getOrInsert(what, []).push(fate);
-  const total = {
-    sent: fates.length,
-    lost: 0,
-    duplicated: 0,
-    reordered: 0,
-    reorderedByMillis: 0,
-    longestGapMillis: 0,
-  };
-  /** When the first of the later messages arrived. */
-  let laterAt = Number.POSITIVE_INFINITY;
-  for (const fate of fates.toReversed()) {
+  const isOrdered = path.kind === "messages";
+  const lags = lagsOf(fates);
+  for (const [i, fate] of fates.entries()) {
     const { since, sentAt, arrivedAt, copies } = fate;
     const undelayedAt = sentAt + TRAVEL_MILLIS + machineMillis;
     const dueAt = delays.reduce(delayed, undelayedAt);
     const gaps = losses.filter(([from]) => from <= dueAt);
     const mayBeLost = gaps.some(([, to]) => since <= to);
-    if (copies === 0) total.lost++;
     if (copies === 0 && !mayBeLost)
       note(gaps.length > 0 ? "were lost after the promised time" : "were lost", fate);
     if (copies > 0 && !mayBeLost && arrivedAt > dueAt + LATE_MILLIS) note("arrived late", fate);
-    if (copies > 1) total.duplicated += copies - 1;
     if (copies > 1) note("arrived twice", fate);
-    if (copies > 0 && arrivedAt > laterAt && path.kind === "messages") {
-      total.reordered++;
-      total.reorderedByMillis = Math.max(total.reorderedByMillis, Math.ceil(arrivedAt - laterAt));
+    if (isOrdered && lags[i]! > 0) {
       // In a switchover, the way through the old server may be the slower one. A server that fails may have
       // written the message already.
-      const isBrief = arrivedAt - laterAt < REORDERED_MILLIS_MAX + machineMillis;
+      const isBrief = lags[i]! < REORDERED_MILLIS_MAX + machineMillis;
       const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
       if (!isSwitchedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
     }
-    laterAt = Math.min(laterAt, arrivedAt);
-    if (Number.isFinite(laterAt))
-      total.longestGapMillis = Math.max(total.longestGapMillis, Math.round(laterAt - sentAt));
   }
   const second = ({ sentAt }: Fate): string => ((sentAt - begunAt) / 1_000).toFixed(2);
   const broken = [...found].map(
     ([what, all]) =>
-      `${path.name}: ${all.length} ${what}, sent from ${second(all.at(-1)!)} to ${second(all[0]!)} s`,
+      `${path.name}: ${all.length} ${what}, sent from ${second(all[0]!)} to ${second(all.at(-1)!)} s`,
   );
-  return [total, broken];
+  // With ten messages a second, the time between two arrivals would say little.
+  const waits = reachedTimes(fates).map((at, i) => at - fates[i]!.sentAt);
+  const longestGapMillis = Math.round(longest(waits.filter(Number.isFinite)));
+  const unordered = isOrdered ? {} : { reordered: 0, reorderedByMillis: 0 };
+  return [{ ...deliveryOf(fates), ...unordered, longestGapMillis }, broken];
 }
 
 function delayed(at: number, [from, to, millis]: Delay): number {

@@ -1,7 +1,8 @@
 // Rounds and runs as text: a line for each round, and tables in Markdown for the terminal and the documents.
 
 import { grouped } from "../../../../bench/lib/table.ts";
-import { timeText, totalOf } from "../pair/outcome.ts";
+import { totalOf } from "../../traffic/delivery.ts";
+import { timeText } from "../pair/outcome.ts";
 import { FAULTS } from "./faults.ts";
 import type { Holding } from "./holdings.ts";
 import { hasTls } from "./plan.ts";

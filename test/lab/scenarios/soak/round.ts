@@ -4,9 +4,9 @@ import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/failover/times
 import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
 import type { Delivery } from "../../traffic/delivery.ts";
+import { totalOf } from "../../traffic/delivery.ts";
 import { until } from "../../wait.ts";
-import { totalOf } from "../pair/outcome.ts";
-import { LOOP, logFromNow } from "../pair/pair.ts";
+import { LOOP } from "../pair/pair.ts";
 import { BulkOutcome } from "./bulk.ts";
 import type { Planned } from "./plan.ts";
 import { disturbing, type Event, isEntangled, judge, RECOVERY_MILLIS } from "./promises.ts";
@@ -48,7 +48,7 @@ export async function runRound(
   planned: readonly Planned[],
 ): Promise<[Round, story: string]> {
   const members = topology.world.members();
-  const logs = members.map((member) => ({ name: member.name, read: logFromNow(member) }));
+  const logs = members.map((member) => ({ name: member.name, read: member.logFromNow() }));
   const [begunAt, date] = [performance.now(), new Date()];
   using delay = new MachineDelay(members);
   traffic.start();
@@ -62,14 +62,15 @@ export async function runRound(
   const verdicts = traffic.flows.map(([path, flow]) => {
     const { fates, strays } = flow.take();
     const [delivery, broken] = judge(path, fates, { begunAt, events, changed, machineMillis });
-    if (strays > 0) broken.push(`${path.name}: ${strays} of an earlier round arrived`);
+    if (strays > 0) broken.push(`${path.name}: ${strays} arrived changed, or from an earlier round`);
     // A pause of this length is one more fault for an election, and a new subscription is no older.
     const isAffected = path.kind === "new subscriptions" || shaken.some((part) => path.parts.includes(part));
     return { delivery, broken, isExplained: isBusy && isAffected && delivery.duplicated === 0 };
   });
   const alone = events.filter((event) => event.effect === "nothing" || !isEntangled(event, events));
-  const { lost = 0, counted = 0, reordered = 0 } = bulkOf(alone) ?? {};
-  const { duplicated = 0 } = bulkOf(events) ?? {};
+  const { lost = 0, reordered = 0 } = bulkOf(alone)?.delivery ?? {};
+  const counted = bulkOf(alone)?.counted ?? 0;
+  const { duplicated = 0 } = bulkOf(events)?.delivery ?? {};
   const broken = [
     ...stuck,
     ...verdicts.flatMap(({ broken, isExplained }) => (isExplained ? [] : broken)),

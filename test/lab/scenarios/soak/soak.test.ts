@@ -1,7 +1,7 @@
 // The verdicts of the soak on messages, and its plans.
 
 import { expect, test } from "bun:test";
-import type { Fate } from "../../traffic/flow.ts";
+import type { Fate } from "../../traffic/delivery.ts";
 import { FAULTS } from "./faults.ts";
 import { hasTls, planOf } from "./plan.ts";
 import { type Circumstances, type Effect, type Event, judge } from "./promises.ts";

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { regionOf } from "../../../../src/lib/region-name.ts";
 import { Authority } from "../../certificates.ts";
+import { throttle } from "../../faults/faults.ts";
 import type { JsonObject, Member } from "../../member.ts";
 import { problemsAt } from "../../monitoring/gatewayz.ts";
 import { ownerOfPort } from "../../sockets.ts";
@@ -84,7 +85,7 @@ export class Topology {
       for (const tap of [...gateways, ...routes, ...hubs]) {
         tap.dialerAt = (port) => ownerOfPort(members, port, tap.port)?.name ?? "";
         // Connections get the small buffers of a link when they open.
-        for (const rate of [FULL_BYTES_PER_SECOND, Number.POSITIVE_INFINITY]) tap.throttle("forth", rate);
+        throttle([tap], FULL_BYTES_PER_SECOND)();
       }
     }
     for (const server of this.isthmuses) server.command = command;

@@ -68,7 +68,7 @@ export class Traffic {
       const receivers = to.map((place) => clients[place]);
       const parts = [from, ...to].flatMap((place) => PLACES[place]);
       const path = { name, kind, parts, followsDistance: kind === "queue group" && from === "SOUTH" };
-      return [path, new Flow(kind, `flow.${i}`, clients[from], receivers)];
+      return [path, new Flow(clients[from], receivers, { kind, subject: `flow.${i}` })];
     });
     const traffic = new Traffic(topology, clients, flows);
     await (await traffic.#streams("WEST")).add({ ...STREAM, subjects: ["log"] });
