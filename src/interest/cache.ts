@@ -10,11 +10,12 @@ const INLINE_BYTES = 64;
 const LONG_BYTES = 512;
 const LONG_SLOTS = 256;
 const WAYS = 2;
-const FIELDS = 4;
+const FIELDS = 5;
 const HASH = 0;
 const KEY = 1;
 const LENGTH = 2;
 const VERSION = 3;
+const COUNTER = 4;
 /** Bits of the key for the kind of source. */
 const SOURCE_BITS = 2;
 
@@ -54,11 +55,10 @@ export class InterestCache<T> {
     const meta = this.#meta;
     const key = (account << SOURCE_BITS) | source;
     const first = this.#first(hash, to - from);
-    const version = this.generations.ofSubject(account, hash);
     for (let slot = first; slot < first + WAYS; slot++) {
       const at = slot * FIELDS;
       if (meta[at + HASH] !== hash || meta[at + KEY] !== key || meta[at + LENGTH] !== to - from) continue;
-      if (meta[at + VERSION] === version && this.#holds(slot, buf, from, to)) return this.#values[slot];
+      if (this.#isCurrent(at) && this.#holds(slot, buf, from, to)) return this.#values[slot];
     }
     return undefined;
   }
@@ -80,7 +80,8 @@ export class InterestCache<T> {
     meta[at + HASH] = hash;
     meta[at + KEY] = key;
     meta[at + LENGTH] = to - from;
-    meta[at + VERSION] = this.generations.ofSubject(account, hash);
+    meta[at + COUNTER] = this.generations.counterOf(account, hash, buf, from, to);
+    meta[at + VERSION] = this.generations.ofSubject(account, meta[at + COUNTER]!);
     this.#values[slot] = value;
     this.#long[slot] = to - from > INLINE_BYTES ? buf.slice(from, to) : undefined;
     if (to - from <= INLINE_BYTES)
@@ -99,15 +100,19 @@ export class InterestCache<T> {
 
   /** Returns an empty way, else an outdated one, else the two in turn. */
   #victim(first: number): number {
-    const meta = this.#meta;
     for (let slot = first; slot < first + WAYS; slot++) {
-      if (this.#values[slot] === undefined) return slot;
-      const at = slot * FIELDS;
-      const version = this.generations.ofSubject(meta[at + KEY]! >>> SOURCE_BITS, meta[at + HASH]!);
-      if (meta[at + VERSION] !== version) return slot;
+      if (this.#values[slot] === undefined || !this.#isCurrent(slot * FIELDS)) return slot;
     }
     this.#turn = (this.#turn + 1) % WAYS;
     return first + this.#turn;
+  }
+
+  /** @hot */
+  #isCurrent(at: number): boolean {
+    const meta = this.#meta;
+    return (
+      meta[at + VERSION] === this.generations.ofSubject(meta[at + KEY]! >>> SOURCE_BITS, meta[at + COUNTER]!)
+    );
   }
 
   /** @hot */

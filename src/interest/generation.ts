@@ -3,12 +3,14 @@
 // cleared explicitly. The fast path has the same rule for its entries, in isCurrent of
 // src/routing/fast-path/cache-table.as.
 
+import { DOT, UNDERSCORE } from "../lib/ascii.ts";
 import { grown } from "../lib/grown.ts";
+import { hashBytes, hashStart } from "../lib/hash.ts";
 
 const FIRST_CAPACITY = 1024;
 /** Number of counters that subjects share: enough that a change rarely affects another subject. A power of
- *  two. */
-const SUBJECT_COUNTERS = 16_384;
+ *  two. Inboxes have one half, so that their frequent changes affect no other subjects. */
+const SUBJECT_COUNTERS = 32_768;
 /** The index of the topology's counter; no account has this number. */
 const TOPOLOGY = 0;
 
@@ -27,12 +29,12 @@ export class Generations {
     return this.accounts[TOPOLOGY]!;
   }
 
-  /** @hot Returns the version of results for one subject of an account. The hash includes the account. */
-  ofSubject(account: number, hash: number): number {
-    return (this.of(account) + this.topology + this.subjects[this.counterOf(hash)]!) | 0;
+  /** @hot Returns the version of results for the subjects of an account that have this counter. */
+  ofSubject(account: number, counter: number): number {
+    return (this.of(account) + this.topology + this.subjects[counter]!) | 0;
   }
 
-  /** Returns the version of results that depend on no literal subject. */
+  /** Returns the version of results that depend on no counter of a subject. */
   ofAccount(account: number): number {
     return (this.of(account) + this.topology) | 0;
   }
@@ -53,13 +55,26 @@ export class Generations {
     return this.accounts[account] ?? 0;
   }
 
-  /** Invalidates results for one literal subject, whose interest changed. The hash includes the account. */
-  bumpSubject(hash: number): void {
-    this.subjects[this.counterOf(hash)]!++;
+  /** Invalidates the results for the subjects with this counter. */
+  bumpSubject(counter: number): void {
+    this.subjects[counter]!++;
   }
 
-  /** Returns the index of the counter for a hash. */
-  counterOf(hash: number): number {
-    return (hash ^ (hash >>> 15)) & (this.subjects.length - 1);
+  /** @hot Returns the counter of the subject buf[from, to), which has this hash. */
+  counterOf(account: number, hash: number, buf: Uint8Array, from: number, to: number): number {
+    const half = this.subjects.length >> 1;
+    const end = inboxEnd(buf, from, to);
+    const key = end === from ? hash : hashBytes(hashStart(0, account), buf, from, end);
+    return ((key ^ (key >>> 15)) & (half - 1)) + (end === from ? 0 : half);
   }
+}
+
+/** @hot A subject that begins with `_` counts as an inbox. Those with the same first two words have one
+ *  counter, so that `_INBOX.a.*` need not invalidate its account. Returns the end of these words; `from` for
+ *  other subjects. */
+export function inboxEnd(buf: Uint8Array, from: number, to: number): number {
+  if (buf[from] !== UNDERSCORE) return from;
+  let at = from;
+  for (let dots = 0; at < to; at++) if (buf[at] === DOT && ++dots === 2) break;
+  return at;
 }

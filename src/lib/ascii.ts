@@ -10,6 +10,7 @@ export const PLUS = 0x2b;
 export const DOT = 0x2e;
 export const STAR = 0x2a;
 export const GREATER = 0x3e;
+export const UNDERSCORE = 0x5f;
 export const PIPE = 0x7c;
 /** Set in a lower-case letter, and clear in an upper-case one. */
 export const CASE_BIT = 0x20;

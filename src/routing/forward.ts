@@ -134,8 +134,8 @@ export class Forwarder {
     const { frame } = this.host;
     if (!from.isHub && this.#isForPartner(frame)) return this.#deliverRest(from, Source.Local, frame, now);
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
-    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     const mapped = this.#mapper.apply(frame);
+    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
     // The leaf node received interest in the mapping's source only: it cannot list the new subject's groups.
     const listed = mapped === frame || mapped.queuesTo > mapped.queuesFrom;
     this.#forward(from, Source.Local, mapped, listed, now);
@@ -160,7 +160,8 @@ export class Forwarder {
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
     const set = this.#targets(from, Source.Local, frame);
     countOmitted(set, 1);
-    const gateways = set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from);
+    const gateways =
+      set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from, false);
     // A request does not wait for links that are disconnected: it would arrive after the client has given up.
     const wantsStatus = from.noResponders && frame.replyTo > frame.replyFrom;
     const isDisconnected = wantsStatus && set.imports === null && gateways.every(isUnreachable);
@@ -190,17 +191,36 @@ export class Forwarder {
     const set = this.#targets(from, source, frame);
     countOmitted(set, 1);
     const gateways =
-      isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from) : set.gateways;
-    this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
+      isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from, listed) : set.gateways;
+    this.#fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
     if (gateways.length > 0 && !this.host.clashes.stopsReply(frame, now)) {
       // During a switchover the hub names only the switchover's group, which stands for all groups of
       // regions.
       const isForAllGroups = isLeaf && this.#namesSwitchoverGroup(frame);
       const prefixes = this.replyRouter.prefixesFor(frame, now);
-      this.delivery.toGateways(frame, views.forServers, gateways, prefixes, !isForAllGroups);
+      this.delivery.toGateways(frame, views.forServers, gateways, prefixes, listed && !isForAllGroups);
     }
     if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, from, now);
     if (kind === Kind.GatewayInbound && set.plain.length === 0) reportIfUnwanted(frame, set, from);
+  }
+
+  /** @hot Receivers remember a prefixed reply, and from then on the fast path must not take its subject. */
+  #fanOut(
+    frame: Frame,
+    set: TargetSet,
+    views: MessageViews,
+    from: LocalSender | null,
+    listed: boolean,
+    now: Millis,
+  ): void {
+    if (views.wayBack !== null) {
+      const { generations } = this.host;
+      const { replyFrom, replyTo } = views.forClients;
+      generations.bumpSubject(
+        generations.counterOf(frame.account, views.wayBack.hash, frame.buf, replyFrom, replyTo),
+      );
+    }
+    this.delivery.fanOut(frame, set, views, from, listed, now);
   }
 
   /** Delivers the message and records each target in its trace. */
@@ -271,7 +291,6 @@ export class Forwarder {
     if (from.kind !== Kind.Client && destination.to === "region") {
       reply.echoesDue++;
       reply.echoesFrom = isExclusive ? null : destination.target.session.gateway;
-      this.fastPath?.expectEcho(reply.until);
     }
     return wanted === "none";
   }
@@ -327,7 +346,7 @@ export class Forwarder {
     const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
     const views = viewsOf(this.#views, frame, start);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host.seed, now);
-    this.delivery.fanOut(frame, set, views, null, false, now);
+    this.#fanOut(frame, set, views, null, false, now);
     // The request left before a switchover. The active server passes the response on to regions.
     const session = this.host.region?.standbyHub(account);
     if (session?.maySend(buf, start, subjectTo) === true)
@@ -348,7 +367,8 @@ export class Forwarder {
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
     const set = known ?? this.#resolver.resolve(account, source, buf, subjectFrom, subjectTo);
     if (typeof set.stoppedBy === "object") set.stoppedBy.stoppedAt = this.host.now();
-    if (this.fastPath?.offer(from, source, frame, set) !== true && known === undefined)
+    const received = this.#mapper.isFixed(frame) ? this.host.frame : frame;
+    if (this.fastPath?.offer(from, received, frame, set) !== true && known === undefined)
       this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set);
     return set;
   }

@@ -16,6 +16,8 @@ export class SubjectMapper {
   /** null: the subject has no mapping. The destination is chosen for each message and never cached. */
   readonly #known: InterestCache<Mapping | null>;
   readonly #frame = new Frame();
+  /** The mapping that has made #frame is fixed. */
+  #isFixed = false;
 
   constructor(private readonly host: RoutingHost) {
     this.#known = new InterestCache(CACHE_SLOTS, host.generations);
@@ -27,10 +29,16 @@ export class SubjectMapper {
     return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame) : frame;
   }
 
+  /** Reports whether the frame is a result of apply() that each message with the same subject gets. */
+  isFixed(frame: Frame): boolean {
+    return frame === this.#frame && this.#isFixed;
+  }
+
   #mapped(frame: Frame): Frame {
     const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
     const mapping = this.#mappingOf(frame);
     if (mapping === null) return frame;
+    this.#isFixed = mapping.isFixed;
     const subject = mapping.pick(buf, subjectFrom, subjectTo, this.host.random) ?? NOTHING;
     const reply = buf.subarray(replyFrom, replyTo);
     return rewrite(this.#frame, frame, { account, subject, reply, header: null }, this.host.seed);

@@ -18,6 +18,7 @@ import type { RouteSession } from "../sessions/route/session.ts";
 import { SHADOWED } from "./imports/shadows.ts";
 import { bridgingOf } from "./receivers/bridge.ts";
 import type { RoutingHost } from "./receivers/host.ts";
+import { affectsAccount } from "./receivers/shared-sets.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
 const NO_PATTERN = new Uint8Array(0);
@@ -63,7 +64,7 @@ export class Propagator implements SharedInterest {
     const { store } = this.host;
     if (queue !== 0) this.host.queues.hold(queue);
     const group = store.rowGroup(row);
-    this.#invalidate(account, store.groupNode(group), buf, from, to);
+    this.#invalidate(account, group, buf, from, to);
     this.host.clashes.interestAdded(account, buf, from, to);
     if (holder === InterestKind.Gateway && !this.#isRegionsInterestSent(account)) return;
     if (this.#isAlone(group, account, holder)) this.#sendToGateways(true, account, buf, from, to, queue);
@@ -87,7 +88,7 @@ export class Propagator implements SharedInterest {
     const queue = store.groupQueue(group);
     this.host.traffic.shadows.removed(row, isSilent);
     this.#copy(node);
-    this.#invalidate(account, node, this.#pattern, 0, this.#length);
+    this.#invalidate(account, group, this.#pattern, 0, this.#length);
     if (this.#isAlone(group, account, holder)) {
       this.#sendToGateways(false, account, this.#pattern, 0, this.#length, queue);
     } else if (
@@ -100,12 +101,12 @@ export class Propagator implements SharedInterest {
     if (queue !== 0) this.host.queues.release(queue);
   }
 
-  /** Invalidates cached results for the pattern buf[from, to) of the node. A literal pattern affects its own
-   *  subject only. */
-  #invalidate(account: number, node: number, buf: Uint8Array, from: number, to: number): void {
+  /** Invalidates cached results for the pattern buf[from, to) of the group. */
+  #invalidate(account: number, group: number, buf: Uint8Array, from: number, to: number): void {
     const { store, generations, seed } = this.host;
-    if (store.nodeWild(node)) generations.bump(account);
-    else generations.bumpSubject(hashBytes(hashStart(seed, account), buf, from, to));
+    if (affectsAccount(store, group, buf, from, to)) return generations.bump(account);
+    const hash = hashBytes(hashStart(seed, account), buf, from, to);
+    generations.bumpSubject(generations.counterOf(account, hash, buf, from, to));
   }
 
   /** True if the pattern has only this row and only gateways receive it. Without routes and leaf nodes, most
@@ -131,7 +132,7 @@ export class Propagator implements SharedInterest {
     this.host.traffic.shadows.weightChanged(row, weight);
     const node = store.groupNode(group);
     this.#copy(node);
-    this.#invalidate(store.nodeAccount(node), node, this.#pattern, 0, this.#length);
+    this.#invalidate(store.nodeAccount(node), group, this.#pattern, 0, this.#length);
     this.#changed(
       group,
       store.groupClass(group) as InterestKind,

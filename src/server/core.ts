@@ -20,7 +20,7 @@ import { ImportTable } from "../routing/imports/import-table.ts";
 import { Propagator } from "../routing/propagate.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import { NameClashes } from "../routing/receivers/name-clashes.ts";
-import { type ReplyWindow, ReplyWindows } from "../routing/receivers/reply-window.ts";
+import { ReplyWindow } from "../routing/receivers/reply-window.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -94,7 +94,7 @@ export class Core implements PeerContext, RoutingHost {
   readonly past = new PastTraffic();
   totalConnections = 0;
   readonly startedAt: Millis;
-  readonly #replyWindows = new ReplyWindows();
+  readonly replyWindow: ReplyWindow;
   readonly #log: Log;
   /** Empty defaults, used when gateways and leaf nodes are not configured. */
   readonly #noInbounds: ReadonlySet<GatewayInbound> = new Set();
@@ -120,6 +120,7 @@ export class Core implements PeerContext, RoutingHost {
       this.fastPathMemory?.subjectGenerations,
     );
     this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.generations.bump(id));
+    this.replyWindow = new ReplyWindow(this.seed);
     this.queues = new NameTable(this.seed, QUEUE_COUNT_MAX);
     this.subscriptions = new SubscriptionTable(this.store);
     this.interest = new Propagator(this);
@@ -306,13 +307,9 @@ export class Core implements PeerContext, RoutingHost {
     return account === this.users.system;
   }
 
-  replyWindow(account: number): ReplyWindow | undefined {
-    return this.#replyWindows.find(account);
-  }
-
   /** Remembers a new subscription, so that replies to it are routed back to this cluster. */
   recentInterest(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void {
-    if (this.hasGateways) this.#replyWindows.of(account).subscribed(buf, from, to, now);
+    if (this.hasGateways) this.replyWindow.subscribed(account, buf, from, to, now);
   }
 
   /** Invalidates cached routes of the account and of the accounts from which it imports. */

@@ -40,10 +40,7 @@ export class ResponsePermissions {
     const { max, expiresMillis } = this.allowed;
     const now = this.now();
     this.#granted.delete(reply);
-    for (const [oldest, { until }] of this.#granted) {
-      if (until > now && this.#granted.hasRoom(reply.length)) break;
-      this.#granted.delete(oldest);
-    }
+    this.#granted.dropWhile(({ until }) => until <= now || !this.#granted.hasRoom(reply.length));
     this.#granted.set(reply, {
       left: max,
       until: expiresMillis < 0 ? Number.POSITIVE_INFINITY : now + expiresMillis,

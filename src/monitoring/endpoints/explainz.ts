@@ -355,7 +355,7 @@ function chosenOf(clients: number, routes: number): string {
 function isMapped(core: Core, account: number, reply: string): boolean {
   const bytes = bytesOf(reply);
   if (bytes.length === 0 || routingPrefixBytes(bytes, 0, bytes.length) > 0) return false;
-  return core.replyWindow(account)?.covers(bytes, 0, bytes.length, core.now()) ?? false;
+  return core.replyWindow.covers(account, bytes, 0, bytes.length, core.now());
 }
 
 function replyFields(reply: string, mapped: boolean, tagged: readonly string[]): ExplainedReply {

@@ -1,6 +1,7 @@
 // Subjects reserved for servers and JetStream, and the rules for their use. Sources: gateway.md §4.2,
 // client-and-auth.md §1.3.
 
+import { UNDERSCORE } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
 import { isLiteral } from "./subject.ts";
 
@@ -11,9 +12,7 @@ const JETSTREAM = bytesOf("$JS.");
 const API = bytesOf("API.");
 const JETSTREAM_ACK = bytesOf("$JS.ACK.");
 const FLOW_CONTROL = bytesOf("$JS.FC.");
-const UNDERSCORE = 0x5f;
 const DOLLAR = 0x24;
-const LETTER_I = 0x49;
 
 /** Length in bytes of `_GR_.<6>.<6>.`, and of the form `$GR.<4>.` used before 2.1.2. */
 export const ROUTING_PREFIX_BYTES = 19;
@@ -49,10 +48,10 @@ export function behindPrefixes(buf: Uint8Array, from: number, to: number): numbe
   return start;
 }
 
-/** @hot Returns false when the subject is certainly not reserved for servers. Reserved subjects begin with
- *  `$` or `_`, but so do the inboxes of clients, with `_I`. */
-export function mayBeServers(buf: Uint8Array, from: number): boolean {
-  return buf[from] === DOLLAR || (buf[from] === UNDERSCORE && buf[from + 1] !== LETTER_I);
+/** @hot Returns false when no rule for the subjects of servers applies. These begin with `$` or a routing
+ *  prefix. */
+export function mayBeServers(buf: Uint8Array, from: number, to: number): boolean {
+  return buf[from] === DOLLAR || isPrefixedSpace(buf, from, to);
 }
 
 /** Reports whether clients must not publish to the subject. */

@@ -21,10 +21,10 @@ import {
   WAYS,
 } from "./layout";
 
-/** Returns the plan of other subjects with the same receivers; 0 when the slow path is needed. `slot` is that
- *  of the subject; 0 if it is new. */
+/** Returns the plan of other subjects with the same receivers; 0 when the slow path is needed. The key is a
+ *  subject of `subjectBytes`, followed by any groups. `slot` is that of the key; 0 if it is new. */
 @external("host", "share")
-declare function share(subject: u32, length: u32, slot: u32): u32;
+declare function share(subject: u32, subjectBytes: u32, key: u32, keyBytes: u32, slot: u32): u32;
 
 /** The way of a bucket at which the search for a slot to replace begins. */
 let turn: u32 = 0;
@@ -133,9 +133,9 @@ export function find(sum: u64, scope: u32, from: u32, length: u32): u32 {
 
 /** Returns the plan for a subject that `find` does not know, if other subjects have the same receivers: a
  *  subscriber to `orders.>` may receive a million subjects, and each response to a request has its own. */
-export function findShared(sum: u64, subject: u32, length: u32): u32 {
+export function findShared(sum: u64, subject: u32, subjectBytes: u32, key: u32, keyBytes: u32): u32 {
   const slot = slotOf(sum);
-  const plan = share(subject, length, slot);
+  const plan = share(subject, subjectBytes, key, keyBytes, slot);
   if (plan != 0 && slot == 0) mark(sum);
   return plan;
 }

@@ -7,13 +7,10 @@ import { bytesOf, copyBytes, latin1TextOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import type { Source } from "../../sessions/common/kind.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import type { QueueList } from "../receivers/queue-list.ts";
 import type { TargetSet } from "../receivers/targets.ts";
 import type { FastPathMemory, Layout } from "./memory.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
-import { allTargets, type FastPathPlan, fastPathPlan } from "./plan.ts";
+import { allTargets, type FastPathPlan, fastPathPlan, type PlanUse } from "./plan.ts";
 import { flushPlan, onlySubscriptionOf, planBytes, writePlan } from "./plan-record.ts";
 
 /** The plans of one account in the memory. No message can use them once its version has changed. */
@@ -25,7 +22,7 @@ interface AccountPlans {
 }
 
 /** Separates a subject from the groups that a message names. */
-const BAR = bytesOf(" | ");
+export const BAR = bytesOf(" | ");
 const WORD = 2;
 const DOUBLE = 3;
 const CACHE_LINE = 64;
@@ -92,13 +89,13 @@ export class CacheTable {
     return !this.#isFull || this.memory.words[(slot + this.#layout.SLOT_ENTRY) >> WORD] !== 0;
   }
 
-  /** @hot Writes the entry for the key at the address `key`, and puts it in the key's slot. `hash` is that of
-   *  the subject, as in a frame. Returns false if there is no room. */
+  /** @hot Writes the entry for the key at the address `key`, and puts it in the key's slot. `counter` is
+   *  the subject's generation counter. Returns false if there is no room. */
   insert(
     slot: number,
     scope: number,
     account: number,
-    hash: number,
+    counter: number,
     key: number,
     keyBytes: number,
     plan: number,
@@ -112,12 +109,12 @@ export class CacheTable {
     const fits = old !== 0 && words[(old + layout.ENTRY_LENGTH) >> WORD] === keyBytes;
     const entry = fits ? old : this.#allocate(layout.ENTRY_KEY + keyBytes);
     if (entry === 0) return false;
-    const subjectCounter = layout.SUBJECT_GENERATIONS + (generations.counterOf(hash) << WORD);
+    const subjectCounter = layout.SUBJECT_GENERATIONS + (counter << WORD);
     words[(entry + layout.ENTRY_SCOPE) >> WORD] = scope;
     words[(entry + layout.ENTRY_PLAN) >> WORD] = plan;
     words[(entry + layout.ENTRY_ACCOUNT_COUNTER) >> WORD] = layout.GENERATIONS + (account << WORD);
     words[(entry + layout.ENTRY_SUBJECT_COUNTER) >> WORD] = subjectCounter;
-    words[(entry + layout.ENTRY_VERSION) >> WORD] = generations.ofSubject(account, hash);
+    words[(entry + layout.ENTRY_VERSION) >> WORD] = generations.ofSubject(account, counter);
     words[(entry + layout.ENTRY_LENGTH) >> WORD] = keyBytes;
     copyBytes(bytes, key, key + keyBytes, bytes, entry + layout.ENTRY_KEY);
     words[(slot + layout.SLOT_ENTRY) >> WORD] = entry;
@@ -126,22 +123,16 @@ export class CacheTable {
 
   /** Returns the address of the plan for messages of this scope that name these groups, and makes it if
    *  needed; 0 if the fast path cannot serve them. */
-  planFor(
-    scope: number,
-    account: number,
-    source: Source,
-    list: QueueList,
-    set: TargetSet,
-    from: Session,
-  ): number {
-    const { buf, queuesFrom, queuesTo } = list;
+  planFor(scope: number, set: TargetSet, use: PlanUse): number {
+    const { buf, queuesFrom, queuesTo } = use.list;
+    const isShared = set.isShared && use.mapped === null;
     const key = queuesTo > queuesFrom ? `${scope} ${latin1TextOf(buf, queuesFrom, queuesTo)}` : scope;
-    const ofSet = set.isShared ? this.#shared.get(set) : undefined;
+    const ofSet = isShared ? this.#shared.get(set) : undefined;
     const known = ofSet?.get(key);
     if (known !== undefined) return known;
-    const plan = fastPathPlan(set, source, list, from, account);
-    const address = plan === null ? 0 : this.#store(plan, account, queuesTo > queuesFrom);
-    if (address !== 0 && set.isShared) this.#shared.set(set, (ofSet ?? new Map()).set(key, address));
+    const plan = fastPathPlan(set, use);
+    const address = plan === null ? 0 : this.#store(plan, use.account, queuesTo > queuesFrom);
+    if (address !== 0 && isShared) this.#shared.set(set, (ofSet ?? new Map()).set(key, address));
     return address;
   }
 

@@ -6,7 +6,9 @@
 import { find, findShared, seedOf } from "./cache-table";
 import { deliver, deliverToOne, deliverWhole, MARK_BYTES } from "./deliver";
 import {
+  CHECKS_REPLY,
   HAS_GROUPS,
+  HAS_SUBJECT,
   KEY,
   LINE_BYTES,
   LINE_COUNT,
@@ -23,10 +25,9 @@ import {
   LINES,
   PLAN_FLAGS,
   PLAN_TARGETS,
-  REFUSES_ECHO,
   REFUSES_HEADERS,
-  REFUSES_RECENT_REPLY,
   REFUSES_REPLY,
+  REFUSES_SERVER_REPLY,
   RUN_MESSAGES,
   RUN_NEEDS_FLUSH,
   RUN_PAYLOAD_BYTES,
@@ -43,6 +44,11 @@ export { deliver, deliverWhole } from "./deliver";
 export { readLines, readNames, writeKey } from "./lines";
 export { lookAhead } from "./look-ahead";
 
+/** Returns 0 if the slow path would change the reply from `from` to `to`, or stop its message. */
+@external("host", "keepsReply")
+declare function keepsReply(from: u32, to: u32): u32;
+
+const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
 const LF: u32 = 0x0a;
 /** `nats-tra`, `nats-sch` and `nats-con` as words, and the bits that make their letters lower case. */
 const NATS_TRA: u64 = 0x6172742d7374616e;
@@ -88,7 +94,6 @@ function mayNameSubject(line: u32): bool {
  * prefix: length of the prefix at PREFIX with which each line begins (R… or L…); 0 for PUB and HPUB.
  * scope: the source scope, which is part of the cache key.
  * except: the output buffer of a session that must not receive its own messages; 0 for none.
- * keepsReplies: 1 when no reply has to become a routed reply, and no response may come back.
  * headers: 1 when lines of the source may have headers, which then begin with H; ALL_SIZES when each line has
  * the size of its headers, which may be 0.
  */
@@ -98,13 +103,11 @@ export function run(
   prefix: u32,
   scope: u32,
   except: u32,
-  keepsReplies: u32,
   headers: u32,
   sizeMax: u32,
   lineMax: u32,
 ): u32 {
   const seed = seedOf(scope);
-  const refusals = REFUSES_HEADERS | REFUSES_REPLY | (keepsReplies ? 0 : REFUSES_RECENT_REPLY | REFUSES_ECHO);
   const flushFrom = at + SEND_BYTES;
   let messages: u32 = 0;
   copied = payloadBytes = 0;
@@ -112,7 +115,7 @@ export function run(
     const full = LINES + count * LINE_BYTES;
     const last = readLines(full, at, end, prefix, seed, headers, sizeMax, lineMax);
     lookAhead(last);
-    const done = deliverLines(last, scope, except, refusals, flushFrom);
+    const done = deliverLines(last, scope, except, flushFrom);
     messages += (done - LINES) / LINE_BYTES;
     if (done > LINES) at = load<u32>(done - LINE_BYTES, LINE_END);
     if (done < full) break;
@@ -124,8 +127,8 @@ export function run(
 }
 
 /** Delivers the messages of the records from LINES to `last`, and returns the first one that it does not
- *  deliver. `refusals`: the flags of plans that apply in this run. Exported like the functions above. */
-export function deliverLines(last: u32, scope: u32, except: u32, refusals: u32, flushFrom: u32): u32 {
+ *  deliver. Exported like the functions above. */
+export function deliverLines(last: u32, scope: u32, except: u32, flushFrom: u32): u32 {
   let line = LINES;
   for (; line < last; line += LINE_BYTES) {
     const subject = load<u32>(line, LINE_SUBJECT);
@@ -135,23 +138,28 @@ export function deliverLines(last: u32, scope: u32, except: u32, refusals: u32, 
     const hasHeader = <u32>((load<u32>(line, LINE_FLAGS) & REFUSES_HEADERS) != 0);
     if (hasHeader && mayNameSubject(line)) break;
     const sum = load<u64>(line, LINE_HASH);
-    let plan = find(sum, scope, namesBytes == 0 ? subject : KEY, namesBytes == 0 ? length : writeKey(line));
+    const key = namesBytes == 0 ? subject : KEY;
+    const keyBytes = namesBytes == 0 ? length : writeKey(line);
+    let plan = find(sum, scope, key, keyBytes);
     if (plan == 0) {
-      if (namesBytes == 0) plan = findShared(sum, subject, length);
+      plan = findShared(sum, subject, length, key, keyBytes);
       if (plan == 0) break;
     }
     const planFlags = load<u32>(plan, PLAN_FLAGS);
     const flags = load<u32>(line, LINE_FLAGS);
-    if (planFlags & flags & refusals) break;
-    const targets = <u32>load<u16>(plan, PLAN_TARGETS);
+    if (planFlags & flags & REFUSALS) break;
     const rest = subject + length + 1;
+    const reply = namesBytes == 0 ? rest : rest + MARK_BYTES;
+    const replyBytes = load<u32>(line, LINE_SIZES) - namesBytes - reply;
+    const isChecked = flags & (REFUSES_SERVER_REPLY | (planFlags & CHECKS_REPLY));
+    if (isChecked && !keepsReply(reply, reply + replyBytes - 1)) break;
+    const targets = <u32>load<u16>(plan, PLAN_TARGETS);
     const next = load<u32>(line, LINE_END);
     const size = load<u32>(line, LINE_SIZE);
     if ((planFlags | flags) & HAS_GROUPS) {
-      const reply = namesBytes == 0 ? rest : rest + MARK_BYTES;
-      const replyBytes = load<u32>(line, LINE_SIZES) - namesBytes - reply;
+      const copies = planFlags & HAS_SUBJECT ? 0 : length + 1;
       const tail = load<u32>(line, LINE_TAIL);
-      if (!deliver(plan, subject, length + 1, reply, replyBytes, tail, next, size, hasHeader, except)) break;
+      if (!deliver(plan, subject, copies, reply, replyBytes, tail, next, size, hasHeader, except)) break;
     } else if (targets == 1) {
       if (!deliverToOne(plan, subject, rest, next, size, hasHeader, except)) break;
     } else if (!deliverWhole(plan, subject, rest, next, size, hasHeader, except)) break;

@@ -9,20 +9,18 @@ import { Count } from "../../lib/counters.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
-import { mayBeServers } from "../../protocol/subject/reserved.ts";
+import { isJetStreamApi, isPrefixedSpace, mayBeServers } from "../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { RoutingHost } from "../receivers/host.ts";
-import type { QueueList } from "../receivers/queue-list.ts";
 import type { Resolver } from "../receivers/resolve.ts";
 import { isUnreachable, type Sender, type TargetSet } from "../receivers/targets.ts";
-import { CacheTable } from "./cache-table.ts";
+import { BAR, CacheTable } from "./cache-table.ts";
 import type { FastPathMemory } from "./memory.ts";
 import { OutputBuffers } from "./output-buffers.ts";
 import { LINE_BYTES_MAX } from "./plan.ts";
@@ -52,7 +50,6 @@ const ALL_SIZES = 2;
 const FLUSH_BYTES = 8 * 1024;
 /** The line prefix is read eight bytes at a time. */
 const PREFIX_SLACK_BYTES = 16;
-const NO_QUEUES: QueueList = { buf: new Uint8Array(0), queuesFrom: 0, queuesTo: 0 };
 
 export class FastPath {
   readonly #outputs: OutputBuffers;
@@ -64,12 +61,11 @@ export class FastPath {
   /** The cluster of leaf nodes that the prefix names; "" if it names none. */
   #prefixOrigin = "";
   #prefixBytes = 0;
-  /** The source of the current messages, their account and scope. */
+  /** The source of the current messages, their account, scope and time. */
   #from: Sender | null = null;
   #account = 0;
   #scope = 0;
-  /** Until then, the slow path checks whether messages from regions are responses that come back. */
-  #echoesUntil: Millis = 0;
+  #now: Millis = 0;
   /** Number of messages that the fast path forwarded. */
   messages = 0;
 
@@ -79,7 +75,9 @@ export class FastPath {
     private readonly generations: Generations,
     private readonly resolver: Resolver,
   ) {
-    memory.share = (subject, length, slot) => this.#share(subject, length, slot);
+    memory.share = (subject, length, key, keyBytes, slot) =>
+      this.#share(subject, length, key, keyBytes, slot);
+    memory.keepsReply = (from, to) => this.#keepsReply(from - memory.layout.ARENA, to - memory.layout.ARENA);
     memory.words[memory.layout.SEED >> 2] = host.seed;
     this.#outputs = new OutputBuffers(memory);
     this.#table = new CacheTable(memory, this.#outputs, generations, () => host.now());
@@ -87,24 +85,17 @@ export class FastPath {
 
   /** @hot Forwards messages from the front of a client's input. Returns how many. */
   fromClient(from: ClientSession, window: LineReader, now: Millis): number {
-    const { account } = from;
-    if (from.prefixed.hasAny(now)) return 0;
-    const scope = from.in.isOpen ? sharedScope(account, Source.Local) : this.#scopeOf(from, from.in, account);
     const self = from.echo ? 0 : this.#outputs.addressOf(from);
-    this.#account = account;
-    const headers = from.headers ? SOME_HEADERS : NO_HEADERS;
-    return this.#run(from, window, 0, scope, self, this.#isReplyWindowEmpty(account, now), headers);
+    return this.#run(from, from.account, window, now, 0, self, from.headers ? SOME_HEADERS : NO_HEADERS);
   }
 
   /** @hot The same for a remote cluster, while its messages belong to this account. */
   fromGateway(from: GatewayInbound, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account)) return 0;
     const state = from.accounts.state(account);
-    const scope = this.#scopeIn(state, account);
     this.#writeServer(account);
-    this.#account = account;
     const start = window.from;
-    const taken = this.#run(from, window, this.#prefixBytes, scope, 0, now > this.#echoesUntil);
+    const taken = this.#run(from, account, window, now, this.#prefixBytes);
     state.messages += taken;
     state.bytes += this.#table.runPayloadBytes;
     state.wireBytes += window.from - start;
@@ -114,15 +105,12 @@ export class FastPath {
   /** @hot The same for another server of this cluster, while it sends messages of clients or of leaf nodes of
    *  one cluster. */
   fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
-    if (!this.host.hasAccount(account) || from.prefixed.hasAny(now)) return 0;
+    if (!this.host.hasAccount(account)) return 0;
     const { originKey, share } = from;
     if (originKey !== "" && this.#maySkipLeaf(account, originKey)) return 0;
     this.#writeServer(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
-    this.#account = account;
-    const scope = sharedScope(account, Source.Route);
-    const isQuiet = now > this.#echoesUntil && this.#isReplyWindowEmpty(account, now);
     const headers = originKey === "" ? SOME_HEADERS : ALL_SIZES;
-    return this.#run(from, window, this.#prefixBytes, scope, 0, isQuiet, headers);
+    return this.#run(from, account, window, now, this.#prefixBytes, 0, headers);
   }
 
   /** The cache ignores origins, so it could send a leaf node a message that must skip it. */
@@ -135,40 +123,35 @@ export class FastPath {
 
   /** @hot The same for a leaf node. */
   fromLeaf(from: LeafSession, window: LineReader, now: Millis): number {
-    const { account } = from;
-    if (from.prefixed.hasAny(now)) return 0;
     if (this.#prefixOf !== LEAFS) this.#writePrefix(LEAFS, "", "LMSG ");
-    this.#account = account;
-    const scope = this.#scopeOf(from, from.in, account);
-    return this.#run(from, window, this.#prefixBytes, scope, 0, this.#isReplyWindowEmpty(account, now));
+    return this.#run(from, from.account, window, now, this.#prefixBytes);
   }
 
   /** Reports a message of the slow path with its receivers. From the second one on, a subject is cached, so
-   *  that the fast path can take the next. Returns false if the subject should be cached for the slow path:
-   *  it is not new, and its messages cannot take the fast path. */
-  offer(from: Session, source: Source, frame: Frame, set: TargetSet): boolean {
-    const scope = this.#scopeFor(from, source, frame);
-    if (scope === 0) return false;
+   *  that the fast path can take the next. `frame` is `received`, or its copy after a fixed mapping. Returns
+   *  false if the subject should be cached for the slow path: it is not new, and its messages cannot take the
+   *  fast path. */
+  offer(from: Sender, received: Frame, frame: Frame, set: TargetSet): boolean {
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const table = this.#table;
     const { KEY, UNSEEN, CACHED } = this.memory.layout;
-    const keyBytes = table.writeKey(frame);
+    const keyBytes = table.writeKey(received);
     if (keyBytes === 0) return false;
     table.clearIfDue();
+    const scope = this.#scopeFor(from, account);
     const slot = this.memory.code.sight(scope, KEY, keyBytes);
     if (slot === UNSEEN) return true;
     if (slot === CACHED || !table.admits(slot)) return false;
     // Messages outside the arena never take the fast path.
-    const isUsual = frame.tailCanonical || frame.originTo > frame.originFrom;
-    if (!mayInsert(set) || !isUsual || frame.buf !== this.host.arena.bytes) return false;
-    const { account, hash, buf, subjectFrom, subjectTo } = frame;
-    if (this.#isMapped(source, account, buf, subjectFrom, subjectTo)) return false;
-    const plan = table.planFor(scope, account, source, frame, set, from);
-    return plan !== 0 && table.insert(slot, scope, account, hash, KEY, keyBytes, plan);
-  }
-
-  /** A response was sent to a region, and may come back until then. */
-  expectEcho(until: Millis): void {
-    this.#echoesUntil = Math.max(this.#echoesUntil, until);
+    const isUsual = received.tailCanonical || received.originTo > received.originFrom;
+    if (!isUsual || received.buf !== this.host.arena.bytes) return false;
+    if (!maySend(from, account, buf, subjectFrom, subjectTo)) return false;
+    if (!maySend(from, account, received.buf, received.subjectFrom, received.subjectTo)) return false;
+    if (!mayTake(set, from, hash, buf, subjectFrom, subjectTo, this.host.now())) return false;
+    const mapped = frame === received ? null : buf.subarray(subjectFrom, subjectTo);
+    const plan = table.planFor(scope, set, { from, account, list: received, mapped });
+    const counter = this.generations.counterOf(account, hash, buf, subjectFrom, subjectTo);
+    return plan !== 0 && table.insert(slot, scope, account, counter, KEY, keyBytes, plan);
   }
 
   /** The number of plans that are kept. */
@@ -204,11 +187,11 @@ export class FastPath {
 
   #run(
     from: Sender,
+    account: number,
     window: LineReader,
+    now: Millis,
     prefix: number,
-    scope: number,
-    self: number,
-    quiet: boolean,
+    self = 0,
     headers = SOME_HEADERS,
   ): number {
     const { code, layout } = this.memory;
@@ -217,8 +200,10 @@ export class FastPath {
     const { payloadMax } = window;
     const lineMax = Math.min(window.lineMax, LINE_BYTES_MAX);
     this.#from = from;
-    this.#scope = scope;
-    const to = code.run(at, end, prefix, scope, self, quiet ? 1 : 0, headers, payloadMax, lineMax);
+    this.#account = account;
+    this.#scope = this.#scopeFor(from, account);
+    this.#now = now;
+    const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax);
     this.#outputs.release();
     const messages = this.#table.runMessages;
     if (messages > 0) {
@@ -234,31 +219,45 @@ export class FastPath {
 
   /** @hot Returns the shared plan for a subject of the current source, and caches a subject that has a slot;
    *  0 if the message must take the slow path. */
-  #share(subject: number, length: number, slot: number): number {
+  #share(subject: number, length: number, key: number, keyBytes: number, slot: number): number {
     const table = this.#table;
     if (table.clearIfDue()) return 0;
-    const from = subject - this.memory.layout.ARENA;
-    const { bytes } = this.host.arena;
-    const source = this.#from;
-    if (source === null || mayBeServers(bytes, from)) return 0;
-    // The source's permissions must not depend on the subject.
-    if (this.#scope >= SENDER_SCOPE_MIN && !(source.kind === Kind.Leaf && source.in.isOpen)) return 0;
-    const as = sourceOf(source);
+    const { arena, traffic, seed } = this.host;
+    const buf = arena.bytes;
+    const start = subject - this.memory.layout.ARENA;
+    const end = start + length;
+    const from = this.#from!;
     const account = this.#account;
-    if (this.#isMapped(as, account, bytes, from, from + length)) return 0;
-    const set = this.resolver.shared(account, as, bytes, from, from + length);
-    if (set === undefined || !mayInsert(set)) return 0;
-    const plan = table.planFor(this.#scope, account, as, NO_QUEUES, set, source);
+    const source = sourceOf(from);
+    if (mayBeServers(buf, start, end) || !maySend(from, account, buf, start, end)) return 0;
+    if (source === Source.Local && traffic.mappingOf(account, buf, start, end) !== undefined) return 0;
+    // Each new subject of such a region may need a "no interest".
+    if (from.kind === Kind.GatewayInbound && from.accounts.state(account).mode !== "InterestOnly") return 0;
+    const set = this.resolver.shared(account, source, buf, start, end);
+    const hash = hashBytes(hashStart(seed, account), buf, start, end);
+    if (set === undefined || !mayTake(set, from, hash, buf, start, end, this.#now)) return 0;
+    const queuesTo = key + keyBytes;
+    const queuesFrom = Math.min(queuesTo, key + length + BAR.length);
+    // Allocates only until the JIT has inlined planFor().
+    const use = { from, account, list: { buf: this.memory.bytes, queuesFrom, queuesTo }, mapped: null };
+    const plan = table.planFor(this.#scope, set, use);
     if (plan !== 0 && slot !== 0 && table.admits(slot)) {
-      const hash = hashBytes(hashStart(this.host.seed, account), bytes, from, from + length);
-      table.insert(slot, this.#scope, account, hash, subject, length, plan);
+      const counter = this.generations.counterOf(account, hash, buf, start, end);
+      table.insert(slot, this.#scope, account, counter, key, keyBytes, plan);
     }
     return plan;
   }
 
-  /** A mapping may choose another subject for each message. */
-  #isMapped(source: Source, account: number, buf: Uint8Array, from: number, to: number): boolean {
-    return source === Source.Local && this.host.traffic.mappingOf(account, buf, from, to) !== undefined;
+  /** @hot Reports whether the slow path would pass on this reply of the current source as it is. The plan
+   *  decides what depends on the receivers. */
+  #keepsReply(from: number, to: number): boolean {
+    const { arena, clashes, replyWindow } = this.host;
+    const buf = arena.bytes;
+    if (isPrefixedSpace(buf, from, to) || isJetStreamApi(buf, from, to)) return false;
+    if (clashes.ofReply(this.#account, buf, from, to) !== undefined) return false;
+    return (
+      this.#from!.kind === Kind.GatewayInbound || !replyWindow.covers(this.#account, buf, from, to, this.#now)
+    );
   }
 
   #flushLarge(): void {
@@ -266,20 +265,17 @@ export class FastPath {
     this.host.world.flushLarge?.(FLUSH_BYTES);
   }
 
-  #isReplyWindowEmpty(account: number, now: Millis): boolean {
-    return this.host.replyWindow(account)?.isEmpty(now) ?? true;
-  }
-
-  #scopeFor(from: Session, source: Source, { account, buf, subjectFrom, subjectTo }: Frame): number {
-    if (source === Source.Route) return sharedScope(account, source);
-    if (source === Source.Gateway) {
-      return this.#scopeIn((from as GatewayInbound).accounts.state(account), account);
+  /** @hot A sender has a scope of its own if its messages are treated differently from those of its kind: by
+   *  permissions, rules, remembered replies, or because they may need a "no interest". */
+  #scopeFor(from: Sender, account: number): number {
+    if (from.kind === Kind.Route) return sharedScope(account, Source.Route);
+    if (from.kind === Kind.GatewayInbound) {
+      const state = from.accounts.state(account);
+      const isUsual = state.in.isOpen && state.mode === "InterestOnly";
+      return isUsual ? sharedScope(account, Source.Gateway) : this.#scopeOf(state, state.in, account);
     }
-    const { in: filter, kind } = from as ClientSession | LeafSession;
-    // Permissions to respond (allow_responses) are counted for each message.
-    if (!filter.isOpen && !filter.allows(buf, subjectFrom, subjectTo)) return 0;
-    if (kind === Kind.Client && filter.isOpen) return sharedScope(account, source);
-    return this.#scopeOf(from, filter, account);
+    const isUsual = from.kind === Kind.Client && from.in.isOpen && from.prefixed.count === 0;
+    return isUsual ? sharedScope(account, Source.Local) : this.#scopeOf(from, from.in, account);
   }
 
   #scopeOf(owner: object, filter: object, account: number): number {
@@ -288,12 +284,6 @@ export class FastPath {
     const scope = this.#nextScope++;
     this.#sharedScopes.set(owner, { filter, account, scope });
     return scope;
-  }
-
-  /** A region without our whole interest gets its own scope: its messages may need a "no interest". */
-  #scopeIn(state: InboundAccount, account: number): number {
-    const isUsual = state.in.isOpen && state.mode === "InterestOnly";
-    return isUsual ? sharedScope(account, Source.Gateway) : this.#scopeOf(state, state.in, account);
   }
 
   /** `origin`: the cluster of the leaf nodes that sent the messages; "" for others. */
@@ -325,7 +315,29 @@ function sharedScope(account: number, source: Source): number {
   return (account << SOURCE_BITS) | source;
 }
 
-/** Only the slow path answers "no responders" for a server that cannot be reached. */
-function mayInsert({ imports, gateways, leafs }: TargetSet): boolean {
-  return imports === null && !gateways.some(isUnreachable) && !leafs.some(isUnreachable);
+/** @hot Reports whether the sender may publish each message with this subject as it is. Permissions to
+ *  respond (allow_responses) are counted for each message, and a response loses its tag. */
+function maySend(sender: Sender, account: number, buf: Uint8Array, from: number, to: number): boolean {
+  if (sender.kind !== Kind.GatewayInbound) return sender.in.allows(buf, from, to);
+  const rules = sender.accounts.state(account).in;
+  return rules.passes(buf, from, to) && !rules.hasTag(buf, from, to);
+}
+
+/** @hot Only the slow path answers "no responders" for a server that cannot be reached, and handles a reply
+ *  that the sender or a receiver remembers: its response gets the prefix back, or is an echo. */
+function mayTake(
+  { imports, gateways, leafs, routes }: TargetSet,
+  sender: Sender,
+  hash: number,
+  buf: Uint8Array,
+  from: number,
+  to: number,
+  now: Millis,
+): boolean {
+  if (imports !== null || gateways.some(isUnreachable) || leafs.some(isUnreachable)) return false;
+  for (let i = 0; i < leafs.length; i++)
+    if (leafs[i]!.session.prefixed.find(hash, buf, from, to, now) !== null) return false;
+  // All routes remember together.
+  if (routes.length > 0 && routes[0]!.session.prefixed.find(hash, buf, from, to, now) !== null) return false;
+  return sender.prefixed.find(hash, buf, from, to, now) === null;
 }

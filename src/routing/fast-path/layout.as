@@ -24,7 +24,7 @@ export const GENERATIONS: u32 = TABLE + TABLE_SLOTS * SLOT_BYTES;
 export const GENERATION_COUNT: u32 = 1048576;
 /** Generation counters of subjects. Several subjects share one. */
 export const SUBJECT_GENERATIONS: u32 = GENERATIONS + GENERATION_COUNT * 4;
-export const SUBJECT_GENERATION_COUNT: u32 = 16384;
+export const SUBJECT_GENERATION_COUNT: u32 = 32768;
 /** Records of the lines that are read, and not yet delivered. */
 export const LINES: u32 = SUBJECT_GENERATIONS + SUBJECT_GENERATION_COUNT * 4;
 export const LINE_COUNT: u32 = 32;
@@ -64,8 +64,8 @@ export const LINE_END: u32 = 28;
 /** The size of the message, and of its headers if it has some. */
 export const LINE_SIZE: u32 = 32;
 export const LINE_HEADER_BYTES: u32 = 36;
-/** Has the bits of a plan's flags: each REFUSES_ bit says that the message is of that kind, and HAS_GROUPS
- *  that its line cannot be sent on whole. */
+/** Has the bits of a plan's flags: REFUSES_ and CHECKS_ say that the message is of that kind, and
+ *  HAS_GROUPS that its line cannot be sent on whole. */
 export const LINE_FLAGS: u32 = 40;
 /** Only for the look-ahead. */
 export const LINE_ENTRY: u32 = 44;
@@ -119,16 +119,18 @@ export const GROUP_TARGETS: u32 = 0;
 export const GROUP_CHOSEN: u32 = 4;
 export const GROUP_BYTES: u32 = 8;
 
-/** Messages that a plan cannot handle: with any reply, with a reply that may have to become a routed reply,
+/** Messages that a plan cannot handle: with any reply, with a reply of servers such as `$JS.ACK.…` or `_R_.…`,
  *  with headers. */
 export const REFUSES_REPLY: u32 = 1;
-export const REFUSES_RECENT_REPLY: u32 = 2;
+export const REFUSES_SERVER_REPLY: u32 = 2;
 export const REFUSES_HEADERS: u32 = 4;
 /** The messages or the lines of the plan name queue groups, a group chooses one of its targets, or some lines
  *  have the size of the headers: lines have something between the reply and the sizes. */
 export const HAS_GROUPS: u32 = 8;
-/** Messages that a plan cannot handle while responses may come back from regions. */
-export const REFUSES_ECHO: u32 = 16;
+/** Each reply is checked by `keepsReply`, not only those of servers. */
+export const CHECKS_REPLY: u32 = 16;
+/** The prefixes of the targets end with a mapped subject, which replaces that of the message. */
+export const HAS_SUBJECT: u32 = 32;
 
 export const OUTPUT_LIMIT: u32 = 4;
 export const OUTPUT_MESSAGES: u32 = 8;

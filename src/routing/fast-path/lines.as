@@ -4,6 +4,7 @@
 import { hash, isSame } from "./cache-table";
 import { copy, MARK_BYTES, PIPE, PLUS } from "./deliver";
 import {
+  CHECKS_REPLY,
   HAS_GROUPS,
   KEY,
   KEY_BYTES_MAX,
@@ -20,13 +21,15 @@ import {
   LINE_TAIL,
   LINES,
   PREFIX,
-  REFUSES_ECHO,
   REFUSES_HEADERS,
-  REFUSES_RECENT_REPLY,
   REFUSES_REPLY,
+  REFUSES_SERVER_REPLY,
 } from "./layout";
 
 const SP: u32 = 0x20;
+const DOLLAR: u32 = 0x24;
+const UNDERSCORE: u32 = 0x5f;
+const I: u32 = 0x49;
 const H: u32 = 0x48;
 const PUB: u32 = 0x20425550;
 const CRLF: u32 = 0x0a0d;
@@ -52,7 +55,7 @@ export function readLines(
   for (; line < full && at + prefix + 8 < end; line += LINE_BYTES) {
     // The verb.
     let p = at;
-    let flags = REFUSES_ECHO;
+    let flags: u32 = 0;
     const first = <u32>load<u8>(p);
     if (first == H) {
       if (headers != 1) break;
@@ -77,9 +80,9 @@ export function readLines(
     store<u64>(line, hash(seed, subject, length), LINE_HASH);
     // The reply, or the queue groups that the message names, and the reply.
     if (<u32>load<u8>(p) - 0x30 > 9) {
-      flags |= REFUSES_REPLY | REFUSES_RECENT_REPLY;
-      const mark = <u32>load<u16>(p);
-      p = prefix != 0 && (mark == PIPE || mark == PLUS) ? readNames(line, p, seed) : replyEnd(p);
+      const mark = prefix == 0 ? 0 : <u32>load<u16>(p);
+      if (mark != PIPE) flags |= replyFlags(mark == PLUS ? p + MARK_BYTES : p);
+      p = mark == PIPE || mark == PLUS ? readNames(line, p, seed) : replyEnd(p);
       if (p == 0) break;
     }
     // The sizes.
@@ -132,13 +135,21 @@ function wordEnd(p: u32, end: u32): u32 {
   return p;
 }
 
-/** Returns the position after the reply at `p` and its space. Returns 0 for a reply that is reserved for
- *  servers or begins with an unusual character. */
+/** Returns the flags of a line with the reply at `p`. Those of servers begin with `$` or `_`, but not `_I`. */
+// @ts-ignore: decorator
+@inline
+function replyFlags(p: u32): u32 {
+  const byte = <u32>load<u8>(p);
+  const isOfServers = byte == DOLLAR || (byte == UNDERSCORE && <u32>load<u8>(p + 1) != I);
+  return REFUSES_REPLY | CHECKS_REPLY | (isOfServers ? REFUSES_SERVER_REPLY : 0);
+}
+
+/** Returns the position after the reply at `p` and its space; 0 if it begins with an unusual character. */
 // @ts-ignore: decorator
 @inline
 function replyEnd(p: u32): u32 {
   let byte = <u32>load<u8>(p);
-  if (byte < 0x41 || (byte == 0x5f && load<u8>(p + 1) != 0x49)) return 0;
+  if (byte < 0x41 && byte != DOLLAR) return 0;
   do {
     byte = <u32>load<u8>(++p);
   } while (byte > SP);

@@ -60,9 +60,10 @@ export type Layout = Readonly<
     | "GROUP_TARGETS"
     | "GROUP_BYTES"
     | "REFUSES_REPLY"
-    | "REFUSES_RECENT_REPLY"
+    | "REFUSES_SERVER_REPLY"
     | "REFUSES_HEADERS"
-    | "REFUSES_ECHO"
+    | "CHECKS_REPLY"
+    | "HAS_SUBJECT"
     | "HAS_GROUPS",
     number
   >
@@ -76,7 +77,6 @@ interface Code {
     prefix: number,
     scope: number,
     self: number,
-    quiet: number,
     headers: number,
     sizeMax: number,
     lineMax: number,
@@ -84,6 +84,8 @@ interface Code {
   /** See cache-table.as. */
   sight(scope: number, from: number, length: number): number;
 }
+
+type Share = (subject: number, subjectBytes: number, key: number, keyBytes: number, slot: number) => number;
 
 const PAGE_BYTES = 65_536;
 
@@ -103,14 +105,19 @@ export class FastPathMemory {
   acquire: (output: number, size: number) => boolean = () => false;
 
   /** See cache-table.as. */
-  share: (subject: number, length: number, slot: number) => number = () => 0;
+  share: Share = () => 0;
+
+  /** See fast-path.as. */
+  keepsReply: (from: number, to: number) => boolean = () => false;
 
   private constructor(module: WebAssembly.Module, arenaBytes: number) {
     // The layout is only known from an instance, and an instance needs its memory first. So the first
     // instance is discarded.
     const host = {
       acquire: (output: number, size: number) => (this.acquire(output, size) ? 1 : 0),
-      share: (subject: number, length: number, slot: number) => this.share(subject, length, slot),
+      share: ((subject, length, key, keyBytes, slot) =>
+        this.share(subject, length, key, keyBytes, slot)) as Share,
+      keepsReply: (from: number, to: number) => (this.keepsReply(from, to) ? 1 : 0),
     };
     const layout = layoutOf(new WebAssembly.Instance(module, { env: { memory: memoryOf(1) }, host }));
     const memory = memoryOf(Math.ceil((layout.ARENA + arenaBytes) / PAGE_BYTES));

@@ -73,12 +73,14 @@ function flagsOf(layout: Layout, plan: FastPathPlan): number {
   const all = allTargets(plan);
   // The sender of a request gets a no-responders status, or its reply a tag.
   let flags = all.length === 0 || plan.tagsReplies ? layout.REFUSES_REPLY : 0;
-  if (plan.mayEcho) flags |= layout.REFUSES_ECHO;
+  if (!plan.takesServerReplies) flags |= layout.REFUSES_SERVER_REPLY;
+  if (plan.isMapped) flags |= layout.HAS_SUBJECT | layout.HAS_GROUPS;
   if (plan.groups.length > 0) flags |= layout.HAS_GROUPS;
   for (const { session, state, names, sizesHeaders } of all) {
     // The receiver gets permission to respond.
     if ("answers" in session && session.answers !== null) flags |= layout.REFUSES_REPLY;
-    if (state !== null) flags |= layout.REFUSES_RECENT_REPLY;
+    // A recent reply gets a prefix on the way to a region.
+    if (state !== null) flags |= layout.CHECKS_REPLY;
     if (!session.headers) flags |= layout.REFUSES_HEADERS;
     if (names.length > 0 || sizesHeaders) flags |= layout.HAS_GROUPS;
   }

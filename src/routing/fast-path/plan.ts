@@ -1,14 +1,12 @@
 // Decides which messages the fast path may serve, and builds their plan: targets and line prefixes, without
-// the subject. The slow path handles messages that need another subject, subscriptions with a maximum, and
-// leaf nodes that several groups may choose.
+// the subject. The slow path handles imports, subscriptions with a maximum, and leaf nodes that several
+// groups may choose.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { Kind, Source } from "../../sessions/common/kind.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { Kind } from "../../sessions/common/kind.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
@@ -22,6 +20,7 @@ import {
   NONE,
   type Omitted,
   type RouteTarget,
+  type Sender,
   type ServerMember,
   type TargetSet,
   type Volume,
@@ -53,12 +52,24 @@ export interface FastPathPlan {
   readonly targets: readonly FastPathTarget[];
   /** One member of each of these groups receives it too. */
   readonly groups: readonly (readonly FastPathTarget[])[];
-  /** A receiver may have the message already, if it is a response that comes back. */
-  readonly mayEcho: boolean;
+  /** The prefixes of the targets end with the subject that a mapping gives the message. */
+  readonly isMapped: boolean;
+  /** Replies such as `$JS.ACK.…@subject` stay as they are, and no allow list applies to them. */
+  readonly takesServerReplies: boolean;
   /** The sender or a receiver is a region with an allow list, so replies may need a tag. */
   readonly tagsReplies: boolean;
   /** null if no region counts the messages as not sent. */
   readonly omitted: Omitted | null;
+}
+
+/** The messages for which a plan is made. */
+export interface PlanUse {
+  readonly from: Sender;
+  readonly account: number;
+  /** The queue groups that they name. */
+  readonly list: QueueList;
+  /** Their subject after a mapping; null without one. */
+  readonly mapped: Uint8Array | null;
 }
 
 type Receivers = Pick<FastPathPlan, "targets" | "groups">;
@@ -84,39 +95,57 @@ const PLAIN = {
   sent: null,
 };
 
-/** Returns the receivers of messages like this one from this source; null if they must take the slow path. */
-export function fastPathPlan(
-  set: TargetSet,
-  source: Source,
-  frame: QueueList,
-  from: Session,
-  account: number,
-): FastPathPlan | null {
+/** Returns the receivers of these messages; null if they must take the slow path. */
+export function fastPathPlan(set: TargetSet, use: PlanUse): FastPathPlan | null {
+  const { from, account, mapped } = use;
   const { plain, queues, leafs, routes, gateways, imports, suppressed, refused } = set;
   // Before any target is built: each message to a set without a plan comes here again.
   if (imports !== null || set.isTagged || plain.length > TARGETS_MAX) return null;
   // Most subjects with a plan of their own have only plain subscriptions of clients.
   const hasOthers = queues.length + leafs.length + routes.length + gateways.length > 0;
-  const others = hasOthers ? serversAndGroups(set, frame, from) : NO_OTHERS;
+  const others = hasOthers ? serversAndGroups(set, use) : NO_OTHERS;
   if (others === null) return null;
   // Unlike a spread, concat() leaves no spare room in the list, which may be kept for each of many subjects.
   const targets = hasOthers ? plain.map(toClient).concat(others.targets) : plain.map(toClient);
-  const mayEcho = hasOthers && source !== Source.Local && hasOwnResponses(set);
   const omitted = suppressed.length + refused.length === 0 ? null : { suppressed, refused };
+  const isOfRegion = from.kind === Kind.GatewayInbound;
   const tagsReplies =
     gateways.some(({ state }) => state.out.opposite.hasAllowList) ||
-    (source === Source.Gateway && (from as GatewayInbound).accounts.state(account).in.tag !== null);
-  return usable({ targets, groups: others.groups, mayEcho, tagsReplies, omitted }, source);
+    (isOfRegion && from.accounts.state(account).in.tag !== null);
+  const receivers =
+    mapped === null ? { targets, groups: others.groups } : withSubject(targets, others.groups, mapped);
+  const all = allTargets(receivers);
+  // The slow path answers the region with "no interest".
+  if ((isOfRegion && all.length === 0) || all.length > TARGETS_MAX || all.some(isUnusual)) return null;
+  for (const { subscription } of all) if (subscription !== null) subscription.onFastPath = true;
+  const takesServerReplies =
+    (isOfRegion || (from.kind !== Kind.Client && !from.in.hasAllowList)) && all.every(takesServerReply);
+  return { ...receivers, isMapped: mapped !== null, takesServerReplies, tagsReplies, omitted };
+}
+
+function withSubject(
+  targets: Receivers["targets"],
+  groups: Receivers["groups"],
+  subject: Uint8Array,
+): Receivers {
+  const mapped = (list: readonly FastPathTarget[]): FastPathTarget[] =>
+    list.map((target) => ({ ...target, prefix: Buffer.concat([target.prefix, subject, BLANK]) }));
+  return { targets: mapped(targets), groups: groups.map(mapped) };
+}
+
+function takesServerReply({ session, state }: FastPathTarget): boolean {
+  if (session.kind === Kind.Client) return false;
+  return !(session.kind === Kind.GatewayOutbound ? state! : session).out.hasAllowList;
 }
 
 /** Returns the receivers besides plain subscriptions of clients; null if they need the slow path. */
-function serversAndGroups(set: TargetSet, frame: QueueList, from: Session): Receivers | null {
+function serversAndGroups(set: TargetSet, { from, list, mapped }: PlanUse): Receivers | null {
   const { plain, queues, leafs, routes, gateways } = set;
   const origin = from.kind === Kind.Leaf ? from.originKey : "";
-  // Servers name the groups that a message is for; a client's message is for all groups.
-  const long = from.kind === Kind.Client ? null : longListOf(frame);
-  const isNamed = (name: Uint8Array): boolean =>
-    from.kind === Kind.Client || isListed(frame, name, 0, name.length, long);
+  // Servers name the groups that a message is for, but cannot know those of a mapped subject.
+  const isForAll = from.kind === Kind.Client || (mapped !== null && list.queuesTo === list.queuesFrom);
+  const long = isForAll ? null : longListOf(list);
+  const isNamed = (name: Uint8Array): boolean => isForAll || isListed(list, name, 0, name.length, long);
   const isOmitted = (leaf: LeafTarget): boolean => from.kind === Kind.Leaf && isSkipped(leaf, from);
   if (plain.length + leafs.filter((leaf) => leaf.plain && !isOmitted(leaf)).length > TARGETS_MAX) return null;
   const served = new Map<ServerTarget, Uint8Array[]>();
@@ -165,24 +194,9 @@ function serversAndGroups(set: TargetSet, frame: QueueList, from: Session): Rece
   return { targets, groups: groups.length === 0 ? NONE : groups };
 }
 
-/** Returns the plan, and marks its subscriptions; null if the fast path cannot serve its targets. */
-function usable(plan: FastPathPlan, source: Source): FastPathPlan | null {
-  const all = allTargets(plan);
-  // The slow path answers the region with "no interest".
-  if (source === Source.Gateway && all.length === 0) return null;
-  if (all.length > TARGETS_MAX || all.some(isUnusual)) return null;
-  for (const { subscription } of all) if (subscription !== null) subscription.onFastPath = true;
-  return plan;
-}
-
 /** Returns the targets and the members of all groups. */
-export function allTargets({ targets, groups }: FastPathPlan): readonly FastPathTarget[] {
+export function allTargets({ targets, groups }: Receivers): readonly FastPathTarget[] {
   return groups.length === 0 ? targets : targets.concat(...groups);
-}
-
-/** Our hub, or the cluster beside a bridge, delivers a response itself before it comes back from a region. */
-function hasOwnResponses({ leafs, routes }: TargetSet): boolean {
-  return leafs.some(({ session }) => !session.isHub) || routes.some(({ session }) => session.isBridge);
 }
 
 /** True if the target's deliveries are counted one by one, or its prefix is too long for the fast path. */

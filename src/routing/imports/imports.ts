@@ -116,6 +116,12 @@ export class Mapping {
       });
   }
 
+  /** True if all messages with one subject get the same new subject. */
+  get isFixed(): boolean {
+    const [only] = this.#choices;
+    return this.#choices.length === 1 && only!.upTo === PERCENT && !only!.transform.isRandom;
+  }
+
   takes(buf: Uint8Array, from: number, to: number): boolean {
     return matches(this.source, 0, this.source.length, buf, from, to);
   }

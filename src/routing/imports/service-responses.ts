@@ -64,11 +64,12 @@ export class ServiceResponses {
   open(awaited: Omit<PendingResponse, "until">, now: Millis): Uint8Array {
     if (now >= this.#sweepAt) this.#sweep(now);
     const asked = this.#pendingOf(awaited.importer);
-    for (const [oldest] of asked) {
-      if (asked.hasRoom(awaited.reply.length)) break;
+    asked.dropWhile((_, oldest) => {
+      if (asked.hasRoom(awaited.reply.length)) return false;
       this.counts.displaced++;
-      this.#drop(oldest);
-    }
+      this.#pending.delete(oldest);
+      return true;
+    });
     const subject = this.#prefixOf(awaited.exporter) + base62(this.random, TOKEN_CHARACTERS);
     const entry = { ...awaited, until: now + awaited.thresholdMillis };
     this.#pending.set(subject, entry);

@@ -35,5 +35,5 @@ export interface RoutingHost extends SessionCore {
   } | null;
   readonly routes: RouteTable;
   /** The subjects that were subscribed to recently, to which replies may arrive. */
-  replyWindow(account: number): ReplyWindow | undefined;
+  readonly replyWindow: ReplyWindow;
 }

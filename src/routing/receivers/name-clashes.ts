@@ -54,15 +54,20 @@ export class NameClashes {
   }
 
   /** @hot Whether the message must not pass either, because the acknowledgement that its reply asks for would
-   *  reach the wrong consumer. The fast path takes no message with such a reply. */
+   *  reach the wrong consumer. */
   stopsReply({ account, buf, replyFrom, replyTo }: Frame, now: Millis): boolean {
-    if (this.#count === 0 || replyTo === replyFrom) return false;
-    const from = behindPrefixes(buf, replyFrom, replyTo);
-    const at = ackSubjectAt(buf, from, replyTo);
-    const name = jetStreamNameOf(buf, from, at < 0 ? replyTo : at);
-    const clash = name === null ? undefined : this.#find(account, name);
+    const clash = this.ofReply(account, buf, replyFrom, replyTo);
     if (clash !== undefined) clash.stoppedAt = now;
     return clash !== undefined;
+  }
+
+  /** @hot Returns the clash of the consumer to which the reply buf[start, to) belongs. */
+  ofReply(account: number, buf: Uint8Array, start: number, to: number): Clash | undefined {
+    if (this.#count === 0 || to === start) return undefined;
+    const from = behindPrefixes(buf, start, to);
+    const at = ackSubjectAt(buf, from, to);
+    const name = jetStreamNameOf(buf, from, at < 0 ? to : at);
+    return name === null ? undefined : this.#find(account, name);
   }
 
   /** Interest in the pattern buf[from, to) was stored. */

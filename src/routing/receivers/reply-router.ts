@@ -69,7 +69,7 @@ export class ReplyRouter {
   /** @hot Returns the prefixes for the frame's reply on gateways; null if it is sent as it is. */
   prefixesFor({ buf, account, replyFrom, replyTo }: Frame, now: Millis): ReplyPrefixes | null {
     if (replyTo === replyFrom || routingPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
-    const isRecent = this.host.replyWindow(account)?.covers(buf, replyFrom, replyTo, now) === true;
+    const isRecent = this.host.replyWindow.covers(account, buf, replyFrom, replyTo, now);
     return isRecent ? this.usePrefixes(now) : null;
   }
 

@@ -21,6 +21,7 @@ import { isListed, longListOf } from "./queue-list.ts";
 import { addRegions, type SubjectMatch } from "./region-targets.ts";
 import { SharedSets } from "./shared-sets.ts";
 import {
+  check,
   type GatewayTarget,
   ImportTargets,
   type LeafTarget,
@@ -36,7 +37,6 @@ const NO_NAMES = new Uint8Array(0);
 
 /** The state while one subject is resolved. */
 interface Work extends SubjectMatch {
-  readonly set: TargetSet;
   readonly leafs: Map<number, LeafTarget | null>;
   readonly routes: Map<RouteSession, RouteTarget>;
   /** The holders that may get the message. */
@@ -56,8 +56,8 @@ export class Resolver {
     plainRegions: new Set(),
     regionGroups: new Map(),
   };
-  /** True if the result depends on the subject itself, not only on the interest that it matches. */
-  #dependsOnSubject = false;
+  /** An import has given the subject another name, to which the checks of the set cannot be applied. */
+  #isRenamed = false;
 
   constructor(private readonly host: RoutingHost) {
     this.#shared = new SharedSets(host.store, host.generations);
@@ -75,28 +75,32 @@ export class Resolver {
     this.host.store.match(account, buf, from, to, this.#matched);
     // Reserved subjects begin with $, also behind prefixes, and have rules that depend on the subject itself.
     const mayShare = except === null && buf[behindPrefixes(buf, from, to)] !== DOLLAR;
-    const known = mayShare ? this.#shared.find(account, source, this.#matched) : undefined;
+    const known = mayShare ? this.#shared.find(account, source, this.#matched, buf, from, to) : undefined;
     if (known !== undefined) return known;
-    this.#dependsOnSubject = false;
+    this.#isRenamed = false;
     const set = this.#compile(account, source, buf, from, to, except);
-    if (mayShare && !this.#dependsOnSubject && set.imports === null)
-      this.#shared.put(account, source, this.#matched, set);
+    if (mayShare && !this.#isRenamed && set.imports === null) this.#shared.put(account, set);
     return set;
   }
 
   /** @hot Returns the cached set of another subject with the same receivers; undefined if the subject
-   *  must be resolved itself. Not for subjects that may be reserved for servers. */
+   *  must be resolved itself. Not for subjects that begin with `$` or a routing prefix. */
   shared(account: number, source: Source, buf: Uint8Array, from: number, to: number): TargetSet | undefined {
     this.host.store.match(account, buf, from, to, this.#matched);
-    return this.#shared.find(account, source, this.#matched);
+    return this.#shared.find(account, source, this.#matched, buf, from, to);
   }
 
   /** Returns the regions that get the frame's message. These are those of the set, with one exception: if
-   *  the sender or its cluster has all members of a queue group on this side, a region serves that group. */
-  gatewaysFor(frame: Frame, set: TargetSet, from: ClientSession | LeafSession): readonly GatewayTarget[] {
+   *  the sender or its cluster has all members of a queue group on this side, a region serves that group.
+   *  With `listed`, the message is only for the groups that its line names. */
+  gatewaysFor(
+    frame: Frame,
+    set: TargetSet,
+    from: ClientSession | LeafSession,
+    listed: boolean,
+  ): readonly GatewayTarget[] {
     const { queues, gateways, imports } = set;
     if (from.kind === Kind.Client && from.echo) return gateways;
-    const listed = from.kind === Kind.Leaf;
     const long = listed ? longListOf(frame) : null;
     const isOnlyOwn = (queue: QueueTarget): boolean => {
       const { name, members, routes, leafs } = queue;
@@ -167,8 +171,7 @@ export class Resolver {
     if (leafs.size > 0) set.leafs = [...leafs.values()].filter((target) => target !== null);
     if (routes.size > 0) set.routes = [...routes.values()];
     // Regions in optimistic mode get messages without any matching row.
-    if (hasHolder(work.receivers, InterestKind.Gateway) && addRegions(this.host, set, work))
-      this.#dependsOnSubject = true;
+    if (hasHolder(work.receivers, InterestKind.Gateway)) addRegions(this.host, work);
     if (source === Source.Local && isSystemSubject(buf, from, to)) this.#addSystemServices(work);
     return set;
   }
@@ -222,10 +225,9 @@ export class Resolver {
     const source = routes.source(owner);
     if (source === undefined || source.session.closing !== null) return;
     const { session, origin } = source;
-    if (!session.out.isOpen) {
-      this.#dependsOnSubject = true;
-      if (!session.out.allows(work.buf, behindPrefixes(work.buf, work.from, work.to), work.to)) return;
-    }
+    const { out } = session;
+    if (!out.isOpen && !check(work, (buf, from, to) => out.allows(buf, behindPrefixes(buf, from, to), to)))
+      return;
     const target = upsert(work.routes, session, () => {
       const account = session.share.fieldOf(work.account);
       const { sent } = routes.volumesOf(work.account);
@@ -238,28 +240,22 @@ export class Resolver {
   }
 
   /** The second argument has the subject as the leaf node gets it, which an import may have changed. */
-  #addLeafToGroup(
-    work: Work,
-    { buf, from, to }: Work,
-    target: LeafTarget,
-    queue: number,
-    weight: number,
-  ): void {
+  #addLeafToGroup(work: Work, there: Work, target: LeafTarget, queue: number, weight: number): void {
     // The weight is 0 while the connection of the leaf node is disconnected.
     if (weight === 0 || isSkipped(target, work.except)) return;
     const { groups } = target.session;
-    if (!groups.isOpen) this.#dependsOnSubject = true;
-    if (groups.deniesGroup(buf, from, to, this.host.queues.bytes(queue))) return;
+    const name = this.host.queues.bytes(queue);
+    if (!groups.isOpen && check(there, (buf, from, to) => groups.deniesGroup(buf, from, to, name))) return;
     this.#groupOf(work, queue).leafs.push({ target, weight, origin: target.session.originKey });
   }
 
   /** A client may subscribe to a wildcard that includes subjects it may not receive. A client that is closing
    *  gets nothing, although its rows are removed later. */
-  #mayReceive({ out, closing }: ClientSession, queue: number, { buf, from, to }: Work): boolean {
+  #mayReceive({ out, closing }: ClientSession, queue: number, work: Work): boolean {
     if (closing !== null) return false;
     if (out.isOpen) return true;
-    this.#dependsOnSubject = true;
-    return out.allowsMessage(buf, from, to, queue === 0 ? null : this.host.queues.bytes(queue));
+    const name = queue === 0 ? null : this.host.queues.bytes(queue);
+    return check(work, (buf, from, to) => out.allowsMessage(buf, from, to, name));
   }
 
   /** Adds a row of an import or internal subscription. */
@@ -291,6 +287,7 @@ export class Resolver {
     const shadow = this.host.traffic.shadows.get(tag);
     if (shadow === undefined) return;
     const subject = shadow.import.localOf(work.buf, work.from, work.to);
+    this.#isRenamed = true;
     const there = { ...work, buf: subject, from: 0, to: subject.length };
     if (shadow.holder !== InterestKind.Client)
       return this.#addImportedLeaf(there, work, shadow.whose, queue, weight);
@@ -317,10 +314,10 @@ export class Resolver {
   }
 
   /** Returns null if the leaf node is gone or may not get this subject. */
-  #leafTarget({ buf, from, to }: Work, id: number, isImported: boolean): LeafTarget | null {
+  #leafTarget(work: Work, id: number, isImported: boolean): LeafTarget | null {
     const session = this.host.leaf(id);
-    if (session?.out.isOpen === false) this.#dependsOnSubject = true;
-    if (session === undefined || session.closing !== null || !session.maySend(buf, from, to)) return null;
+    if (session === undefined || session.closing !== null) return null;
+    if (!check(work, (buf, from, to) => session.maySend(buf, from, to))) return null;
     return { session, isImported, plain: false, chosenBy: NO_NAMES, chosenBytes: 0 };
   }
 

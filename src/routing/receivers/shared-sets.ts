@@ -1,21 +1,27 @@
 // Shares one target set among all subjects with the same receivers. With a subscription to `orders.>`, a
 // million subjects need one set, and so do a million for which a region has sent interest one by one. The
-// same holds for inboxes with a token for each request: a request costs only a match.
+// same holds for inboxes with a token for each request: a request costs only a match. Rules and permissions
+// may treat such subjects differently, so a set has the checks that led to it, and is for the subjects with
+// the same results.
 
-import type { Generations } from "../../interest/generation.ts";
+import { type Generations, inboxEnd } from "../../interest/generation.ts";
 import type { InterestStore, MatchList } from "../../interest/store.ts";
 import { HASH_PRIME } from "../../lib/hash.ts";
+import { hasWildcard } from "../../protocol/subject/subject.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
-import type { TargetSet } from "./targets.ts";
+import { NONE, type TargetSet } from "./targets.ts";
 
 interface SharedSet {
   /** See #sign(). */
   readonly signature: readonly number[];
   readonly version: number;
-  readonly set: TargetSet;
+  /** They differ in the results of their checks. */
+  readonly sets: TargetSet[];
 }
 
-const SETS_MAX = 16_384;
+const SIGNATURES_MAX = 16_384;
+/** With more sets for one signature, trying them takes longer than resolving the subject. */
+const VARIANTS_MAX = 8;
 /** Holders whose rows name only their owner. The ids of these owners are never used again. */
 const SERVERS =
   (1 << InterestKind.Gateway) |
@@ -36,30 +42,48 @@ export class SharedSets {
     private readonly generations: Generations,
   ) {}
 
-  /** @hot Returns the set of another subject whose matches have the same receivers. */
-  find(account: number, source: number, matched: MatchList): TargetSet | undefined {
-    const known = this.#sign(account, source, matched) ? this.#sets.get(this.#hash) : undefined;
+  /** @hot Returns the set of another subject with the same receivers as buf[from, to). */
+  find(
+    account: number,
+    source: number,
+    matched: MatchList,
+    buf: Uint8Array,
+    from: number,
+    to: number,
+  ): TargetSet | undefined {
+    if (!this.#sign(account, source, matched, inboxEnd(buf, from, to) > from)) return undefined;
+    const sets = this.#signed(account) ?? NONE;
+    for (let i = 0; i < sets.length; i++) if (passesChecks(sets[i]!, buf, from, to)) return sets[i];
+    return undefined;
+  }
+
+  /** Stores the set of the subject for which find() has just returned nothing, if others can share it. */
+  put(account: number, set: TargetSet): void {
+    if (this.#length === 0) return;
+    const sets = this.#signed(account) ?? [];
+    if (sets.length === 0) {
+      if (this.#sets.size >= SIGNATURES_MAX) this.#sets.clear();
+      const signature = this.#signature.slice(0, this.#length);
+      this.#sets.set(this.#hash, { signature, version: this.generations.ofAccount(account), sets });
+    }
+    set.isShared = sets.length < VARIANTS_MAX;
+    if (set.isShared) sets.push(set);
+  }
+
+  /** @hot Returns the current sets with the last signature. */
+  #signed(account: number): TargetSet[] | undefined {
+    const known = this.#sets.get(this.#hash);
     if (known === undefined || known.version !== this.generations.ofAccount(account)) return undefined;
     const { signature } = known;
     if (signature.length !== this.#length) return undefined;
     for (let i = 0; i < signature.length; i++) if (signature[i] !== this.#signature[i]) return undefined;
-    return known.set;
+    return known.sets;
   }
 
-  /** Stores the set for all subjects whose matches have the same receivers, if there can be others. */
-  put(account: number, source: number, matched: MatchList, set: TargetSet): void {
-    if (!this.#sign(account, source, matched)) return;
-    if (this.#sets.size >= SETS_MAX) this.#sets.clear();
-    const signature = this.#signature.slice(0, this.#length);
-    this.#sets.set(this.#hash, { signature, version: this.generations.ofAccount(account), set });
-    set.isShared = true;
-  }
-
-  /** @hot Describes the receivers without the subject: a wildcard by its group, because each change of it
-   *  changes the version of the account, and a literal subject by the servers that want it. So no change of
-   *  a literal subject outdates a set. Returns false if the subject has other literal interest, that of a
-   *  client or a queue group. */
-  #sign(account: number, source: number, { ids, length }: MatchList): boolean {
+  /** @hot Describes the receivers without the subject: a wildcard by its group if each change of it changes
+   *  the version of the account, else by the servers that want it. So no other change outdates a set. Returns
+   *  false, and leaves no signature, if the subject has literal interest of a client or a queue group. */
+  #sign(account: number, source: number, { ids, length }: MatchList, isInbox: boolean): boolean {
     const { store } = this;
     this.#length = 0;
     this.#hash = 0;
@@ -67,12 +91,15 @@ export class SharedSets {
     this.#add(source);
     for (let i = 0; i < length; i++) {
       const group = ids[i]!;
-      if (store.nodeWild(store.groupNode(group))) this.#add(-group);
-      else if (store.groupQueue(group) !== 0 || (SERVERS & (1 << store.groupClass(group))) === 0)
-        return false;
-      else
+      const isWild = store.nodeWild(store.groupNode(group));
+      if ((isInbox || !isWild) && isOfServers(store, group)) {
         for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
           this.#add(store.rowOwner(row));
+      } else if (isWild) this.#add(-group);
+      else {
+        this.#length = 0;
+        return false;
+      }
     }
     return true;
   }
@@ -81,4 +108,29 @@ export class SharedSets {
     this.#signature[this.#length++] = number;
     this.#hash = Math.imul(this.#hash ^ number, HASH_PRIME);
   }
+}
+
+/** Reports whether a change of the group, whose pattern is buf[from, to), must invalidate its whole account.
+ *  That is so for all wildcards, except a server's interest in one inbox. */
+export function affectsAccount(
+  store: InterestStore,
+  group: number,
+  buf: Uint8Array,
+  from: number,
+  to: number,
+): boolean {
+  if (!store.nodeWild(store.groupNode(group))) return false;
+  const end = inboxEnd(buf, from, to);
+  return end === from || hasWildcard(buf, from, end) || !isOfServers(store, group);
+}
+
+function isOfServers(store: InterestStore, group: number): boolean {
+  return store.groupQueue(group) === 0 && (SERVERS & (1 << store.groupClass(group))) !== 0;
+}
+
+/** @hot */
+function passesChecks({ checks }: TargetSet, buf: Uint8Array, from: number, to: number): boolean {
+  for (let i = 0; i < checks.length; i++)
+    if (checks[i]!.test(buf, from, to) !== checks[i]!.result) return false;
+  return true;
 }

@@ -159,6 +159,31 @@ export function countOmitted({ suppressed, refused }: Omitted, messages: number)
   }
 }
 
+/** A rule or permission that was applied to a subject, and its result. */
+interface SubjectCheck {
+  readonly test: (buf: Uint8Array, from: number, to: number) => unknown;
+  readonly result: unknown;
+}
+
+/** The subject buf[from, to), whose set is being built. */
+export interface Resolving {
+  readonly set: TargetSet;
+  readonly buf: Uint8Array;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Applies a rule or permission to the subject. Every decision that reads the subject itself must be made
+ *  here, so that only subjects with the same results share the set. */
+export function check<T>(
+  { set, buf, from, to }: Resolving,
+  test: (buf: Uint8Array, from: number, to: number) => T,
+): T {
+  const result = test(buf, from, to);
+  set.checks.push({ test, result });
+  return result;
+}
+
 /** Stands for each empty list: a subject that is not cached needs a new set for each message. */
 export const NONE = [] as const;
 
@@ -184,4 +209,5 @@ export class TargetSet {
   isTagged = false;
   /** Other subjects may have the same set; see shared-sets.ts. */
   isShared = false;
+  readonly checks: SubjectCheck[] = [];
 }

@@ -3,8 +3,8 @@
 
 /** Less input than this is read as quickly by the slow path. */
 const WORTH_BYTES = 16;
-/** Maximum number of messages between two attempts. */
-const PAUSE_MAX = 64;
+/** Maximum number of messages between two attempts. These take the slow path, whatever they are. */
+const PAUSE_MAX = 7;
 
 export class FastPathBackoff {
   #pause = 0;

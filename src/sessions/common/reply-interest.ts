@@ -42,11 +42,10 @@ export class ReplyInterest {
 
   /** Removes expired interest, unless a subscription needs it now. */
   expire(now: Millis): void {
-    for (const [key, { account, reply, until }] of this.#expected) {
-      if (until > now) return;
-      this.#expected.delete(key);
-      if (!this.isSubscribed(account, reply)) this.advertise(account, reply, 0);
-    }
+    this.#expected.dropWhile(({ account, reply, until }) => {
+      if (until <= now && !this.isSubscribed(account, reply)) this.advertise(account, reply, 0);
+      return until <= now;
+    });
   }
 
   /** Whether the peer has the reply as interest of the store. */
@@ -66,13 +65,13 @@ export class ReplyInterest {
 
   /** Those that the peer has only from here. */
   *replies(): Iterable<Uint8Array> {
-    for (const [, { account, reply }] of this.#expected) if (!this.isSubscribed(account, reply)) yield reply;
+    for (const { account, reply } of this.#expected.values())
+      if (!this.isSubscribed(account, reply)) yield reply;
   }
 
   /** When the next entry expires. */
   get deadline(): Millis {
-    for (const [, { until }] of this.#expected) return until;
-    return NEVER;
+    return this.#expected.oldest?.until ?? NEVER;
   }
 }
 

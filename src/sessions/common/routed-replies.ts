@@ -67,8 +67,8 @@ export class RoutedReplies {
     if (now < this.deadline) return;
     this.#sweep(now);
     this.deadline = NEVER;
-    const [oldest] = this.#mappings;
-    if (oldest !== undefined) this.#setDeadline(oldest[1].until);
+    const { oldest } = this.#mappings;
+    if (oldest !== undefined) this.#setDeadline(oldest.until);
   }
 
   /** Sets the deadline to the first whole second after the oldest entry expires. */
@@ -94,18 +94,8 @@ export class RoutedReplies {
     return true;
   }
 
-  /** Reports whether any response is still expected. */
-  hasAny(now: Millis): boolean {
-    if (this.#mappings.size === 0) return false;
-    this.#sweep(now);
-    return this.#mappings.size > 0;
-  }
-
   /** Removes expired entries, and the oldest ones until there is room for this many bytes. */
   #sweep(now: Millis, bytes = 0): void {
-    for (const [hash, { until }] of this.#mappings) {
-      if (until >= now && (bytes === 0 || this.#mappings.hasRoom(bytes))) return;
-      this.#mappings.delete(hash);
-    }
+    this.#mappings.dropWhile(({ until }) => until < now || (bytes > 0 && !this.#mappings.hasRoom(bytes)));
   }
 }

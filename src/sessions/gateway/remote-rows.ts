@@ -206,7 +206,8 @@ export class RemoteRows {
       return generations.bump(account);
     for (const subject of noInterest) {
       const bytes = bytesOf(subject);
-      generations.bumpSubject(hashBytes(hashStart(seed, account), bytes, 0, bytes.length));
+      const hash = hashBytes(hashStart(seed, account), bytes, 0, bytes.length);
+      generations.bumpSubject(generations.counterOf(account, hash, bytes, 0, bytes.length));
     }
   }
 

@@ -26,6 +26,8 @@ export class ReplyTag {
   readonly #word: string;
   readonly #wordBytes: Uint8Array;
   readonly #scope: readonly string[];
+  /** The last subject with a right MAC: the rules and the border ask for the same one in turn. */
+  #verified = "";
 
   constructor(
     private readonly keys: ReplyKeys,
@@ -74,8 +76,16 @@ export class ReplyTag {
 
   /** The tag is buf[at, rest). */
   #isRight(buf: Uint8Array, from: number, at: number, rest: number, to: number): boolean {
-    const mac = latin1TextOf(buf, at + this.#wordBytes.length, rest - 1);
-    return this.keys.verifies(mac, ...this.#scope, latin1TextOf(buf, from, at) + latin1TextOf(buf, rest, to));
+    const subject = latin1TextOf(buf, from, to);
+    if (subject === this.#verified) return true;
+    const mac = subject.slice(at - from + this.#wordBytes.length, rest - from - 1);
+    const isRight = this.keys.verifies(
+      mac,
+      ...this.#scope,
+      subject.slice(0, at - from) + subject.slice(rest - from),
+    );
+    if (isRight) this.#verified = subject;
+    return isRight;
   }
 }
 

@@ -119,6 +119,11 @@ export class SubjectRules {
     return this.isOpen || this.denyingRule(buf, from, to) < 0;
   }
 
+  /** @hot Reports whether the subject is that of a response with the tag of this direction. */
+  hasTag(buf: Uint8Array, from: number, to: number): boolean {
+    return this.tag !== null && this.tag.remove(buf, from, to) !== null;
+  }
+
   /** Reports whether interest in this pattern may be sent: yes if any message that it matches might cross. */
   allowsInterest(buf: Uint8Array, from: number, to: number): boolean {
     if (this.isOpen) return true;

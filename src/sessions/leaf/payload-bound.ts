@@ -83,10 +83,7 @@ export class RefusedSizes {
 
   add(peer: string, { refused: size }: PayloadBound, now: Millis): void {
     if (size === 0) return;
-    for (const [oldest] of this.#sizes) {
-      if (this.#sizes.hasRoom(peer.length)) break;
-      this.#sizes.delete(oldest);
-    }
+    this.#sizes.dropWhile(() => !this.#sizes.hasRoom(peer.length));
     if (this.#sizes.hasRoom(peer.length)) this.#sizes.set(peer, { size, until: now + REFUSED_SIZE_MILLIS });
   }
 

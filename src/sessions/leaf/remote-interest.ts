@@ -45,7 +45,7 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
     ? "full"
     : session.rows.add(interestOf(session, frame, queue), frame.weight, session.interestMax);
   if (row === "full") session.refuseInterest();
-  // A changed weight is no recent interest: that would keep requests on the slow path.
+  // A changed weight is no recent interest: its replies would get a prefix for ever.
   if (row === "new" && core.hasGateways)
     core.recentInterest(session.account, buf, from, to, session.lastActivity);
 }
