@@ -71,9 +71,8 @@ const HEAD = `# Reload
 
 <!-- Written by \`bun run generate\` from the schema and plans; tests compare it. -->
 
-What a reload (SIGHUP) does with a change of each configuration key, compared with nats-server 2.15.4. A
-reload applies all changes or none: if one changed key requires a restart, the reload is rejected.
-\`isthmus plan\` shows the result before. To apply a rejected change, restart the server.
+A reload (SIGHUP) applies all changes or none: if one changed key requires a restart, the reload is rejected.
+\`isthmus plan\` shows the result in advance. The table has the effect of each key:
 
 - **immediately**: the change takes effect at once. Connections stay open unless the new configuration does
   not allow them. Changes of a listener's address apply to connections opened afterwards.
@@ -81,25 +80,21 @@ reload applies all changes or none: if one changed key requires a restart, the r
 - **restart**: a restart is required.
 - **none**: the key has no effect on its own.
 
-Changed rules of a region (\`allow\`, \`deny\`, \`export\`, \`import\`, \`accounts\`) reconnect its link in
-the direction that they apply to (with an \`allow\` list, in both), because gateways send all of their
-interest only when they connect. Messages in that direction are lost meanwhile: to the region for some
-milliseconds, from a nats-server for about a second.
-A changed entry of \`leafnodes.remotes\` reconnects to its hub.
-Changes of \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` of \`cluster\` reconnect
-all routes, which takes about a second too.
+Some changes reconnect a link, which loses messages for up to about a second:
 
-The active server of a region switches over to its [standby](../guide/high-availability.md) before it applies
-changed rules or a changed hub, so no message is lost. **Reload the standby first**, as [\`isthmus
-rollout\`](tools.md#rollout) does. Otherwise it takes over with its old rules, and a subject that you have
-just denied still crosses. The output and the log of the reload name the server that took over.
-If no standby is ready within 3 seconds, the reload goes on with a
-warning. A switchover closes the clients of the server itself, also one that has asked for the reload in the
-system account. Other changes leave the roles as they are, also adding or removing a region.
+- A region's rules (\`allow\`, \`deny\`, \`export\`, \`import\`, \`accounts\`) reconnect the direction that they
+  apply to; with an \`allow\` list, both directions.
+- An entry of \`leafnodes.remotes\` reconnects to its hub.
+- \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
+
+In a [pair](../guide/high-availability.md), the active server switches over before it applies changed rules or
+a changed hub, so no message is lost. This disconnects its own clients. If no standby is ready within 3
+seconds, the reload proceeds with a warning. **Reload the standby first**, as
+[\`isthmus rollout\`](tools.md#rollout) does, or it becomes active with its old rules.
 
 Adding or removing a block counts as a change of its keys. Adding or removing \`gateway\` or
-\`operator\` requires a restart. In the last column, *yes* means that a reload of nats-server applies
-the change, *no* that nats-server rejects it, and – that nats-server does not have the key.
+\`operator\` requires a restart. In the last column, *yes* means that nats-server 2.15.4 reloads the
+key, *no* that it rejects a change, and – that it does not have the key.
 
 | block | keys | Isthmus | nats-server |
 | --- | --- | --- | --- |

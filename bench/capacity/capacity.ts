@@ -1,5 +1,5 @@
 // Measures large deployments of Isthmus and of nats-server: what one server needs to start, to be scraped, to
-// lose a region and to take over.
+// lose a region and to fail over.
 
 import { machineNotes, machineText } from "../lib/machine.ts";
 import { figureText } from "../lib/ratios.ts";

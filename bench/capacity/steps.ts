@@ -1,7 +1,7 @@
 // What happens to a deployment, and what that costs one server.
 //
 //   near ── EAST ══ WEST, … ── far                        start, scrape, lose a region
-//   near ── EAST ── east/1, east/2 ══ WEST, … ── far      take over
+//   near ── EAST ── east/1, east/2 ══ WEST, … ── far      failover
 
 import { join } from "node:path";
 import type { Kind, Member } from "../../test/lab/member.ts";
@@ -18,7 +18,7 @@ import type { Watch } from "../peers/watcher.ts";
 import type { Size } from "./sizes.ts";
 import { connect, exchange, Subscriber } from "./subscribers.ts";
 
-export const STEPS = ["start", "scrape", "lose a region", "take over"] as const;
+export const STEPS = ["start", "scrape", "lose a region", "failover"] as const;
 export type Step = (typeof STEPS)[number];
 
 export interface Cost {
@@ -106,7 +106,7 @@ export async function withSidecars(size: Size, costs: Costs): Promise<void> {
       await pair.takenOver();
       await load.crosses();
     };
-    costs["take over"] = await costOf(kill, standby, load);
+    costs["failover"] = await costOf(kill, standby, load);
   } finally {
     await Promise.all(world.members().map((member) => member.kill()));
     load.close();
