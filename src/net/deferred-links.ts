@@ -10,7 +10,7 @@ import type { Link } from "./link/link.ts";
 /** Usual time of a turn for deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;
 
-/** With this many links, further strangers may not leave much input here. A link can hold 512 KiB. */
+/** With this many links, further unauthenticated ones may not leave much input. A link can hold 512 KiB. */
 const CROWD = 100;
 
 /** Maximum time for which a sender waits for a receiver after one read. Deflate takes half as long for what
@@ -30,7 +30,7 @@ export class DeferredLinks {
   }
 
   add(link: Link): void {
-    if (this.#links.size >= CROWD && link.isStranger && link.unreadBytes > HELD_BYTES_MAX)
+    if (this.#links.size >= CROWD && link.isUnauthenticated && link.unreadBytes > HELD_BYTES_MAX)
       link.session!.refuse("Protocol Violation", "too much input before the login");
     this.#links.add(link);
   }
@@ -54,7 +54,7 @@ export class DeferredLinks {
     for (const link of [...this.#links]) {
       const now = clock.now();
       // A few lines of a peer that has logged in do not queue behind the floods of others.
-      const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isStranger;
+      const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
       if ((now < until || isShort) && !this.#isStalled(link, now)) this.#drain(link, millis);
     }
   }

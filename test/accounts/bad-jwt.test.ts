@@ -231,8 +231,8 @@ describe("claims with any content", () => {
 test("no rejection contains a JWT, or more than a line of text from it", async () => {
   const name = "n".repeat(5_000);
   const jwt = signed(home.keys, { ...claimsOf({ src: [name] }), name });
-  const stranger = signed(createAccount(), { ...claimsOf(), sub: name });
-  for (const bad of [jwt, stranger, `${bob.jwt.slice(0, -10)}AAAAAAAAAA`, (await dated({ exp: 1 })).jwt]) {
+  const foreign = signed(createAccount(), { ...claimsOf(), sub: name });
+  for (const bad of [jwt, foreign, `${bob.jwt.slice(0, -10)}AAAAAAAAAA`, (await dated({ exp: 1 })).jwt]) {
     const answer = login({ ...bob, jwt: bad }, home.claims);
     if (!isRefusal(answer)) throw new Error("it was let in");
     expect(answer.text.length).toBeLessThan(400);

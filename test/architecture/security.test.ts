@@ -11,7 +11,7 @@ const LINK = /\]\((test\/[^ )]+) "([^"]+)"\)/g;
 /** The items of all lists after the section "What is trusted", which needs no tests because Isthmus doesn't
  *  defend there. */
 const promises = text
-  .slice(text.indexOf("## A stranger"))
+  .slice(text.indexOf("## An unauthenticated"))
   .split(/^(?=- |## |\n)/m)
   .filter((item) => item.startsWith("- "));
 

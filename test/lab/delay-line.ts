@@ -21,7 +21,7 @@ const POLLIN = 1;
 const SOURCE_AT = VNET_HEADER_BYTES + 12;
 const DESTINATION_AT = VNET_HEADER_BYTES + 16;
 
-/** With segmentation offload, as on a network card, TCP hands over up to 64 KiB at once. */
+/** With segmentation offload, as on a network card, TCP passes on up to 64 KiB at once. */
 const PACKET_BYTES_MAX = VNET_HEADER_BYTES + 65_536;
 /** Packets under way. Over it, new ones wait in the device's queue. */
 const PACKET_COUNT_MAX = 16_384;

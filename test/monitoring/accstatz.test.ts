@@ -108,8 +108,8 @@ test("slow consumers are counted after their connections close", () => {
 test("clients without a login and accounts that only a remote has are not counted", () => {
   const { instance, outbound } = peopled();
   instance.feed(outbound, "A- THEIRS\r\n");
-  const stranger = instance.client("ann", "", "wrong");
-  stranger.lost("Client Closed", instance.now);
+  const unauthenticated = instance.client("ann", "", "wrong");
+  unauthenticated.lost("Client Closed", instance.now);
   expect(ask(instance, "unused=1").map(({ acc }) => acc)).toEqual(["$G", "SHOP", "$SYS"]);
   expect(of(instance, "$G")).toMatchObject({ conns: 1 });
 });

@@ -82,13 +82,13 @@ export class DrivenServer {
   }
 
   /** A client that has sent nothing. */
-  stranger(): MemorySocket {
+  unauthenticated(): MemorySocket {
     return new MemorySocket(this.driver, this.server.core.acceptClient(ADDRESS, this.server.now));
   }
 
   /** A client that has logged in, sent these lines, and read the answers. */
   client(lines = "", login: object = {}): MemorySocket {
-    const socket = this.stranger();
+    const socket = this.unauthenticated();
     socket.send(`CONNECT ${JSON.stringify({ verbose: false, ...login })}\r\n${lines}`);
     this.settle();
     socket.take();

@@ -176,14 +176,14 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
   let dir: string;
   let hub: JsonObject;
   let own: TlsOptions;
-  let stranger: TlsOptions;
+  let foreign: TlsOptions;
   let digest: string;
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-tls-"));
     const ours = new Authority(dir, "ours");
     hub = ours.tls("hub", { names: "DNS:localhost" });
     own = await tlsOf(ours.tls("spoke"));
-    stranger = await tlsOf(new Authority(dir, "theirs").tls("spoke"));
+    foreign = await tlsOf(new Authority(dir, "theirs").tls("spoke"));
     const certificate = new X509Certificate(await Bun.file(String(hub["cert_file"])).bytes());
     const spki = certificate.publicKey.export({ type: "spki", format: "der" });
     digest = createHash("sha256").update(spki).digest("hex");
@@ -281,7 +281,7 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
   test.each([false, true])(
     "a hub with a certificate of an unknown authority is rejected, TLS before INFO: %p",
     async (handshakeFirst) => {
-      newRig(stranger);
+      newRig(foreign);
       const port = await startHub({ tls: { ...hub, handshake_first: handshakeFirst } });
       rig.driver.dialLeaf(dialOf("tls", port, { handshakeFirst }));
       if (handshakeFirst) expect(await rig.core.failure()).toMatch(/^TLS handshake error: .*certificate/);
@@ -302,12 +302,12 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
   });
 
   test("with insecure any certificate is accepted, but a pinned one must still match", async () => {
-    newRig({ ...stranger, insecure: true });
+    newRig({ ...foreign, insecure: true });
     const port = await startHub({ tls: hub });
     rig.driver.dialLeaf({ ...dialOf("tls", port), tlsName: "elsewhere" });
     await (await rig.core.session()).hears("PONG\r\n");
     await rig.stop();
-    newRig({ ...stranger, insecure: true, pinned: ["00".repeat(32)] });
+    newRig({ ...foreign, insecure: true, pinned: ["00".repeat(32)] });
     rig.driver.dialLeaf(dialOf("tls", port));
     expect(await (await rig.core.session()).ends()).toBe("TLS Handshake Failure");
     expect(rig.core.sessions[0]!.lastError).toBe("TLS handshake error: certificate is not in pinned_certs");
@@ -318,7 +318,7 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
   });
 
   test("the session ends if the hub rejects the certificate of Isthmus", async () => {
-    newRig({ ...own, cert: stranger.cert, key: stranger.key });
+    newRig({ ...own, cert: foreign.cert, key: foreign.key });
     const port = await startHub({ tls: { ...hub, verify: true } });
     rig.driver.dialLeaf(dialOf("tls", port));
     const session = await rig.core.session();

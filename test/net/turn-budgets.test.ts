@@ -171,9 +171,9 @@ test("a login that arrived in time does not time out while it waits for its turn
 
 test("at most 100 connections keep much input for later before they log in", () => {
   const hub = new SlowServer();
-  const strangers = Array.from({ length: 103 }, () => hub.stranger());
-  for (const stranger of strangers) stranger.send("PONG\r\n".repeat(20_000));
-  expect(strangers.filter(({ session }) => session.closing === null).length).toBe(100);
+  const sockets = Array.from({ length: 103 }, () => hub.unauthenticated());
+  for (const unauthenticated of sockets) unauthenticated.send("PONG\r\n".repeat(20_000));
+  expect(sockets.filter(({ session }) => session.closing === null).length).toBe(100);
 });
 
 test("a resumable link ends if its peer floods it with acknowledgements of nothing", () => {

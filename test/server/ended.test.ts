@@ -22,9 +22,9 @@ describe("a closed connection", () => {
     spoke.send("LS+ foo");
     const remote = server.outbound("B");
     remote.send(start("B", "ACC"), "RS+ ACC foo", complete("B", "ACC"));
-    const stranger = server.rawClient();
-    stranger.sendRaw(`CONNECT {"user":"${LONG}`);
-    for (const peer of [client, spoke, remote, stranger, server.inbound("B")]) peer.disconnect();
+    const unauthenticated = server.rawClient();
+    unauthenticated.sendRaw(`CONNECT {"user":"${LONG}`);
+    for (const peer of [client, spoke, remote, unauthenticated, server.inbound("B")]) peer.disconnect();
     const kept = server.core.past.recent.toArray();
     expect(kept).toHaveLength(5);
     for (const closed of kept) {

@@ -119,7 +119,7 @@ describe("a login", () => {
   });
 
   test("fails with the same error without a JWT, with a wrong signature and for an unknown account", async () => {
-    const [[red, bob], [, stranger]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const [[red, bob], [, foreign]] = await Promise.all([accountAndUser(), accountAndUser()]);
     const server = serverOf([red]);
     const wrong = [
       comes(server, bob, { jwt: undefined }),
@@ -127,7 +127,7 @@ describe("a login", () => {
       comes(server, bob, { sig: undefined }),
       comes(server, bob, { sig: signNonce(seedOf(bob), "another nonce") }),
       comes(server, bob, { jwt: bob.jwt.slice(0, -4) }),
-      comes(server, stranger),
+      comes(server, foreign),
     ];
     for (const peer of wrong) {
       expect(peer.received()).toEqual([VIOLATION]);
@@ -460,9 +460,9 @@ describe("an account that must be fetched", () => {
   });
 
   test("does not delay logins to other accounts", async () => {
-    const [[red, bob], [, stranger]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const [[red, bob], [, foreign]] = await Promise.all([accountAndUser(), accountAndUser()]);
     const server = serverOf([red], { fetchesAccounts: true });
-    comes(server, stranger);
+    comes(server, foreign);
     expect(comes(server, bob).received()).toContain("PONG");
   });
 
@@ -531,7 +531,7 @@ describe("an account that must be fetched", () => {
   test("counts towards a limit for each address, which does not affect other addresses", async () => {
     const bob = await user((await account()).keys);
     const server = serverOf([], { fetchesAccounts: true, maxConnections: 1_000 });
-    const stranger = (): Member => {
+    const foreign = (): Member => {
       const issuer_account = publicKey(createAccount());
       return {
         ...bob,
@@ -539,15 +539,15 @@ describe("an account that must be fetched", () => {
       };
     };
     const most = FETCHES_MAX / 2;
-    for (let i = 0; i < most; i++) expect(comes(server, stranger()).received()).toEqual([]);
-    expect(comes(server, stranger()).received()).toEqual([VIOLATION]);
+    for (let i = 0; i < most; i++) expect(comes(server, foreign()).received()).toEqual([]);
+    expect(comes(server, foreign()).received()).toEqual([VIOLATION]);
     expect(server.fetches).toHaveLength(most);
     server.ip = "10.0.0.2";
-    expect(comes(server, stranger()).received()).toEqual([]);
+    expect(comes(server, foreign()).received()).toEqual([]);
     expect(server.fetches).toHaveLength(most + 1);
     server.ip = "10.0.0.1";
     server.core.operator!.fetched(server.fetches[0]!, null, "404 Not Found");
-    expect(comes(server, stranger()).received()).toEqual([]);
+    expect(comes(server, foreign()).received()).toEqual([]);
   });
 });
 

@@ -111,7 +111,7 @@ test("an added account is announced to gateways, and its users can log in", () =
 test("connections are closed if their user is changed or removed, or their account is removed", () => {
   const server = new TestServer();
   const [a, b, g] = ["a", "b", "g"].map((user) => server.client({ user, pass: user }));
-  const stranger = server.rawClient();
+  const unauthenticated = server.rawClient();
   reconfigure(server, ({ accounts }) => ({
     accounts: {
       ...accounts,
@@ -122,7 +122,7 @@ test("connections are closed if their user is changed or removed, or their accou
       ],
     },
   }));
-  expect([a!.ended, b!.ended, g!.ended, stranger.ended]).toEqual([
+  expect([a!.ended, b!.ended, g!.ended, unauthenticated.ended]).toEqual([
     "Authentication Failure",
     "Authentication Failure",
     null,

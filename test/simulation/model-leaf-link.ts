@@ -153,7 +153,7 @@ export class ModelLeafLink {
 
   #line(line: Line): void {
     const { verb, args, rest } = line;
-    const what = `${this.peer || "a stranger"} of ${this.host.name}`;
+    const what = `${this.peer || "an unknown peer"} of ${this.host.name}`;
     if (verb === "PONG") this.#pingsOut = 0;
     else if (verb === "-ERR") this.#error(rest);
     else if (verb === "CONNECT" && this.#awaits === "connect") this.#connect(JSON.parse(rest));

@@ -163,8 +163,8 @@ export class Trust {
     const read = readClaims(text, "user");
     if (isRefusal(read)) return read;
     const { jwt, claims } = read;
-    const stranger = this.#accountRefusal(claims, account);
-    if (stranger !== null) return stranger;
+    const accountRefusal = this.#accountRefusal(claims, account);
+    if (accountRefusal !== null) return accountRefusal;
     if (!isSigned(jwt)) return unsigned(jwt);
     const fault = userFaults(claims)[0];
     if (fault !== undefined) return refuse("malformed", `user ${claims.subject}: ${fault}`);

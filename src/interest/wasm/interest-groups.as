@@ -1,5 +1,5 @@
 // Groups of a node and rows of a group. The first group is stored in its node and the first row in its group;
-// further ones have slots of their own. When a first one is removed, its place stays vacant until the next
+// further ones have slots of their own. When a first one is removed, its slot stays empty until the next
 // one is added.
 //
 // A pattern may have thousands of queue groups. Those with slots of their own are in a hash table by node and
@@ -35,7 +35,7 @@ const GROUP_ROW: u32 = 3;
  *  group's address in it. */
 const GROUP_WORDS: u32 = 8;
 const GROUP_AT: u32 = 2;
-/** The key in a node whose first group is vacant. */
+/** The key in a node whose first group is empty. */
 const NO_GROUP: u32 = -1;
 
 /**

@@ -69,7 +69,7 @@ export abstract class LinkInput {
     if (this.hasDeferredInput || (session.isLowPriority && chunk.length > CHUNK_BYTES))
       return this.#defer(chunk);
     // A login is one line, but a slow one, and thousands may come together.
-    const isLogin = this.isStranger && chunk.length <= UNKNOWN_LINE_BYTES;
+    const isLogin = this.isUnauthenticated && chunk.length <= UNKNOWN_LINE_BYTES;
     if (isLogin && this.inputBudget?.isSpent) {
       session.isLoginQueued = this.clock.now() < session.deadline;
       return this.#defer(chunk);
@@ -108,7 +108,7 @@ export abstract class LinkInput {
   }
 
   /** Whether the peer opened the connection and has not logged in. */
-  get isStranger(): boolean {
+  get isUnauthenticated(): boolean {
     return this.isAccepted && this.session?.isUnauthenticated === true;
   }
 

@@ -34,7 +34,7 @@ export type HandshakeTable<Step extends string, Result extends string, Action> =
 >;
 
 /** The cells of every step in which the peer is not known to be a server. */
-export const STRANGER = {
+export const BEFORE_LOGIN = {
   INFO: ["Closed", "refuseLine"],
   Ping: ["Closed", "refuseLine"],
   Interest: ["Closed", "refuseLine"],
@@ -83,7 +83,8 @@ export abstract class Handshake<S extends ProtocolSession, Step extends string, 
     this.session.close("Authentication Failure", "Authorization Violation");
   }
 
-  /** A stranger gets an authorization error for every fault but a long line. Source: gateway.md §1.4. */
+  /** An unauthenticated peer gets an authorization error for every fault but a long line. Source: gateway.md
+   *  §1.4. */
   refuseFault(): void {
     const { fault } = this.session.reader;
     if (fault === "line-too-long") this.session.closeForFault(fault);

@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
-import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import type { ResumableOptions } from "../common/resumable.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
@@ -19,7 +19,11 @@ type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
 /** A later CONNECT must be a valid login too, but the first one stays that of the connection. Later INFOs
  *  carry nothing new but heartbeats (gateway.md §1.1). */
 const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
-  AwaitsConnect: { ...STRANGER, CONNECT: ["AwaitsConnect", "checkLogin"], Admitted: ["AwaitsInfo", "admit"] },
+  AwaitsConnect: {
+    ...BEFORE_LOGIN,
+    CONNECT: ["AwaitsConnect", "checkLogin"],
+    Admitted: ["AwaitsInfo", "admit"],
+  },
   AwaitsInfo: {
     CONNECT: ["AwaitsInfo", "checkLogin"],
     INFO: ["Done", "identify"],

@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafInfoLine } from "../../protocol/leaf-writer.ts";
-import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import type { LeafAccepted } from "./accepted.ts";
 import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
 
@@ -17,18 +17,18 @@ type AcceptedResult = "Compressed" | "Admitted" | "AdmittedAsResumable" | "Resum
 
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
   AwaitsConnect: {
-    ...STRANGER,
+    ...BEFORE_LOGIN,
     INFO: ["AwaitsConnect", "negotiate"],
     Compressed: ["AwaitsCompressedConnect", "greet"],
     CONNECT: ["ChecksLogin", "checkLogin"],
   },
-  AwaitsCompressedConnect: { ...STRANGER, CONNECT: ["ChecksLogin", "checkLogin"] },
+  AwaitsCompressedConnect: { ...BEFORE_LOGIN, CONNECT: ["ChecksLogin", "checkLogin"] },
   ChecksLogin: {
-    ...STRANGER,
+    ...BEFORE_LOGIN,
     Admitted: ["Done", "begin"],
     AdmittedAsResumable: ["AwaitsResumable", "requestResumable"],
   },
-  AwaitsResumable: { ...STRANGER, ResumableBegins: ["Done", "begin"] },
+  AwaitsResumable: { ...BEFORE_LOGIN, ResumableBegins: ["Done", "begin"] },
   Done: { INFO: ["Done", "none"], CONNECT: ["Done", "none"] },
 };
 

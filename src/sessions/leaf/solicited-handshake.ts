@@ -8,7 +8,7 @@ import { FENCE_LOGIN_MILLIS, HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
-import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
 import type { LeafSession } from "./session.ts";
@@ -26,7 +26,7 @@ type SolicitedStep =
  *  is too old to do so. */
 type SolicitedResult = "NeedsTls" | "TransportReady" | "Plain" | "Compressed" | "Welcomed";
 
-const BEFORE_CONNECT = { ...STRANGER, CONNECT: ["Closed", "unexpected"] } as const;
+const BEFORE_CONNECT = { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"] } as const;
 
 const STEPS: HandshakeTable<SolicitedStep, SolicitedResult, ActionOf<SolicitedHandshake>> = {
   AwaitsInfo: {

@@ -12,7 +12,7 @@ import { UNNAMED } from "./remote-interest.ts";
 export type RouteRefusal = readonly [reason: CloseReason, why: string, answer: string | null];
 
 /** The other end is a client or a gateway. */
-export function strangerRefusal({ lang, gateway }: Connect): RouteRefusal | null {
+export function connectRefusal({ lang, gateway }: Connect): RouteRefusal | null {
   if (lang !== "") return answered("Incorrect Port", "attempted to connect to route port");
   if (gateway === "") return null;
   return answered("Wrong Gateway", `Rejecting connection from gateway "${gateway}" on the Route port`);

@@ -10,8 +10,8 @@ import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
 import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
 import { DEDICATED_ROUTE, OLD_ROUTE } from "../../protocol/verbs.ts";
-import { type ActionOf, Handshake, type HandshakeTable, STRANGER } from "../common/handshake.ts";
-import { clusterRefusal, serverRefusal, slotRefusal, strangerRefusal } from "./admission.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
+import { clusterRefusal, connectRefusal, serverRefusal, slotRefusal } from "./admission.ts";
 import type { RouteSession } from "./session.ts";
 
 /** A route that we dialed begins with AwaitsInfo. Registering: if there is a second route to the same server,
@@ -22,7 +22,11 @@ type RouteResult = "Admitted" | "Plain" | "Compressed" | "Registered";
 const BEFORE_INFO = { Interest: ["Closed", "unexpected"], Late: ["Closed", "timeOut"] } as const;
 
 const STEPS: HandshakeTable<RouteStep, RouteResult, ActionOf<RouteHandshake>> = {
-  AwaitsConnect: { ...STRANGER, CONNECT: ["AwaitsConnect", "checkLogin"], Admitted: ["AwaitsInfo", "admit"] },
+  AwaitsConnect: {
+    ...BEFORE_LOGIN,
+    CONNECT: ["AwaitsConnect", "checkLogin"],
+    Admitted: ["AwaitsInfo", "admit"],
+  },
   AwaitsInfo: {
     ...BEFORE_INFO,
     INFO: ["AwaitsInfo", "negotiate"],
@@ -54,7 +58,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     const fields = session.readDocument(readConnect);
     if (fields === null) return;
     const asked = connect(fields, true);
-    const refusal = strangerRefusal(asked);
+    const refusal = connectRefusal(asked);
     if (refusal !== null) return session.refuse(...refusal);
     this.#authorize(asked, now);
   }

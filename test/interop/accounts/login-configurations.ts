@@ -169,7 +169,7 @@ class Draw {
         { name: `${user} and a token`, connect: { user, pass, auth_token: "x" } },
       ];
     });
-    const stranger = KEYS.at(-1)!;
+    const foreign = KEYS.at(-1)!;
     const all: Omit<Attempt, "way">[] = [
       { name: "nobody", connect: {} },
       { name: "an unknown user", connect: { user: "x", pass: "secret-0" } },
@@ -177,7 +177,7 @@ class Draw {
       { name: "a token", connect: { auth_token: "secret-0" } },
       { name: "another token", connect: { auth_token: "secret-1" } },
       { name: "the token as it is written", connect: { auth_token: authorization?.["token"] ?? "secret-2" } },
-      { name: "an nkey that nobody has", connect: { nkey: stranger.getPublicKey() }, signer: stranger },
+      { name: "an nkey that nobody has", connect: { nkey: foreign.getPublicKey() }, signer: foreign },
       { name: "edge", connect: { user: "edge", pass: "e" } },
       { name: "other", connect: { user: "other", pass: "o" } },
       ...KEYS.slice(0, 2).map((keys, at) => ({

@@ -77,9 +77,9 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
 
   test("other credentials are rejected, without the reason", async () => {
     await start();
-    const stranger = await Operator.create(dir);
-    const unknown = await stranger.account("UNKNOWN");
-    const credentials = await stranger.credentials(unknown, "stranger");
+    const foreign = await Operator.create(dir);
+    const unknown = await foreign.account("UNKNOWN");
+    const credentials = await foreign.credentials(unknown, "foreign");
     const now = Math.floor(Date.now() / 1_000);
     const jwt = jwtIn(await operator.credentials(red!, "thief"));
     const tries = [
@@ -120,8 +120,8 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
     const { operator: jwt, ...rest } = operator.config();
     await start({ ...rest, trusted_keys: [String(claimsOf(String(jwt))["sub"])] });
     await allReach(await comes(red!), await comes(red!));
-    const stranger = await Operator.create(dir);
-    const credentials = await stranger.credentials(await stranger.account("X"), "x");
+    const foreign = await Operator.create(dir);
+    const credentials = await foreign.credentials(await foreign.account("X"), "x");
     const more = { ...once, authenticator: authenticator(credentials) };
     expect(await refusal(world!.client("HUB", { more }))).toMatch(VIOLATION);
   });

@@ -169,10 +169,10 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
 
   test("a JWT of an unknown signer is rejected", async () => {
     await start();
-    const stranger = await Operator.create(dir);
-    const foreign = await stranger.account("FOREIGN");
+    const other = await Operator.create(dir);
+    const foreign = await other.account("FOREIGN");
     await push(foreign.jwt);
-    expect(await refusal(comesWith(await stranger.credentials(foreign, "x")))).toMatch(VIOLATION);
+    expect(await refusal(comesWith(await other.credentials(foreign, "x")))).toMatch(VIOLATION);
   });
 
   const cli = findNatsCli();

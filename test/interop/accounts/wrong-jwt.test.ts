@@ -26,14 +26,14 @@ const now = Math.floor(Date.now() / 1_000);
 let dir: string;
 let operator: Operator;
 let account: AccountKeys;
-let stranger: AccountKeys;
+let foreign: AccountKeys;
 const user = createUser();
 beforeAll(async () => {
   dir = mkdtempSync(join(tmpdir(), "isthmus-wrong-jwt-"));
   operator = await Operator.create(dir);
   const revoked = { [revokedUser.getPublicKey()]: now + HOUR };
   account = await operator.renew(await operator.account("A"), { revocations: revoked });
-  stranger = await (await Operator.create(dir)).account("STRANGER");
+  foreign = await (await Operator.create(dir)).account("FOREIGN");
 });
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 const revokedUser = createUser();
@@ -52,14 +52,14 @@ function changed(jwt: string, change: (claims: Record<string, unknown>) => objec
 const CASES: readonly (readonly [string, () => Promise<string> | string, KeyPair?])[] = [
   ["expired", () => jwtOf(user, account.keys, { exp: now - HOUR })],
   ["not yet valid", () => jwtOf(user, account.keys, { nbf: now + HOUR })],
-  ["signed by an account of another operator", () => jwtOf(user, stranger.keys)],
+  ["signed by an account of another operator", () => jwtOf(user, foreign.keys)],
   ["signed by an account that nobody knows", () => jwtOf(user, createAccount())],
   ["of a revoked user", () => jwtOf(revokedUser), revokedUser],
   ["of somebody else", () => jwtOf(), createUser()],
   ["cut short", async () => (await jwtOf()).slice(0, -20)],
   ["without a signature", async () => (await jwtOf()).split(".").slice(0, 2).join(".")],
   ["with other claims", async () => changed(await jwtOf(), (claims) => ({ ...claims, name: "admin" }))],
-  ["with another issuer", async () => changed(await jwtOf(), (claims) => ({ ...claims, iss: stranger.id }))],
+  ["with another issuer", async () => changed(await jwtOf(), (claims) => ({ ...claims, iss: foreign.id }))],
   [
     "with a key that is no base32",
     async () => changed(await jwtOf(), (claims) => ({ ...claims, sub: `U${"1".repeat(55)}` })),

@@ -67,20 +67,20 @@ againstPeers((peer) => {
 }, single);
 
 againstPeers((peer) => {
-  describe.each([...DIRECTIONS])("reject_unknown, with %s not known by %s", (stranger, host) => {
+  describe.each([...DIRECTIONS])("reject_unknown, with %s not known by %s", (foreign, host) => {
     test("an unknown gateway is rejected by its name and not dialed", async () => {
       const kinds = { ISTHMUS: "isthmus", PEER: peer.kind } as const;
       world = await startRegions(
-        { name: stranger, kind: kinds[stranger], gateways: [host], tapped: true },
+        { name: foreign, kind: kinds[foreign], gateways: [host], tapped: true },
         { name: host, kind: kinds[host], gateways: [], gateway: { reject_unknown: true }, tapped: true },
       );
       const refusal = `-ERR 'Connection to gateway "${host}" rejected'`;
-      await until("the stranger is refused twice", () => {
-        const said = world!.tap(host).frames("back", stranger);
+      await until("the unknown cluster is refused twice", () => {
+        const said = world!.tap(host).frames("back", foreign);
         return said.filter(({ line }) => line === refusal).length >= 2;
       });
       await expectApart(world);
-      expect(world.tap(stranger).connections.length).toBe(0);
+      expect(world.tap(foreign).connections.length).toBe(0);
     });
   });
 

@@ -112,15 +112,15 @@ acrossLeafs((pair) => {
   });
 
   test("valid credentials are accepted, and expired ones or those of another operator are rejected", async () => {
-    const stranger = await Operator.create(dir);
-    const theirs = await stranger.account("STRANGE");
+    const foreign = await Operator.create(dir);
+    const theirs = await foreign.account("STRANGE");
     const expires = Math.floor(Date.now() / 1_000) - 60;
     world = await World.start({
       clusters: [hub(), spoke("GOOD"), spoke("LATE"), spoke("STRANGE")],
       links: [
         link("GOOD", await operator.credentialsFile(account, "good")),
         link("LATE", await operator.credentialsFile(account, "late", { expires })),
-        link("STRANGE", await stranger.credentialsFile(theirs, "strange")),
+        link("STRANGE", await foreign.credentialsFile(theirs, "strange")),
       ],
     });
     await world.leafLinked({ from: "GOOD", to: "HUB" });

@@ -127,7 +127,7 @@ async function survivesKill(joined: World, ...clusters: readonly string[]): Prom
   await allFlow(200);
 
   await victim.kill();
-  const heir = await until("the spoke has another hub", async () => {
+  const successor = await until("the spoke has another hub", async () => {
     const now = await linkedTo(spoke, hubs);
     return now === victim ? undefined : now;
   });
@@ -142,7 +142,7 @@ async function survivesKill(joined: World, ...clusters: readonly string[]): Prom
     // At most one run of messages is lost, at the interruption.
     expect(flow.fates.map(({ copies }) => copies).join("")).toMatch(/^1+(?:0+1+)?$/);
   }
-  expect((await linkedTo(spoke, hubs)).name).toBe(heir.name);
+  expect((await linkedTo(spoke, hubs)).name).toBe(successor.name);
 }
 
 /** The hub to which a spoke is connected; throws if there is none. */

@@ -112,16 +112,16 @@ for (const kind of ["isthmus", "2.15"] as const) {
       });
 
       test("if it was announced by the first hub, which is gone", async () => {
-        const heir = new RawHub();
+        const successor = new RawHub();
         try {
           const first = rawHub("first");
           const link = await first.spoke();
-          link.send(leafInfo(first.port, { leafnode_urls: [`127.0.0.1:${heir.port}`], client_id: 0 }));
+          link.send(leafInfo(first.port, { leafnode_urls: [`127.0.0.1:${successor.port}`], client_id: 0 }));
           await link.barrier();
           first.close();
-          await heir.spoke();
+          await successor.spoke();
         } finally {
-          heir.close();
+          successor.close();
         }
       });
     });

@@ -27,14 +27,14 @@ describe.skipIf(noCertificates !== undefined)(`leafs with TLS ${noCertificates ?
   let dir: string;
   let ours: Authority;
   let theirs: Authority;
-  let certificate: { hub: JsonObject; spoke: JsonObject; stranger: JsonObject };
+  let certificate: { hub: JsonObject; spoke: JsonObject; foreign: JsonObject };
   let trust: JsonObject;
   let world: World | undefined;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-leaf-tls-"));
     ours = new Authority(dir, "ours");
     theirs = new Authority(dir, "theirs");
-    certificate = { hub: ours.tls("hub"), spoke: ours.tls("spoke"), stranger: theirs.tls("stranger") };
+    certificate = { hub: ours.tls("hub"), spoke: ours.tls("spoke"), foreign: theirs.tls("foreign") };
     trust = { ca_file: ours.certificate };
   });
   afterEach(async () => {
@@ -91,11 +91,11 @@ describe.skipIf(noCertificates !== undefined)(`leafs with TLS ${noCertificates ?
   acrossLeafs(
     (pair) => {
       test("a hub with a certificate of an unknown CA is rejected", async () => {
-        await refused(pair, certificate.stranger, trust);
+        await refused(pair, certificate.foreign, trust);
       });
 
       test("a leaf node without a certificate or with one of another CA is rejected", async () => {
-        const strange = { ...certificate.stranger, ca_file: ours.certificate };
+        const strange = { ...certificate.foreign, ca_file: ours.certificate };
         await refused(pair, { ...certificate.hub, verify: true }, trust, strange);
       });
 

@@ -18,7 +18,7 @@ guardProcesses();
 
 const OWN = 0;
 const RIGHT = 1;
-const STRANGER = 2;
+const FOREIGN = 2;
 const NAMESAKE = 3;
 /** Connections to one nats-server, with that of the system account. */
 const POOL = 4;
@@ -31,11 +31,10 @@ describeWith(
     beforeAll(async () => {
       const cluster = (at: number): JsonObject => {
         if (at === OWN) return { ping_interval: "300ms", ping_max: 2 };
-        return at === STRANGER ? { name: "other" } : {};
+        return at === FOREIGN ? { name: "other" } : {};
       };
       const top = (at: number): JsonObject => (at === NAMESAKE ? { server_name: "M1" } : {});
-      const seeds = (at: number): readonly number[] =>
-        at === OWN ? [OWN, RIGHT, STRANGER, NAMESAKE] : [OWN];
+      const seeds = (at: number): readonly number[] => (at === OWN ? [OWN, RIGHT, FOREIGN, NAMESAKE] : [OWN]);
       world = await startRouted({
         name: "M",
         kind: ["isthmus", "2.15", "2.15", "2.15"],
@@ -95,12 +94,12 @@ describeWith(
 
     test("a server that takes its client port for a route port gives up, and disturbs nobody", async () => {
       const address = `127.0.0.1:${world.member("M", OWN).ports.client}`;
-      await world.member("M", STRANGER).reload((config) => {
+      await world.member("M", FOREIGN).reload((config) => {
         const routes = [`nats-route://${address}`];
         return { ...config, cluster: { ...(config["cluster"] as JsonObject), routes } };
       });
       const closed = new RegExp(`${address} - rid:.* closed`);
-      await until("the route is closed", () => closed.test(world.member("M", STRANGER).log));
+      await until("the route is closed", () => closed.test(world.member("M", FOREIGN).log));
       await rightOnesReach();
     });
 

@@ -21,7 +21,7 @@ const TEXT = Buffer.from(
 );
 const COUNT = 50;
 const TEXT_BYTES = TEXT.length * COUNT;
-/** Their interest fills a block that is larger than any that a stranger may send. */
+/** Their interest fills a block that is larger than any that is accepted before the login. */
 const SUBJECT_COUNT = 2_000;
 
 /** One server dials the other one, through a tap. */

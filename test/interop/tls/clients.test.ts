@@ -42,14 +42,14 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
   let theirs: Authority;
   let server: JsonObject;
   let alice: JsonObject;
-  let stranger: JsonObject;
+  let foreign: JsonObject;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-client-tls-"));
     ours = new Authority(dir, "ours");
     theirs = new Authority(dir, "theirs");
     server = ours.tls("server");
     alice = ours.tls("alice", { names: "email:alice@example.org,DNS:alice.example.org" });
-    stranger = theirs.tls("stranger");
+    foreign = theirs.tls("foreign");
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -167,7 +167,7 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
       test("allow_non_tls requires certificates of clients that use TLS", async () => {
         await start({ ...server, verify: true }, { allow_non_tls: true });
         await refused(trusting());
-        await refused(trusting(stranger));
+        await refused(trusting(foreign));
         await expectHeard(await client(trusting(alice)));
         await expectHeard(await client({ tls: null }));
       });
@@ -180,12 +180,12 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
         const [entry] = await connz();
         expect(entry?.tls_peer_certs?.[0]).toMatchObject({ subject: "CN=alice" });
         await refused(trusting());
-        await refused(trusting(stranger));
+        await refused(trusting(foreign));
         await refused(trusting(ours.tls("late", { days: -1 })));
       });
 
       test("a client rejects a server certificate that is expired, of an unknown authority or for another name", async () => {
-        await start(stranger);
+        await start(foreign);
         await refused(trusting());
         await member.stop();
         await start(ours.tls("ended", { days: -1 }));

@@ -75,13 +75,13 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
   let ours: Authority;
   let hub: JsonObject;
   let own: TlsOptions;
-  let stranger: TlsOptions;
+  let foreign: TlsOptions;
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-tls-"));
     ours = new Authority(dir, "ours");
     hub = ours.tls("hub", { names: "DNS:localhost" });
     own = await tlsOf(ours.tls("own"));
-    stranger = await tlsOf(new Authority(dir, "theirs").tls("own"));
+    foreign = await tlsOf(new Authority(dir, "theirs").tls("own"));
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -202,12 +202,12 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
       const port = await startHubWithTls();
       const digest = await digestOf(String(hub["cert_file"]));
       const refused: [TlsOptions, string][] = [
-        [stranger, "localhost"],
+        [foreign, "localhost"],
         [own, "elsewhere"],
         [{ ...own, pinned: [digest] }, "elsewhere"],
         [{ ...own, pinned: ["00".repeat(32)] }, "localhost"],
         [{ ...own, pinned: ["00".repeat(32)], insecure: true }, "localhost"],
-        [{ ...stranger, pinned: [digest], insecure: true }, "localhost"],
+        [{ ...foreign, pinned: [digest], insecure: true }, "localhost"],
       ];
       for (const [context, tlsName] of refused) {
         dialler(context);
@@ -218,7 +218,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
       }
       const taken: [TlsOptions, string][] = [
         [{ ...own, pinned: [digest] }, "localhost"],
-        [{ ...stranger, insecure: true }, "elsewhere"],
+        [{ ...foreign, insecure: true }, "elsewhere"],
       ];
       for (const [context, tlsName] of taken) {
         dialler(context);

@@ -16,26 +16,26 @@ function cut() {
   server.wait(1);
   /** The dial reaches the same process, and hands its connection to the resumable link, as the network
    *  does. */
-  const handOver = (): void => {
+  const transfer = (): void => {
     const next = server.rawOutbound("B");
     next.send(infoOf("B", resumableField(true)));
     expect(next.session.resumable?.request).toHaveProperty("earlier.id", disconnected.session.id);
     next.session.isReplaced = true;
     next.disconnect();
   };
-  return { server, disconnected, handOver, remote: server.core.remotes!.all.get("B")! };
+  return { server, disconnected, transfer, remote: server.core.remotes!.all.get("B")! };
 }
 
 test("a failed handshake and a refused resumption are failed dials, and the link continues after them", () => {
-  const { server, disconnected, handOver, remote } = cut();
+  const { server, disconnected, transfer, remote } = cut();
   server.rawOutbound("B").disconnect();
   server.wait(250);
-  handOver();
+  transfer();
   disconnected.session.resumable ??= new ResumableState();
   disconnected.session.linkPaused("Read Error", server.now);
   expect([remote.state, remote.outage.attempts, remote.lastClose]).toEqual(["waiting", 2, ""]);
   server.wait(250);
-  handOver();
+  transfer();
   disconnected.session.linkResumed(server.now);
   expect([remote.state, remote.resumptions, remote.reconnects]).toEqual(["connected", 1, 0]);
 });
@@ -58,8 +58,8 @@ test("a resumable link that ends during the handshake leaves its place to the ne
 });
 
 test("a resumable link that ends while it waits for the peer's answer is followed by a new dial", () => {
-  const { server, disconnected, handOver } = cut();
-  handOver();
+  const { server, disconnected, transfer } = cut();
+  transfer();
   disconnected.disconnect();
   server.wait(1_100);
   expect(server.dials).toHaveLength(1);
@@ -89,8 +89,8 @@ test("a refused login is a failed attempt, also if the connection ends before th
 test.each(["Authorization Violation", "any other text"])(
   "a resumable link refused with '%s' waits a second",
   (text) => {
-    const { server, disconnected, handOver, remote } = cut();
-    handOver();
+    const { server, disconnected, transfer, remote } = cut();
+    transfer();
     disconnected.session.linkPaused(`-ERR '${text}'`, server.now);
     expect(remote.nextAt - server.now).toBeWithin(1_000, 1_100);
   },

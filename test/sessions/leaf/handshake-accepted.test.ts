@@ -403,15 +403,15 @@ describe("timeouts", () => {
 test("changed leaf node URLs are sent in an INFO to leaf nodes that have logged in", () => {
   const server = new TestServer();
   const leaf = server.spoke("one");
-  const stranger = server.rawLeaf();
-  stranger.received();
+  const unauthenticated = server.rawLeaf();
+  unauthenticated.received();
   const { leaf: before } = server.core.options;
   const listen = { ...before!.listen!, urls: ["elsewhere:7422"] };
   server.core.reconfigure({ ...server.core.options, leaf: { ...before!, listen } });
   server.settle();
   const [line] = leaf.received();
   expect(documentOf(line)).toEqual({ ...LASTING, leafnode_urls: ["elsewhere:7422"] });
-  expect(stranger.received()).toEqual([]);
+  expect(unauthenticated.received()).toEqual([]);
 });
 
 test("-ERR from a leaf node is only logged, unless it reports a loop, which closes the connection", () => {
