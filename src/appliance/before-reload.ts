@@ -13,7 +13,7 @@ export interface ReloadingServer {
   switchOver(cause: "reload"): Promise<string | null>;
 }
 
-/** Resolves when the server carries no messages, or when no standby can take them. The reload goes on in
+/** Resolves when the server forwards no messages, or when no standby can take them. The reload goes on in
  *  both cases: a new rule must not depend on a standby. The result is the server that took over, or null. */
 export async function switchOverBeforeReload(
   server: ReloadingServer,

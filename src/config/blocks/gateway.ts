@@ -130,7 +130,7 @@ function checkServerName(
 ): void {
   if (name === undefined || !namesServer(name)) return;
   const refuse = (message: string): void => locations.onValue([...HERE, "name"], message);
-  const shared = `the servers of a cluster share one name and all carry messages; write name: ${regionOf(name)}`;
+  const shared = `the servers of a cluster share one name and all forward messages; write name: ${regionOf(name)}`;
   if (!REGION_AND_SERVER.test(name))
     refuse("expected region/server, both of letters, digits, - and _; write a name such as east/1");
   else if (cluster !== undefined) refuse(`a name with a slash cannot be combined with cluster: ${shared}`);
@@ -139,7 +139,7 @@ function checkServerName(
   else if (leafnodes?.remotes?.some(({ hub, disabled }) => hub && !disabled))
     refuse(
       "a name with a slash cannot be combined with hub: true in leafnodes.remotes, because a standby would " +
-        "carry there too; remove hub, or let that server connect to this one",
+        "forward there too; remove hub, or let that server connect to this one",
     );
 }
 
