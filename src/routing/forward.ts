@@ -185,14 +185,14 @@ export class Forwarder {
   #deliver(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     const { kind } = from;
     const isLeaf = kind === Kind.Leaf;
-    const views = viewsOf(this.#views, frame, frame.subjectFrom);
-    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host.seed, now);
-    if (kind === Kind.GatewayInbound) views.forServers.gateway = from.gateway;
     const set = this.#targets(from, source, frame);
+    const views = viewsOf(this.#views, frame, frame.subjectFrom);
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host, now);
+    if (kind === Kind.GatewayInbound) views.forServers.gateway = from.gateway;
     countOmitted(set, 1);
     const gateways =
       isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from, listed) : set.gateways;
-    this.#fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
+    this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
     if (gateways.length > 0 && !this.host.clashes.stopsReply(frame, now)) {
       // During a switchover the hub names only the switchover's group, which stands for all groups of
       // regions.
@@ -202,25 +202,6 @@ export class Forwarder {
     }
     if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, from, now);
     if (kind === Kind.GatewayInbound && set.plain.length === 0) reportIfUnwanted(frame, set, from);
-  }
-
-  /** @hot Receivers remember a prefixed reply, and from then on the fast path must not take its subject. */
-  #fanOut(
-    frame: Frame,
-    set: TargetSet,
-    views: MessageViews,
-    from: LocalSender | null,
-    listed: boolean,
-    now: Millis,
-  ): void {
-    if (views.wayBack !== null) {
-      const { generations } = this.host;
-      const { replyFrom, replyTo } = views.forClients;
-      generations.bumpSubject(
-        generations.counterOf(frame.account, views.wayBack.hash, frame.buf, replyFrom, replyTo),
-      );
-    }
-    this.delivery.fanOut(frame, set, views, from, listed, now);
   }
 
   /** Delivers the message and records each target in its trace. */
@@ -345,8 +326,8 @@ export class Forwarder {
     const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
     const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
     const views = viewsOf(this.#views, frame, start);
-    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host.seed, now);
-    this.#fanOut(frame, set, views, null, false, now);
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host, now);
+    this.delivery.fanOut(frame, set, views, null, false, now);
     // The request left before a switchover. The active server passes the response on to regions.
     const session = this.host.region?.standbyHub(account);
     if (session?.maySend(buf, start, subjectTo) === true)

@@ -101,7 +101,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a sidecar passes a routing prefix on to its hub",
     file: "src/routing/delivery/delivery.ts",
-    from: "wayBack !== null && isPeerHub",
+    from: "wayBack !== null && !target.session.isHub",
     to: "false",
     tests: [DELIVERY, "as sidecars.*directly after"],
   },

@@ -11,6 +11,7 @@ import { below, type Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
+import type { WayBack } from "../../sessions/common/routed-replies.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { isMemberSkipped, isSkipped, isWanted, type Origin } from "../receivers/origin.ts";
@@ -25,7 +26,7 @@ import type {
   ServerMember,
   TargetSet,
 } from "../receivers/targets.ts";
-import { type MessageView, type MessageViews, viewAs, type WayBack } from "./message-view.ts";
+import { type MessageView, type MessageViews, viewAs } from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
 
 /** A sender on this side of the gateways. */
@@ -61,7 +62,7 @@ export class Delivery {
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
       if (subscription.session === except) continue;
-      if (wayBack !== null) remember(subscription.session, frame, forClients, wayBack);
+      if (wayBack !== null) subscription.session.prefixed.remember(wayBack);
       this.writer.toClient(frame, forClients, subscription);
       reached++;
     }
@@ -72,7 +73,7 @@ export class Delivery {
         if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;
         const imported = imports === null ? undefined : imports.groups.get(queue);
         if (this.#toQueueGroup(frame, forClients, queue, except, imported)) reached++;
-        if (wayBack !== null && this.#chosen !== null) remember(this.#chosen, frame, forClients, wayBack);
+        if (wayBack !== null) this.#chosen?.prefixed.remember(wayBack);
       }
     }
     if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, now, wayBack);
@@ -148,31 +149,14 @@ export class Delivery {
       const target = routes[i]!;
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
       if (isChosen && !isDelivered && target.session !== from && !isRefused(target.session, frame)) {
+        // The other server cannot follow a prefix if it has no gateways, or only our leaf node leads back.
         const isUnprefixed = wayBack !== null && (target.session.isBridge || wayBack.leaf !== 0);
-        if (isUnprefixed) this.#withoutPrefix(frame, view, target, origin, wayBack);
-        else this.writer.toRoute(frame, view, target, origin);
+        this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target, origin);
         count++;
       }
       target.chosenBytes = 0;
     }
     return count;
-  }
-
-  /** Subscribes to the reply on the route, then sends the request without the prefix. The other server could
-   *  not follow the prefix: it has no gateways, or only our leaf node reaches that cluster. */
-  #withoutPrefix(
-    frame: Frame,
-    view: MessageView,
-    target: RouteTarget,
-    origin: string,
-    { prefixBytes, replyTo, hash, leaf, now }: WayBack,
-  ): void {
-    const { replyFrom } = view;
-    const { account, buf } = frame;
-    target.session.expectResponse(account, hash, buf, replyFrom, replyTo, prefixBytes, leaf, now);
-    view.replyFrom += prefixBytes;
-    this.writer.toRoute(frame, view, target, origin);
-    view.replyFrom = replyFrom;
   }
 
   /** @hot Delivers to all leaf nodes with plain interest and to those that a group chose. Returns how
@@ -193,28 +177,14 @@ export class Delivery {
       if (!target.plain && target.chosenBytes === 0) continue;
       const isOmitted = isSkipped(target, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
       if (!isOmitted && !isRefused(target.session, frame)) {
-        const isPeerHub = !target.session.isHub;
-        if (wayBack !== null && isPeerHub) this.#toHub(frame, view, target, wayBack);
-        else this.writer.toLeaf(frame, view, target);
+        // A hub would drop the prefix.
+        const isUnprefixed = wayBack !== null && !target.session.isHub;
+        this.writer.toLeaf(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target);
         count++;
       }
       target.chosenBytes = 0;
     }
     return count;
-  }
-
-  /** Subscribes to the reply at the hub, then sends the request without the prefix, which it would drop. */
-  #toHub(
-    frame: Frame,
-    view: MessageView,
-    target: LeafTarget,
-    { prefixBytes, replyTo, hash, leaf, now }: WayBack,
-  ): void {
-    const { replyFrom } = view;
-    target.session.expectResponse(hash, frame.buf, replyFrom, replyTo, prefixBytes, leaf, now);
-    view.replyFrom += prefixBytes;
-    this.writer.toLeaf(frame, view, target);
-    view.replyFrom = replyFrom;
   }
 
   /** @hot Delivers to remote clusters. Returns how many there were. `prefixes` are put before the reply; null
@@ -283,23 +253,10 @@ function isDenied({ state }: GatewayTarget, frame: Frame): boolean {
   return rule >= 0;
 }
 
-/** Remembers the reply as the client sees it: without routing prefix and without the subject that JetStream
- *  adds. The response goes back to the leaf node or cluster that the request came from. */
-function remember(
-  session: ClientSession,
-  { buf, replyFrom }: Frame,
-  { replyTo }: MessageView,
-  wayBack: WayBack,
-): void {
-  session.prefixed.remember(
-    wayBack.hash,
-    buf,
-    replyFrom,
-    replyTo,
-    wayBack.prefixBytes,
-    wayBack.leaf,
-    wayBack.now,
-  );
+/** Subscribes to the reply at the server, and returns the view without the prefix. */
+function unprefixed(view: MessageView, { session }: LeafTarget | RouteTarget, wayBack: WayBack): MessageView {
+  session.expectResponse(wayBack);
+  return { ...view, replyFrom: view.replyFrom + wayBack.prefixBytes };
 }
 
 /** True if the hub, or the cluster beside a bridge, has already delivered this response to its own

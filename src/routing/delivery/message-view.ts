@@ -4,6 +4,8 @@ import type { Millis } from "../../lib/clock.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { ackSubjectAt, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import type { SessionCore } from "../../sessions/common/core.ts";
+import type { WayBack } from "../../sessions/common/routed-replies.ts";
 
 /** The subject and reply that the receiver gets instead of the frame's own, as ranges of `buf`. */
 export interface MessageView {
@@ -15,18 +17,6 @@ export interface MessageView {
   replyTo: number;
   /** The gateway from which the message came; "" if it came from none. */
   gateway: string;
-}
-
-/** What the receiver of a request must remember of its prefixed reply: the length of the prefix, the hash of
- *  the rest, and where the request came from. */
-export interface WayBack {
-  readonly prefixBytes: number;
-  /** End of the reply as clients see it. */
-  readonly replyTo: number;
-  readonly hash: number;
-  /** Id of the leaf connection that the request came from, or 0. */
-  readonly leaf: number;
-  readonly now: Millis;
 }
 
 /** A message as its receivers get it. */
@@ -71,8 +61,15 @@ export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number):
 
 /** Removes from the clients' view what servers add to a reply: the routing prefix, which becomes `wayBack`,
  *  and the subject behind a JetStream acknowledgement, which becomes the message's subject. `leaf` is as in
- *  WayBack, and `seed` that of the subject hashes. */
-export function stripReply(views: MessageViews, frame: Frame, leaf: number, seed: number, now: Millis): void {
+ *  WayBack. Call it right before the delivery: it ends the fast path's entry for a reply that receivers will
+ *  remember. */
+export function stripReply(
+  views: MessageViews,
+  frame: Frame,
+  leaf: number,
+  core: SessionCore,
+  now: Millis,
+): void {
   const { buf, account, replyFrom, replyTo } = frame;
   const view = views.forClients;
   const prefixBytes = routingPrefixBytes(buf, replyFrom, replyTo);
@@ -84,8 +81,9 @@ export function stripReply(views: MessageViews, frame: Frame, leaf: number, seed
     view.replyTo = at;
   }
   if (prefixBytes === 0) return;
-  const hash = hashBytes(hashStart(seed, account), buf, view.replyFrom, view.replyTo);
-  views.wayBack = { prefixBytes, replyTo: view.replyTo, hash, leaf, now };
+  const hash = hashBytes(hashStart(core.seed, account), buf, view.replyFrom, view.replyTo);
+  core.generations.bumpSubject(core.generations.counterOf(account, hash, buf, view.replyFrom, view.replyTo));
+  views.wayBack = { account, buf, from: replyFrom, to: view.replyTo, prefixBytes, hash, leaf, now };
 }
 
 /** The same message under another subject. */

@@ -238,7 +238,7 @@ export class FastPath {
     if (set === undefined || !mayTake(set, from, hash, buf, start, end, this.#now)) return 0;
     const queuesTo = key + keyBytes;
     const queuesFrom = Math.min(queuesTo, key + length + BAR.length);
-    // Allocates only until the JIT has inlined planFor().
+    // Allocates only for a subject without an entry.
     const use = { from, account, list: { buf: this.memory.bytes, queuesFrom, queuesTo }, mapped: null };
     const plan = table.planFor(this.#scope, set, use);
     if (plan !== 0 && slot !== 0 && table.admits(slot)) {

@@ -9,6 +9,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { SessionCore } from "./core.ts";
+import type { WayBack } from "./routed-replies.ts";
 
 interface Expected {
   readonly account: number;
@@ -28,9 +29,10 @@ export class ReplyInterest {
     private readonly advertise: (account: number, subject: Uint8Array, weight: 0 | 1) => void,
   ) {}
 
-  /** Sends interest in the reply subject buf[from, to). A client may name any text as its reply, and servers
+  /** Sends interest in the reply without its prefix. A client may name any text as its reply, and servers
    *  close the connection for interest in an invalid subject. */
-  add(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void {
+  add({ account, buf, from: start, to, prefixBytes, now }: WayBack): void {
+    const from = start + prefixBytes;
     if (!isValidSubject(buf, from, to)) return;
     const key = keyOf(account, buf, from, to);
     const isNew = !this.#expected.delete(key);

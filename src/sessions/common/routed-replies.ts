@@ -7,13 +7,24 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
 
-export interface RoutedReply {
-  /** The prefix and the original reply. */
-  readonly prefixed: Uint8Array;
-  /** Offset of the original reply in `prefixed`. */
+/** What the receiver of a request must remember of its reply buf[from, to). */
+export interface WayBack {
+  readonly account: number;
+  readonly buf: Uint8Array;
+  readonly from: number;
+  /** Without the subject that JetStream adds. */
+  readonly to: number;
+  /** The length of the routing prefix, and the hash of the rest. */
   readonly prefixBytes: number;
+  readonly hash: number;
   /** Id of the leaf node connection that the request came from; 0 for a gateway. */
   readonly leaf: number;
+  readonly now: Millis;
+}
+
+export interface RoutedReply extends Pick<WayBack, "prefixBytes" | "leaf"> {
+  /** The prefix and the original reply. */
+  readonly prefixed: Uint8Array;
   readonly until: Millis;
   /** Number of responses sent to the requester's cluster that may come back, because that cluster forwards
    *  them to other subscribers. */
@@ -38,16 +49,7 @@ export class RoutedReplies {
     return this.#mappings.size;
   }
 
-  /** Stores buf[from, to), of which the first `prefixBytes` are the routing prefix. */
-  remember(
-    hash: number,
-    buf: Uint8Array,
-    from: number,
-    to: number,
-    prefixBytes: number,
-    leaf: number,
-    now: Millis,
-  ): void {
+  remember({ hash, buf, from, to, prefixBytes, leaf, now }: WayBack): void {
     const { echoesDue = 0, echoesFrom = null } = this.#mappings.get(hash) ?? {};
     this.#mappings.delete(hash);
     this.#sweep(now, to - from);

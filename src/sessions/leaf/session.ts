@@ -22,6 +22,7 @@ import { CompressibleSession } from "../common/compressible-session.ts";
 import { InterestKind, Kind } from "../common/kind.ts";
 import { OwnedRows } from "../common/owned-rows.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
+import type { WayBack } from "../common/routed-replies.ts";
 import type { Connection } from "../common/session.ts";
 import { DisconnectedQueues } from "./disconnected-queues.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
@@ -222,20 +223,12 @@ export abstract class LeafSession extends CompressibleSession {
     return !isJetStreamOwn(subject, from, to) && (filter.isOpen || filter.allowsInterest(subject, from, to));
   }
 
-  /** The hub is about to get a request that crossed a gateway, with the reply buf[from + prefixBytes, to).
-   *  Remembers its prefix and sends interest in the reply, so that responses come here. */
-  expectResponse(
-    hash: number,
-    buf: Uint8Array,
-    from: number,
-    to: number,
-    prefixBytes: number,
-    leaf: number,
-    now: Millis,
-  ): void {
-    this.prefixed.remember(hash, buf, from, to, prefixBytes, leaf, now);
-    if (this.maySendInterest(buf, from + prefixBytes, to))
-      this.#replyInterest.add(this.account, buf, from + prefixBytes, to, now);
+  /** The hub is about to get a request that crossed a gateway, without the prefix of its reply. Remembers the
+   *  prefix and sends interest in the reply, so that responses come here. */
+  expectResponse(wayBack: WayBack): void {
+    const { buf, from, to, prefixBytes } = wayBack;
+    this.prefixed.remember(wayBack);
+    if (this.maySendInterest(buf, from + prefixBytes, to)) this.#replyInterest.add(wayBack);
   }
 
   get expectedReplies(): Iterable<Uint8Array> {

@@ -26,7 +26,7 @@ import { CompressibleSession } from "../common/compressible-session.ts";
 import type { SessionCore } from "../common/core.ts";
 import { Kind } from "../common/kind.ts";
 import { ReplyInterest } from "../common/reply-interest.ts";
-import type { RoutedReplies } from "../common/routed-replies.ts";
+import type { RoutedReplies, WayBack } from "../common/routed-replies.ts";
 import type { ServerUrl } from "../common/server-url.ts";
 import type { Connection } from "../common/session.ts";
 import { refusalText } from "./admission.ts";
@@ -195,20 +195,11 @@ export class RouteSession extends CompressibleSession {
     if (this.ready && this.closing === null) this.interestSender.snapshot([account]);
   }
 
-  /** The other server is about to get a request of a region, with the reply buf[from + prefixBytes, to). It
-   *  gets it without the prefix, which servers without gateways remove and forget. */
-  expectResponse(
-    account: number,
-    hash: number,
-    buf: Uint8Array,
-    from: number,
-    to: number,
-    prefixBytes: number,
-    leaf: number,
-    now: Millis,
-  ): void {
-    this.prefixed.remember(hash, buf, from, to, prefixBytes, leaf, now);
-    this.#replyInterest.add(account, buf, from + prefixBytes, to, now);
+  /** The other server is about to get a request of a region without the prefix of its reply, which servers
+   *  without gateways remove and forget. */
+  expectResponse(wayBack: WayBack): void {
+    this.prefixed.remember(wayBack);
+    this.#replyInterest.add(wayBack);
   }
 
   #weightAt(node: number): number {
