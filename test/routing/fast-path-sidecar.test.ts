@@ -29,12 +29,13 @@ const LISTS: Readonly<Record<string, Lists>> = {
 };
 const MAPPINGS = [
   maps("old.*", ["new.$1", 100]),
+  maps("twice.*", ["old.$1", 100]),
   maps("split.*", ["new.$1", 50], ["orders.$1", 50]),
   maps("drawn.*", ["new.{{random(3)}}", 100]),
 ];
 
 const WORDS = ["1", "2", "3", "secret"];
-const EVENTS = ["orders", "orders", "jobs", "old", "new", "split", "drawn", "$JS.M"];
+const EVENTS = ["orders", "orders", "jobs", "old", "new", "twice", "split", "drawn", "$JS.M"];
 const INBOXES = ["_INBOX.a", "_INBOX.b", "_INBOX", "_R_.a", "orders"];
 const CONSUMER = "$JS.ACK.S.C.*.*.*.*.*";
 const ACK = "$JS.ACK.S.C.1.2.3.4.5";
@@ -227,4 +228,20 @@ test("a hub's message reaches the queue group of a region that only its mapped s
   toB.send("RS+ $G new.* q 1");
   hub.send("LMSG old.1 1\r\nx");
   expect(toB.received()).toEqual(["RMSG $G new.1 | q 1", "x"]);
+});
+
+test("a permission to respond is counted for each message, also if a mapping leads to the reply", () => {
+  const responses = { max: 3, expiresMillis: -1 };
+  const permissions = { publish: { allow: ["old.*"], deny: [] }, subscribe: null, responses };
+  const users = [
+    { user: "g", password: "g", account: "$G" },
+    { user: "r", password: "r", account: "$G", permissions },
+  ] as never;
+  const mappings = [traffic("$G", { mappings: MAPPINGS })];
+  const server = new TestServer({ fastPath: true, accounts: { users }, traffic: mappings });
+  const [requester, responder] = [server.client(), server.client({ user: "r", pass: "r" })];
+  responder.send("SUB svc 1");
+  requester.send("SUB new.1 1", "PUB svc new.1 1\r\nx");
+  responder.send(...Array<string>(20).fill("PUB old.1 1\r\nx"));
+  expect(requester.received().filter((line) => line === "x")).toHaveLength(3);
 });
