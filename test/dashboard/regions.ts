@@ -2,9 +2,9 @@
 // below it, and clients that exchange messages.
 
 import type { NatsConnection } from "@nats-io/transport-node";
-import { Member } from "../lab/member.ts";
+import type { Member } from "../lab/member.ts";
 import { leafsLinked } from "../lab/monitoring/leafz.ts";
-import { freePort } from "../lab/ports.ts";
+import { loopback } from "../lab/ports.ts";
 import { startRegions } from "../lab/topology/clusters.ts";
 import type { ClusterSpec } from "../lab/topology/description.ts";
 import type { World } from "../lab/topology/world.ts";
@@ -66,10 +66,7 @@ export interface Spoke {
 export class Regions {
   readonly #timers: Timer[] = [];
 
-  private constructor(
-    readonly world: World,
-    private readonly spokes: readonly Member[],
-  ) {}
+  private constructor(readonly world: World) {}
 
   get isthmus(): Member {
     return this.world.member(HOME);
@@ -81,8 +78,7 @@ export class Regions {
 
   /** The regions beside Isthmus, and its spokes; all connected. */
   static async up(regions: readonly ClusterSpec[], spokes: readonly Spoke[] = []): Promise<Regions> {
-    const leafPort = freePort();
-    const leafnodes = { listen: `127.0.0.1:${leafPort}`, compression: "s2_fast" };
+    const leafnodes = { listen: loopback(), compression: "s2_fast" };
     const home: ClusterSpec = {
       name: HOME,
       kind: "isthmus",
@@ -92,17 +88,16 @@ export class Regions {
     };
     const all = [home, ...regions.map((spec) => ({ accounts: ACCOUNTS, ...spec }))];
     const world = await startRegions(...all);
-    const members = spokes.map(({ name, account }) => spokeOf(name, account, leafPort, world.dir));
-    const regionsUp = new Regions(world, members);
-    try {
-      await world.meshed();
-      await Promise.all(members.map((member) => member.start()));
-      await leafsLinked({ solicitors: members, acceptors: [world.member(HOME)], links: 1, account: "$G" });
-    } catch (error) {
-      await regionsUp.close();
-      throw error;
-    }
-    return regionsUp;
+    const solicitors = spokes.map(({ name, account }) => {
+      const url = `nats-leaf://${account}-user:${account}-pass@${leafnodes.listen}`;
+      return world.add(name, "2.15", { leafnodes: { remotes: [{ url, compression: "s2_fast" }] } });
+    });
+    await world.orClose(world.meshed());
+    await world.startAll(solicitors);
+    await world.orClose(
+      leafsLinked({ solicitors, acceptors: [world.member(HOME)], links: 1, account: "$G" }),
+    );
+    return new Regions(world);
   }
 
   /** Starts all subscribers and publishers; they run until `close`. `speed` multiplies the rates. */
@@ -124,8 +119,8 @@ export class Regions {
       });
       this.#speak(client, talk.subject, talk.bytes, talk.perSecond * speed);
     }
-    for (const [i, { name, perSecond }] of spokes.entries()) {
-      const client = await this.#clientOf(this.spokes[i]!);
+    for (const { name, perSecond } of spokes) {
+      const client = await this.world.client(name);
       this.#speak(client, `sensors.${name}.temperature`, 120, perSecond * speed);
     }
   }
@@ -137,18 +132,7 @@ export class Regions {
 
   async close(): Promise<void> {
     this.quiet();
-    await Promise.all(this.#clients.map((client) => client.close().catch(() => {})));
-    await Promise.all(this.spokes.map((member) => member.stop()));
     await this.world.close();
-  }
-
-  readonly #clients: NatsConnection[] = [];
-
-  async #clientOf(member: Member): Promise<NatsConnection> {
-    const { connect } = await import("@nats-io/transport-node");
-    const client = await connect({ servers: `127.0.0.1:${member.ports.client}`, maxReconnectAttempts: -1 });
-    this.#clients.push(client);
-    return client;
   }
 
   #has(cluster: string): boolean {
@@ -182,16 +166,4 @@ function orderOf(bytes: number): string {
     state: "placed",
   });
   return text.padEnd(bytes, text).slice(0, bytes);
-}
-
-function spokeOf(name: string, account: Account, hubPort: number, dir: string): Member {
-  const ports = { client: freePort(), monitor: freePort(), gateway: 0 };
-  const url = `nats-leaf://${account}-user:${account}-pass@127.0.0.1:${hubPort}`;
-  const config = {
-    server_name: name,
-    listen: `127.0.0.1:${ports.client}`,
-    http: `127.0.0.1:${ports.monitor}`,
-    leafnodes: { remotes: [{ url, compression: "s2_fast" }] },
-  };
-  return new Member(name, "2.15", ports, config, dir);
 }

@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ISTHMUS_COMMAND } from "./member.ts";
-import { ServerProcess } from "./process.ts";
+import { ISTHMUS_COMMAND, startWithFile } from "./member.ts";
+import type { ServerProcess } from "./process.ts";
 
 export interface Ports {
   readonly nats: readonly string[];
@@ -27,12 +27,7 @@ export class IsthmusProcess {
     const socket = join(dir, "admin.sock");
     const common = { listen: "127.0.0.1:-1", http: "127.0.0.1:-1", ports_file_dir: dir, admin: socket };
     await Bun.write(file, JSON.stringify({ ...common, ...settings }));
-    const started = await ServerProcess.start({
-      name: "isthmus",
-      command: [...ISTHMUS_COMMAND, "-c", file],
-      cwd: dir,
-      ready: /Server is ready/,
-    });
+    const started = await startWithFile(ISTHMUS_COMMAND, file, "isthmus");
     const ports = readFileSync(join(dir, `isthmus_${started.pid}.ports`), "utf8");
     return new IsthmusProcess(started, JSON.parse(ports) as Ports, file, socket);
   }

@@ -3,7 +3,7 @@
 // uses nats-server's keys.
 
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { ServerProcess } from "./process.ts";
 import { executableOf, LAST_RELEASE, whyNoLastRelease } from "./tools/last-release.ts";
 import { findNatsServer, type NatsLine, REPO_ROOT, versionOf, whyMissing } from "./tools/nats-server.ts";
@@ -116,12 +116,8 @@ export class Member {
   async start(): Promise<void> {
     const file = this.#file;
     await Bun.write(file, this.#config);
-    this.#process = await ServerProcess.start({
-      name: this.name,
-      command: [...(this.command ?? commandFor(this.kind)), "-c", file],
-      cwd: this.kind === "isthmus" && !HAS_STAND_IN ? REPO_ROOT : this.#dir,
-      ready: /Server is ready/,
-    });
+    const cwd = this.kind === "isthmus" && !HAS_STAND_IN ? REPO_ROOT : this.#dir;
+    this.#process = await startWithFile(this.command ?? commandFor(this.kind), file, this.name, cwd);
   }
 
   /** Stops the process with SIGTERM; its ports stay reserved. */
@@ -138,6 +134,11 @@ export class Member {
     await this.stop();
     await this.start();
   }
+}
+
+/** Starts a server with a configuration file, and waits until it is ready. */
+export function startWithFile(command: readonly string[], file: string, name = file, cwd = dirname(file)) {
+  return ServerProcess.start({ name, command: [...command, "-c", file], cwd, ready: /Server is ready/ });
 }
 
 /** Why a server of this kind can't run here; undefined if it can. */

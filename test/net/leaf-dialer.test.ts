@@ -13,23 +13,23 @@ import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
 import { freePort } from "../lab/ports.ts";
 import { guardProcesses } from "../lab/process.ts";
+import { useWorld } from "../lab/topology/sides.ts";
 import { until } from "../lab/wait.ts";
 import { Rig } from "./fake-core.ts";
 import { HttpProxy, type ProxyRules } from "./http-proxy.ts";
 import { expectDownward, expectUpward } from "./leaf-traffic.ts";
-import { NatsServer, whyNoNats } from "./nats.ts";
+import { whyNoNats } from "./nats.ts";
 import { actAsSpoke, dialOf, proxyAt, tlsOf } from "./scripts.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
 let rig: Rig;
-let nats: NatsServer | undefined;
+const world = useWorld("all");
 const ends: (() => void)[] = [];
 afterEach(async () => {
   for (const end of ends.splice(0)) end();
-  await nats?.stop();
-  nats = undefined;
+  await world.clear();
   await rig.stop();
 });
 
@@ -43,7 +43,7 @@ function newRig(hub: TlsOptions | null = null, proxy: TlsOptions | null = null):
 
 async function startHub(leafnodes: JsonObject = {}): Promise<number> {
   const port = freePort();
-  nats = await NatsServer.start({
+  await world.run("NATS", "2.15", {
     leafnodes: { listen: `127.0.0.1:${port}`, compression: "off", ...leafnodes },
   });
   return port;
@@ -52,7 +52,7 @@ async function startHub(leafnodes: JsonObject = {}): Promise<number> {
 async function expectTraffic(): Promise<void> {
   const session = await rig.core.session();
   await session.hears("PONG\r\n");
-  const client = await nats!.client();
+  const client = await world.client("NATS");
   await expectUpward(client, session);
   await expectDownward(client, session, rig);
   expect(rig.core.failures).toEqual([]);
@@ -324,6 +324,6 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
     const session = await rig.core.session();
     await session.ends();
     expect(session.heard).not.toContain('connect_info":true');
-    await nats!.process.logged(/TLS leafnode handshake error/);
+    await world.member("NATS").process.logged(/TLS leafnode handshake error/);
   });
 });

@@ -13,20 +13,20 @@ import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { RawLink } from "../lab/raw/raw-link.ts";
+import { useWorld } from "../lab/topology/sides.ts";
 import { until } from "../lab/wait.ts";
 import { type FakeCore, Rig } from "./fake-core.ts";
 import { expectDownward, expectUpward } from "./leaf-traffic.ts";
-import { asRemote, NatsServer, whyNoNats } from "./nats.ts";
+import { asRemote, whyNoNats } from "./nats.ts";
 import { actAsHub, tlsOf } from "./scripts.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
 let rig: Rig;
-let nats: NatsServer | undefined;
+const world = useWorld("all");
 afterEach(async () => {
-  await nats?.stop();
-  nats = undefined;
+  await world.clear();
   await rig.stop();
 });
 
@@ -57,7 +57,7 @@ describe.skipIf(why !== undefined)(`leafs of our listener ${why ?? ""}`.trim(), 
   }
 
   async function dialledBy(remote: JsonObject): Promise<void> {
-    nats = await NatsServer.start({
+    await world.run("NATS", "2.15", {
       leafnodes: { reconnect: 1, remotes: [{ compression: "off", ...remote }] },
     });
   }
@@ -65,7 +65,7 @@ describe.skipIf(why !== undefined)(`leafs of our listener ${why ?? ""}`.trim(), 
   async function expectTraffic(): Promise<void> {
     const session = await rig.core.session();
     await session.hears("PONG\r\n");
-    const client = await nats!.client();
+    const client = await world.client("NATS");
     await expectUpward(client, session);
     await expectDownward(client, session, rig);
     expect(rig.core.sessions.length).toBe(1);

@@ -10,9 +10,10 @@ import { IsthmusServer } from "../../../src/appliance/appliance.ts";
 import { loadConfiguration } from "../../../src/config/load.ts";
 import { ConfigurationError } from "../../../src/config/schema/diagnostic.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
+import { commandFor, startWithFile } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
-import { guardProcesses, ServerProcess } from "../../lab/process.ts";
-import { findNatsServer, whyMissing } from "../../lab/tools/nats-server.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { whyMissing } from "../../lab/tools/nats-server.ts";
 import { type Drawn, draw } from "./login-configurations.ts";
 import { type Answer, login, whoIsIn } from "./logins.ts";
 
@@ -121,12 +122,7 @@ async function startNats(text: string, dir: string): Promise<Server | null> {
   const file = join(dir, "nats.conf");
   writeFileSync(file, text);
   try {
-    const server = await ServerProcess.start({
-      name: "nats-server",
-      command: [findNatsServer("2.15")!.path, "-c", file],
-      cwd: dir,
-      ready: /Server is ready/,
-    });
+    const server = await startWithFile(commandFor("2.15"), file);
     return { stop: () => server.kill() };
   } catch (error) {
     if (!(error as Error).message.includes("ended at start")) throw error;

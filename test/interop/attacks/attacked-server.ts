@@ -1,14 +1,13 @@
 // A server process under attack, with a client that measures its response time. The tests run a second
 // one without attack beside it, so that the comparison doesn't depend on the load of the machine.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readdirSync, readFileSync } from "node:fs";
 import type { Socket } from "bun";
-import { commandFor, type JsonObject } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
-import { ServerProcess } from "../../lab/process.ts";
-import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { commandFor, type JsonObject, type Member } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { freePorts, type Ports } from "../../lab/ports.ts";
+import type { ServerProcess } from "../../lab/process.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 /** Pause between a PONG and the next PING, in milliseconds. */
@@ -17,13 +16,6 @@ const PAUSE_MILLIS = 10;
 /** Minimum number of measurements for a median. */
 const PINGS_MIN = 15;
 
-export interface ServerPorts {
-  readonly client: number;
-  readonly monitor: number;
-  readonly leaf: number;
-  readonly webSocket: number;
-}
-
 export interface Readings {
   readonly mebibytes: number;
   readonly descriptors: number;
@@ -31,31 +23,24 @@ export interface Readings {
 
 export class AttackedServer {
   private constructor(
-    readonly ports: ServerPorts,
-    readonly process: ServerProcess,
-    private readonly dir: string,
+    readonly ports: Ports,
+    private readonly world: World,
+    private readonly member: Member,
   ) {}
+
+  get process(): ServerProcess {
+    return this.member.process;
+  }
 
   /** `descriptorsMax`: the process's limit of open file descriptors; inherited from this process if
    *  absent. */
-  static async start(
-    config: (ports: ServerPorts) => JsonObject,
-    descriptorsMax?: number,
-  ): Promise<AttackedServer> {
-    const ports = { client: freePort(), monitor: freePort(), leaf: freePort(), webSocket: freePort() };
-    const dir = mkdtempSync(join(tmpdir(), "isthmus-attack-"));
-    const file = join(dir, "isthmus.yaml");
-    const listen = { listen: `127.0.0.1:${ports.client}`, http: `127.0.0.1:${ports.monitor}` };
-    await Bun.write(file, JSON.stringify({ ...listen, ...config(ports) }));
+  static async start(config: (ports: Ports) => JsonObject, descriptorsMax?: number): Promise<AttackedServer> {
+    const [world, ports] = [new World(), freePorts()];
+    const member = world.add("Isthmus", "isthmus", config(ports), ports);
     const limit = descriptorsMax === undefined ? "" : `ulimit -n ${descriptorsMax}; `;
-    const process = await ServerProcess.start({
-      name: "Isthmus",
-      command: ["sh", "-c", `${limit}exec "$@"`, "sh", ...commandFor("isthmus"), "-c", file],
-      cwd: REPO_ROOT,
-      ready: /Server is ready/,
-      readyWithinMillis: 40_000,
-    });
-    return new AttackedServer(ports, process, dir);
+    member.command = ["sh", "-c", `${limit}exec "$@"`, "sh", ...commandFor("isthmus")];
+    await world.startAll();
+    return new AttackedServer(ports, world, member);
   }
 
   readings(): Readings {
@@ -65,14 +50,12 @@ export class AttackedServer {
     return { mebibytes: kibibytes / 1024, descriptors: readdirSync(`/proc/${pid}/fd`).length };
   }
 
-  async varz(): Promise<Record<string, unknown>> {
-    const answer = await fetch(`http://127.0.0.1:${this.ports.monitor}/varz`);
-    return (await answer.json()) as Record<string, unknown>;
+  varz(): Promise<Record<string, unknown>> {
+    return monitor(this.member, "varz");
   }
 
-  async stop(): Promise<void> {
-    await this.process.stop();
-    rmSync(this.dir, { recursive: true, force: true });
+  stop(): Promise<void> {
+    return this.world.close();
   }
 }
 

@@ -4,10 +4,11 @@
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { constants, deflateRawSync } from "node:zlib";
 import { HAS_STAND_IN, type JsonObject } from "../../lab/member.ts";
+import type { Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
 import { until } from "../../lab/wait.ts";
-import { AttackedServer, Pinger, type ServerPorts } from "./attacked-server.ts";
+import { AttackedServer, Pinger } from "./attacked-server.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -24,7 +25,7 @@ const CONNECT = `CONNECT ${JSON.stringify({ verbose: false, ...USER })}\r\n`;
 
 interface Attack {
   readonly title: string;
-  readonly config: (ports: ServerPorts) => JsonObject;
+  readonly config: (ports: Ports) => JsonObject;
   readonly descriptorsMax?: number;
   /** Maximum additional memory during the attack, and after it. */
   readonly mebibytesMax: number;
@@ -114,13 +115,13 @@ const ATTACKS: readonly Attack[] = [
   },
   {
     title: "file descriptors, by visitors of the WebSocket port that say nothing",
-    config: ({ webSocket }) => ({
+    config: ({ websocket }) => ({
       ...LOGIN,
-      websocket: { listen: `127.0.0.1:${webSocket}`, no_tls: true },
+      websocket: { listen: `127.0.0.1:${websocket}`, no_tls: true },
     }),
     descriptorsMax: 256,
     mebibytesMax: 60,
-    begin: ({ ports }) => crowd(ports.webSocket, 400),
+    begin: ({ ports }) => crowd(ports.websocket, 400),
     bound: ({ process }) => process.logged(/Rejecting new connections/),
   },
   {
@@ -217,15 +218,15 @@ const ATTACKS: readonly Attack[] = [
   },
   {
     title: "memory, by compressed WebSocket messages",
-    config: ({ webSocket }) => ({
+    config: ({ websocket }) => ({
       ...LOGIN,
-      websocket: { listen: `127.0.0.1:${webSocket}`, no_tls: true, compression: true },
+      websocket: { listen: `127.0.0.1:${websocket}`, no_tls: true, compression: true },
     }),
     mebibytesMax: 80,
     async begin({ ports }) {
       const message = bomb();
       return repeatedly(4, async () => {
-        const link = await RawLink.dial(ports.webSocket);
+        const link = await RawLink.dial(ports.websocket);
         link.send(UPGRADE);
         await until("it is a WebSocket", () => link.text.includes("\r\n\r\n"));
         link.send(message);
@@ -235,9 +236,9 @@ const ATTACKS: readonly Attack[] = [
   },
   {
     title: "processor time, by tiny compressed WebSocket messages",
-    config: ({ webSocket }) => ({
+    config: ({ websocket }) => ({
       ...LOGIN,
-      websocket: { listen: `127.0.0.1:${webSocket}`, no_tls: true, compression: true },
+      websocket: { listen: `127.0.0.1:${websocket}`, no_tls: true, compression: true },
     }),
     mebibytesMax: 150,
     async begin({ ports }) {
@@ -250,7 +251,7 @@ const ATTACKS: readonly Attack[] = [
         "PING\r\n",
       ]);
       return repeatedly(2, async () => {
-        const link = await RawLink.dial(ports.webSocket);
+        const link = await RawLink.dial(ports.websocket);
         link.send(UPGRADE);
         await until("it is a WebSocket", () => link.text.includes("\r\n\r\n"));
         link.send(Buffer.concat([login, lines]));

@@ -1,46 +1,29 @@
 // A region with its own login and narrow rules lies to a sidecar about names and addresses.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { connect } from "@nats-io/transport-node";
 import { REGION_NAMES_MAX } from "../../../src/lib/limits.ts";
-import { type JsonObject, Member } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
+import { loopback as at, freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { dialAsGateway, infoLine, RawAcceptor } from "../../lab/raw/raw-gateway.ts";
-import { describeWith } from "../../lab/topology/sides.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
-const at = (port: number): string => `127.0.0.1:${port}`;
-
 describeWith("a sidecar with a hostile region", ["2.15"], () => {
-  const members = new Map<string, Member>();
+  const world = useWorld("all");
   const gateways = { east: freePort(), eu: freePort() };
-  let dir: string;
   let us: RawAcceptor;
   let thief: RawAcceptor;
 
-  async function start(name: string, config: JsonObject): Promise<void> {
-    const ports = { client: freePort(), monitor: freePort(), gateway: 0 };
-    const all = { server_name: name, listen: at(ports.client), http: at(ports.monitor), ...config };
-    members.set(name, new Member(name, name === "sidecar" ? "isthmus" : "2.15", ports, all, dir));
-    await members.get(name)!.start();
-  }
-
   async function expectEuReached(): Promise<void> {
-    const client = (name: string) => connect({ servers: at(members.get(name)!.ports.client) });
-    const [from, to] = await Promise.all([client("hub"), client("eu")]);
-    await allReach(from, to).finally(() => Promise.all([from.close(), to.close()]));
+    await allReach(...(await world.clients(["hub", "eu"])));
+    await world.closeClients();
   }
 
   beforeAll(async () => {
-    dir = mkdtempSync(join(tmpdir(), "isthmus-names-"));
     [us, thief] = [new RawAcceptor({ gateway: "us" }), new RawAcceptor({ gateway: "eu" })];
     const leaf = at(freePort());
     const entry = (name: string, port: number) => ({
@@ -49,9 +32,9 @@ describeWith("a sidecar with a hostile region", ["2.15"], () => {
       authorization: { user: name, password: name },
     });
     const east = { name: "east/1", url: `nats://eu:eu@${at(gateways.east)}` };
-    await start("hub", { leafnodes: { listen: leaf } });
-    await start("eu", { gateway: { name: "eu", listen: at(gateways.eu), gateways: [east] } });
-    await start("sidecar", {
+    await world.run("hub", "2.15", { leafnodes: { listen: leaf } });
+    await world.run("eu", "2.15", { gateway: { name: "eu", listen: at(gateways.eu), gateways: [east] } });
+    await world.run("sidecar", "isthmus", {
       gateway: {
         name: "east/1",
         listen: at(gateways.east),
@@ -61,14 +44,12 @@ describeWith("a sidecar with a hostile region", ["2.15"], () => {
       leafnodes: { remotes: [{ urls: [`nats-leaf://${leaf}`] }] },
     });
   });
-  afterAll(async () => {
+  afterAll(() => {
     for (const each of [us, thief]) each.close();
-    await Promise.all([...members.values()].map((member) => member.stop()));
-    rmSync(dir, { recursive: true, force: true });
   });
 
   test("does not dial the address that it gossips for a region that restarts", async () => {
-    const [link, eu, sidecar] = [await us.dialed(), members.get("eu")!, members.get("sidecar")!];
+    const [link, eu, sidecar] = [await us.dialed(), world.member("eu"), world.member("sidecar")];
     await expectEuReached();
     await eu.kill();
     await until("eu is lost", () => sidecar.log.includes('Remote: "eu"'));
@@ -89,7 +70,7 @@ describeWith("a sidecar with a hostile region", ["2.15"], () => {
     const links = await Promise.all(Array.from({ length: 50 }, (_, i) => dial(i)));
     await until("most are closed", () => links.filter((link) => !link.closed).length < REGION_NAMES_MAX);
     await expectEuReached();
-    expect(members.get("sidecar")!.log.match(/region "us" already has/g)).toHaveLength(1);
+    expect(world.member("sidecar").log.match(/region "us" already has/g)).toHaveLength(1);
     for (const link of links) link.close();
   });
 });

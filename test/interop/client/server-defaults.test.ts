@@ -2,14 +2,12 @@
 // /varz. Deliberate differences are listed with their reasons. same-logins.test.ts compares which connections
 // are accepted.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, type Kind, Member, whyAbsent } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
+import { HAS_STAND_IN, type JsonObject, type Kind, whyAbsent } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { useWorld } from "../../lab/topology/sides.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -65,32 +63,17 @@ const BLOCKS: Readonly<Record<string, (tls: JsonObject) => JsonObject>> = {
 describe.skipIf(HAS_STAND_IN || why !== undefined)(
   `defaults are the same as in nats-server ${why ?? ""}`.trim(),
   () => {
-    let dir: string;
+    const world = useWorld("each");
     let tls: JsonObject;
     beforeAll(() => {
-      dir = mkdtempSync(join(tmpdir(), "isthmus-defaults-"));
-      tls = new Authority(dir, "ours").tls("server");
+      tls = new Authority(world.dir, "ours").tls("server");
     });
-    afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
     for (const [name, blocks] of Object.entries(BLOCKS)) {
       test(name, async () => {
         const settingsOf = async (kind: Kind): Promise<Map<string, unknown>> => {
-          const ports = { client: freePort(), monitor: freePort(), gateway: 0 };
-          const listeners = { listen: `127.0.0.1:${ports.client}`, http: `127.0.0.1:${ports.monitor}` };
-          const server = new Member(
-            `${kind}-${ports.client}`,
-            kind,
-            ports,
-            { ...listeners, ...blocks(tls) },
-            dir,
-          );
-          await server.start();
-          try {
-            return settings(await (await fetch(`${server.monitorUrl}/varz`)).json(), "");
-          } finally {
-            await server.stop();
-          }
+          const server = await world.run(kind, kind, { server_name: undefined, ...blocks(tls) });
+          return settings(await monitor(server, "varz"), "");
         };
         const [ours, theirs] = await Promise.all([settingsOf("isthmus"), settingsOf("2.15")]);
         const different = [...new Set([...ours.keys(), ...theirs.keys()])]

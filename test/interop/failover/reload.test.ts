@@ -2,17 +2,15 @@
 // reloads, a third region that comes and goes, and `isthmus rollout`.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, type NatsConnection } from "@nats-io/transport-node";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { readState } from "../../../src/cli/rollout-state.ts";
 import { ServerClient } from "../../../src/cli/server-client.ts";
 import { isthmus } from "../../lab/admin.ts";
-import { ISTHMUS_COMMAND, type JsonObject, type Kind, Member } from "../../lab/member.ts";
+import { ISTHMUS_COMMAND, type JsonObject, type Kind, type Member } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
-import { describeWith } from "../../lab/topology/sides.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -20,8 +18,8 @@ import { until } from "../../lab/wait.ts";
 setDefaultTimeout(60_000);
 guardProcesses();
 
-const dir = mkdtempSync(join(tmpdir(), "isthmus-region-"));
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const world = useWorld("all");
+const { dir } = world;
 
 const NAMES = ["east/1", "east/2"];
 const ADDRESSES = new Map(
@@ -37,22 +35,14 @@ const gatewayOf = (name: string, ...gateways: JsonObject[]) => ({
 const pathOf = (name: string, ending: string): string => join(dir, name.replace("/", "-") + ending);
 const socketOf = (name: string): string => pathOf(name, ".sock");
 const stateOf = (name: string) => readState(new ServerClient({ admin: socketOf(name) }));
-const members = new Map<string, Member>();
-const clients: NatsConnection[] = [];
 
-async function start(name: string, kind: Kind, settings: JsonObject): Promise<void> {
-  const ports = { client: freePort(), monitor: 0, gateway: 0 };
+function start(name: string, kind: Kind, settings: JsonObject): Promise<Member> {
   const account = (user: string) => ({ users: [{ user, password: user }] });
   const accounts = { APP: account("app"), SYS: account("sys") };
-  const config = { listen: `127.0.0.1:${ports.client}`, accounts, system_account: "SYS", ...settings };
-  members.set(name, new Member(name, kind, ports, config, dir));
-  await members.get(name)!.start();
+  return world.run(name, kind, { accounts, system_account: "SYS", ...settings });
 }
 
-async function clientOf(name: string, user = "app"): Promise<NatsConnection> {
-  clients.push(await connect({ servers: members.get(name)!.clientUrl, user, pass: user }));
-  return clients.at(-1)!;
-}
+const clientOf = (name: string, user = "app") => world.client(name, { more: { user, pass: user } });
 
 interface EastSettings {
   gateway: { gateways: object[] };
@@ -87,7 +77,7 @@ function roles(): Promise<{ active: string; standby: string }> {
   });
 }
 
-const roleChanges = (): number => members.get("east/1")!.log.split("is active, no longer").length - 1;
+const roleChanges = (): number => world.member("east/1").log.split("is active, no longer").length - 1;
 const rollout = (...flags: string[]) => isthmus("rollout", ...NAMES.map(socketOf), ...flags);
 
 describeWith("a region of two servers", ["isthmus", "2.15"], () => {
@@ -106,10 +96,8 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     ]);
     [east, west] = [await clientOf("hub"), await clientOf("west")];
   });
-  afterAll(async () => {
-    await Promise.all(clients.map((client) => client.close()));
-    await Promise.all([...members.values()].map((member) => member.kill()));
-  });
+  // Stopped together, the two would try to switch over to each other.
+  afterAll(() => Promise.all(world.members().map((member) => member.kill())));
 
   /** Expects that each message arrives once in both directions while `change` runs. */
   async function losesNothing(change: () => Promise<unknown>): Promise<void> {
@@ -118,7 +106,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
   }
 
   async function bySignal(name: string): Promise<void> {
-    const { process, log } = members.get(name)!;
+    const { process, log } = world.member(name);
     process.signal("SIGHUP");
     await process.logged(/Reloaded/, 10_000, log.length);
   }
@@ -144,7 +132,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     const { active, standby } = await roles();
     await edit(active, change);
     await losesNothing(() => ask(active));
-    expect(members.get(active)!.log).toContain(`[WRN] Switched over to "${standby}"`);
+    expect(world.member(active).log).toContain(`[WRN] Switched over to "${standby}"`);
     expect((await stateOf(standby)).region).toMatchObject({
       active: standby,
       reason: "it reloads its configuration",
@@ -215,7 +203,10 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
   });
 
   test("rollout removes a region that is down for all servers", async () => {
-    await members.get("north")?.kill();
+    await world
+      .members()
+      .find(({ name }) => name === "north")
+      ?.kill();
     for (const name of NAMES) {
       await edit(name, ({ gateway }) => gateway.gateways.push(entry("north")));
       await reload(name);
@@ -251,8 +242,8 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       for (const name of [standby, active]) {
         await tool.logged(new RegExp(`${name}: restart it now\n$`));
         // A stop would switch over by itself.
-        await members.get(name)!.kill();
-        await members.get(name)!.start();
+        await world.member(name).kill();
+        await world.member(name).start();
       }
       await until("the rollout ends", () => !tool.running);
       expect(tool.exitCode).toBe(0);

@@ -2,38 +2,30 @@
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { keyDigestOf } from "../../../src/net/tls/certificate.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, type Kind, Member, whyAbsent } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
+import { HAS_STAND_IN, type JsonObject, type Kind, type Member, whyAbsent } from "../../lab/member.ts";
+import { loopback as at } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
 const isSkipped = HAS_STAND_IN || (whyNoCertificates() ?? whyAbsent("2.15")) !== undefined;
-const dir = mkdtempSync(join(tmpdir(), "isthmus-refused-"));
-const members: Member[] = [];
+const world = useWorld("all");
+const { dir } = world;
 
 /** The next attempt comes within a second, or two for a leaf node. The rest is for a busy machine. */
 const BACK_MILLIS = 4_000;
 
-const at = (port = freePort()): string => `127.0.0.1:${port}`;
 const count = ({ log }: Member, line: RegExp): number => log.split(line).length - 1;
 
-async function start(kind: Kind, config: JsonObject): Promise<Member> {
-  const ports = { client: freePort(), monitor: freePort(), gateway: 0 };
-  const name = `S${members.length}`;
-  const top = { server_name: name, listen: at(ports.client), http: at(ports.monitor) };
-  const member = new Member(name, kind, ports, { ...top, ...config }, dir);
-  members.push(member);
-  await member.start();
-  return member;
-}
+let serial = 0;
+const start = (kind: Kind, config: JsonObject) => world.run(`S${serial++}`, kind, config);
 
 const page = async ({ monitorUrl }: Member, path: string) => (await fetch(`${monitorUrl}/${path}`)).text();
 
@@ -59,7 +51,7 @@ const WAYS = {
     listens: (listen, tls) => ({ gateway: { name: "HUB", listen, tls } }),
     dials: (address, tls) => ({
       gateway: {
-        name: `R${members.length}`,
+        name: `R${serial}`,
         listen: at(),
         gateways: [{ name: "HUB", url: `tls://${address}`, tls }],
       },
@@ -78,10 +70,7 @@ const WAYS = {
 const ATTEMPT = /(?:Leafnode|Gateway|Router) connection closed/;
 
 describe.skipIf(isSkipped)("a refused server", () => {
-  afterAll(async () => {
-    await Promise.all(members.map((member) => member.kill()));
-    rmSync(dir, { recursive: true, force: true });
-  });
+  afterAll(() => Promise.all(world.members().map((member) => member.kill())));
 
   let good: JsonObject;
   let strict: JsonObject;

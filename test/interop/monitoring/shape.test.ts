@@ -1,16 +1,14 @@
 // Every monitoring endpoint with every parameter, compared with a nats-server with the same configuration and
 // the same peers. The fields, their types and the errors must be the same.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { connect, headers, type NatsConnection } from "@nats-io/transport-node";
-import { HAS_STAND_IN, type JsonObject, type Kind, Member, whyAbsent } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
+import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { headers } from "@nats-io/transport-node";
+import { HAS_STAND_IN, type JsonObject, type Kind, type Member, whyAbsent } from "../../lab/member.ts";
+import { freePorts, type Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { hasNewestRelease } from "../../lab/tools/nats-server.ts";
-import { until, within } from "../../lab/wait.ts";
+import { useWorld } from "../../lab/topology/sides.ts";
+import { until } from "../../lab/wait.ts";
 import { differences } from "./differences.ts";
 
 setDefaultTimeout(60_000);
@@ -24,15 +22,9 @@ const ACCOUNTS = {
   SYS: { users: [{ user: "s", password: "s" }] },
 };
 
-const portsOf = () => ({ client: freePort(), monitor: freePort(), gateway: freePort(), leaf: freePort() });
-type Ports = ReturnType<typeof portsOf>;
-
 function configOf(name: string, at: Ports, other: Ports & { name: string }, hubAt: Ports): JsonObject {
   return {
-    server_name: name,
-    listen: `127.0.0.1:${at.client}`,
     client_advertise: `127.0.0.1:${at.client}`,
-    http: `127.0.0.1:${at.monitor}`,
     accounts: ACCOUNTS,
     system_account: "SYS",
     gateway: {
@@ -51,52 +43,37 @@ function configOf(name: string, at: Ports, other: Ports & { name: string }, hubA
 describe.skipIf(HAS_STAND_IN || why !== undefined)(
   `Isthmus shows what nats-server shows ${why ?? ""}`.trim(),
   () => {
-    let dir: string;
+    const world = useWorld("all");
     let isthmus: Member;
     let real: Member;
-    const members: Member[] = [];
-    const clients: NatsConnection[] = [];
 
     beforeAll(async () => {
-      dir = mkdtempSync(join(tmpdir(), "isthmus-shape-"));
-      const [ours, theirs] = [portsOf(), portsOf()];
+      const [ours, theirs] = [freePorts(), freePorts()];
       isthmus = peopled("ISTHMUS", "isthmus", ours, { name: "REAL", ...theirs });
       real = peopled("REAL", "2.15", theirs, { name: "ISTHMUS", ...ours });
-      await Promise.all(members.map((member) => member.start()));
+      await world.startAll();
       await Promise.all([isthmus, real].map(people));
-    });
-    afterAll(async () => {
-      for (const client of clients) await within("it closes", client.close(), 2_000).catch(() => {});
-      await Promise.all(members.map((member) => member.stop()));
-      rmSync(dir, { recursive: true, force: true });
     });
 
     /** A server with a gateway to the other one, a hub and a spoke. */
     function peopled(name: string, kind: Kind, at: Ports, other: Ports & { name: string }): Member {
-      const [hubAt, spokeAt] = [portsOf(), portsOf()];
-      const server = new Member(name, kind, at, configOf(name, at, other, hubAt), dir);
-      const hub = {
-        server_name: `${name}-HUB`,
-        listen: `127.0.0.1:${hubAt.client}`,
-        accounts: ACCOUNTS,
-        leafnodes: { listen: `127.0.0.1:${hubAt.leaf}` },
-      };
-      const spoke = {
-        server_name: `${name}-SPOKE`,
-        listen: `127.0.0.1:${spokeAt.client}`,
+      const hubAt = freePorts();
+      world.add(
+        `${name}-HUB`,
+        "2.15",
+        { accounts: ACCOUNTS, leafnodes: { listen: `127.0.0.1:${hubAt.leaf}` } },
+        hubAt,
+      );
+      world.add(`${name}-SPOKE`, "2.15", {
         leafnodes: { remotes: [{ url: `nats://a:a@127.0.0.1:${at.leaf}` }] },
-      };
-      members.push(server, new Member(`${name}-HUB`, "2.15", hubAt, hub, dir));
-      members.push(new Member(`${name}-SPOKE`, "2.15", spokeAt, spoke, dir));
-      return server;
+      });
+      return world.add(name, kind, configOf(name, at, other, hubAt), at);
     }
 
     /** Creates one of everything: links, a client that stays and one that leaves, subscriptions, messages. */
     async function people(member: Member): Promise<void> {
       const login = { user: "a", pass: "a", reconnect: false, name: "somebody" };
-      const servers = `127.0.0.1:${member.ports.client}`;
-      const [stays, leaves] = await Promise.all([1, 2].map(() => connect({ servers, ...login })));
-      clients.push(stays!);
+      const [stays, leaves] = await Promise.all([1, 2].map(() => world.client(member.name, { more: login })));
       stays!.subscribe("x.>");
       stays!.subscribe("x.y", { queue: "q" });
       const marked = headers();

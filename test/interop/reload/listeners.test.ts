@@ -2,26 +2,18 @@
 // to Isthmus. No connection is closed, no message is lost, and a change that can't be applied has no
 // effect at all.
 
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  beforeEach,
-  describe,
-  expect,
-  setDefaultTimeout,
-  test,
-} from "bun:test";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { beforeAll, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as dialTcp } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as dialTls } from "node:tls";
-import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, Member, whyAbsent } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
+import { HAS_STAND_IN, type JsonObject, type Member, whyAbsent } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { freePort, freePorts, loopback, type Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { useWorld } from "../../lab/topology/sides.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
 import { until, within } from "../../lab/wait.ts";
 
 /** Time for an expected refusal: enough on a busy machine, and less than a login may take. */
@@ -33,127 +25,69 @@ guardProcesses();
 const why = whyNoCertificates() ?? whyAbsent("2.15");
 if (why !== undefined) console.error(`SKIPPED listeners that change: ${why}`);
 
-/** Size of a message in bytes. */
-const BODY = new Uint8Array(2_000);
+/** 4 MB a second to each receiver. */
+const LOAD = { batch: 20, everyMillis: 10, body: (number: number) => `${number}`.padEnd(2_000) };
 
 // nats-server refuses most of these changes, so it can't run in place of Isthmus.
 describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why ?? ""}`.trim(), () => {
-  let dir: string;
+  const world = useWorld("each");
+  const { dir } = world;
   let one: JsonObject;
   let other: JsonObject;
   let peer: JsonObject;
   let isthmus: Member;
-  let at: Record<"client" | "monitor" | "gateway" | "leaf" | "webSocket" | "https", number>;
-  const members: Member[] = [];
-  const clients: NatsConnection[] = [];
+  let at: Ports & { https: number };
 
   beforeAll(() => {
-    dir = mkdtempSync(join(tmpdir(), "isthmus-listeners-"));
     const authority = new Authority(dir, "authority");
     one = authority.tls("one");
     other = authority.tls("other");
     peer = authority.tls("peer");
   });
   beforeEach(() => start());
-  afterEach(async () => {
-    for (const client of clients.splice(0)) await within("it closes", client.close(), 2_000).catch(() => {});
-    await Promise.all(members.splice(0).map((member) => member.stop()));
-  });
-  afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  async function client(port: number, more: object = {}): Promise<NatsConnection> {
-    const made = await connect({ servers: `127.0.0.1:${port}`, reconnect: false, timeout: 5_000, ...more });
-    clients.push(made);
-    return made;
-  }
+  const client = (port: number, more: object = {}) =>
+    world.client("ISTHMUS", { more: { servers: loopback(port), reconnect: false, ...more } });
 
   /** A server without TLS, a region, a leaf node over TCP and one over WebSocket. */
   async function start(): Promise<void> {
-    at = {
-      ...{ client: freePort(), monitor: freePort(), gateway: freePort(), leaf: freePort() },
-      ...{ webSocket: freePort(), https: freePort() },
-    };
-    const portsOf = () => ({ client: freePort(), monitor: freePort(), gateway: freePort() });
-    const [peerAt, tcpAt, webAt] = [portsOf(), portsOf(), portsOf()];
+    at = { ...freePorts(), https: freePort() };
+    const peerPort = freePort();
     const gateway = (name: string, port: number, remote: string, remotePort: number): JsonObject => ({
-      name,
-      listen: `127.0.0.1:${port}`,
-      gateways: [{ name: remote, urls: [`nats://127.0.0.1:${remotePort}`] }],
-    });
-    const edge = (name: string, ports: { client: number }, url: string): JsonObject => ({
-      server_name: name,
-      listen: `127.0.0.1:${ports.client}`,
-      leafnodes: { remotes: [{ url }] },
-    });
-    isthmus = new Member(
-      "ISTHMUS",
-      "isthmus",
-      at,
-      {
-        server_name: "ISTHMUS",
-        listen: `127.0.0.1:${at.client}`,
-        http: `127.0.0.1:${at.monitor}`,
-        gateway: gateway("ISTHMUS", at.gateway, "PEER", peerAt.gateway),
-        leafnodes: { listen: `127.0.0.1:${at.leaf}` },
-        websocket: { listen: `127.0.0.1:${at.webSocket}`, no_tls: true },
+      gateway: {
+        name,
+        listen: loopback(port),
+        gateways: [{ name: remote, urls: [`nats://${loopback(remotePort)}`] }],
       },
-      dir,
-    );
-    const peerConfig = {
-      server_name: "PEER",
-      listen: `127.0.0.1:${peerAt.client}`,
-      gateway: gateway("PEER", peerAt.gateway, "ISTHMUS", at.gateway),
+    });
+    const listeners = {
+      ...gateway("ISTHMUS", at.gateway, "PEER", peerPort),
+      leafnodes: { listen: loopback(at.leaf) },
+      websocket: { listen: loopback(at.websocket), no_tls: true },
     };
-    members.push(isthmus, new Member("PEER", "2.15", peerAt, peerConfig, dir));
-    members.push(new Member("TCP", "2.15", tcpAt, edge("TCP", tcpAt, `nats://127.0.0.1:${at.leaf}`), dir));
-    members.push(new Member("WEB", "2.15", webAt, edge("WEB", webAt, `ws://127.0.0.1:${at.webSocket}`), dir));
-    await Promise.all(members.map((member) => member.start()));
+    isthmus = world.add("ISTHMUS", "isthmus", listeners, at);
+    world.add("PEER", "2.15", gateway("PEER", peerPort, "ISTHMUS", at.gateway));
+    world.add("TCP", "2.15", { leafnodes: { remotes: [{ url: `nats://${loopback(at.leaf)}` }] } });
+    world.add("WEB", "2.15", { leafnodes: { remotes: [{ url: `ws://${loopback(at.websocket)}` }] } });
+    await world.startAll();
   }
 
   /** Sends messages from a client of Isthmus to clients everywhere. `end` checks that all have arrived
    *  and that no connection was replaced. */
   async function load(): Promise<{ end(): Promise<void> }> {
     const near = await client(at.client);
-    const ends = await Promise.all(members.map(({ ports }) => client(ports.client)));
-    const counts = ends.map((each) => {
-      const count = { heard: 0, first: false };
-      each.subscribe("flow", {
-        callback: (_, { data }) => {
-          if (data.length === BODY.length) count.heard++;
-          else count.first = true;
-        },
-      });
-      return count;
-    });
-    await until("everybody hears", () => {
-      near.publish("flow", "hello");
-      return counts.every(({ first }) => first);
-    });
-    await until("both regions have dialled each other", () =>
-      connections().then(
-        () => true,
-        () => false,
-      ),
-    );
-    const before = await connections();
-    let sent = 0;
-    const flow = setInterval(() => {
-      for (let i = 0; i < 20; i++, sent++) near.publish("flow", BODY);
-    }, 10);
+    const ends = await world.clients(undefined, { more: { reconnect: false } });
+    const flows = await Promise.all(ends.map((each) => Flow.established(near, each, LOAD)));
+    const before = await until("both regions have dialled each other", connections);
     const end = async (): Promise<void> => {
-      const until500 = sent + 500;
-      await until("the load goes on", () => sent >= until500);
-      clearInterval(flow);
-      await until("all that was sent is heard by all", () => counts.every(({ heard }) => heard === sent));
+      await Promise.all(flows.map((flow) => flow.flows(500).then(() => flow.intact())));
       expect(await connections()).toEqual(before);
       expect(isthmus.log).not.toMatch(/connection closed.*(PEER|Account)/);
     };
     return { end };
   }
 
-  async function monitored(path: string): Promise<Record<string, JsonObject>> {
-    return (await fetch(`${isthmus.monitorUrl}${path}`)).json() as Promise<Record<string, JsonObject>>;
-  }
+  const monitored = (path: string) => monitor<Record<string, JsonObject>>(isthmus, path.slice(1));
 
   /** The ids of Isthmus's connections. */
   async function connections(): Promise<unknown> {
@@ -220,12 +154,12 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
         https: `127.0.0.1:${at.https}`,
         gateway: { ...(config["gateway"] as JsonObject), tls },
         leafnodes: { ...(config["leafnodes"] as JsonObject), tls: first },
-        websocket: { listen: `127.0.0.1:${at.webSocket}`, tls },
+        websocket: { listen: `127.0.0.1:${at.websocket}`, tls },
         ...more,
       };
     };
 
-  const LISTENERS = ["client", "gateway", "leaf", "webSocket"] as const;
+  const LISTENERS = ["client", "gateway", "leaf", "websocket"] as const;
 
   test("TLS is switched on, changed and off at every listener, and connections that no longer comply are closed", async () => {
     const clear = await client(at.client);
@@ -257,7 +191,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
     const off = await isthmus.reload(({ tls: _t, https: _h, ...config }) => {
       const { tls: _g, ...gateway } = config["gateway"] as JsonObject;
       const { tls: _l, ...leafnodes } = config["leafnodes"] as JsonObject;
-      const websocket = { listen: `127.0.0.1:${at.webSocket}`, no_tls: true };
+      const websocket = { listen: `127.0.0.1:${at.websocket}`, no_tls: true };
       return { ...config, gateway, leafnodes, websocket };
     });
     for (const key of ["tls", "gateway.tls", "leafnodes.tls"])
@@ -294,7 +228,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
       ),
     ).toBe("closed");
     expect(await upgrade(moved.webSocket)).toBe(101);
-    expect(await upgrade(at.webSocket)).toBe(0);
+    expect(await upgrade(at.websocket)).toBe(0);
     expect(Number(readFileSync(pidFile, "utf8"))).toBe(isthmus.process.pid);
     await isthmus.reload(({ pid_file: _, ports_file_dir: _p, http_base_path: _b, ...config }) => ({
       ...config,
@@ -369,7 +303,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
         const right = {
           http: `127.0.0.1:${free}`,
           // A listener that must be closed before it can be opened with its new settings.
-          websocket: { listen: `127.0.0.1:${at.webSocket}`, tls: one },
+          websocket: { listen: `127.0.0.1:${at.websocket}`, tls: one },
           tls: { ...one, handshake_first: true },
           no_auth_user: "nobody",
           authorization: { users: [{ user: "nobody", password: "x" }] },
@@ -378,7 +312,7 @@ describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why 
         const answer = await isthmus.reload((config) => ({ ...config, ...right, ...wrong }));
         expect(answer).toMatch(said);
         expect(answer).toContain("Reload failed, configuration not changed");
-        expect(await upgrade(at.webSocket)).toBe(101);
+        expect(await upgrade(at.websocket)).toBe(101);
         expect((await fetch(`${isthmus.monitorUrl}/healthz`)).status).toBe(200);
         expect(
           await fetch(`http://127.0.0.1:${free}/`).then(

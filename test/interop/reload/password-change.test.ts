@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { HAS_STAND_IN, Member, whyAbsent } from "../../lab/member.ts";
+import { HAS_STAND_IN, whyAbsent } from "../../lab/member.ts";
 import { readPage } from "../../lab/page.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -29,7 +29,6 @@ type Region = (typeof REGIONS)[number];
 
 describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("a password is changed in its files", () => {
   let world: World;
-  let edge: Member;
   const clients: NatsConnection[] = [];
   const leafPort = freePort();
   const dir = mkdtempSync(join(tmpdir(), "isthmus-passwords-"));
@@ -86,17 +85,14 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("a password is 
       },
     });
     world = await startRegions(cluster("EAST"), cluster("WEST"));
-    const ports = { client: freePort(), monitor: freePort(), gateway: freePort() };
     const leafnodes = { remotes: [{ url: `nats-leaf://edge:old@127.0.0.1:${leafPort}` }] };
-    edge = new Member("EDGE", "2.15", ports, { listen: `127.0.0.1:${ports.client}`, leafnodes }, dir);
-    await edge.start();
+    await world.run("EDGE", "2.15", { leafnodes });
     await world.meshed();
     clients.push(await login("EAST", "old"), await login("WEST", "old"));
-    clients.push(await connect({ servers: edge.clientUrl }));
+    clients.push(await world.client("EDGE"));
   });
   afterAll(async () => {
     await Promise.all(clients.map((client) => client.close()));
-    await edge?.stop();
     await world?.close();
     rmSync(dir, { recursive: true, force: true });
   });

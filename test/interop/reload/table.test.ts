@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { type There, thereOf } from "../../../scripts/reload-doc.ts";
 import { changes, type KeyChange, NAMED_FILES } from "../../config/reload-changes.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { guardProcesses, ServerProcess } from "../../lab/process.ts";
-import { findNatsServer, hasNewestRelease, whyMissing } from "../../lab/tools/nats-server.ts";
+import { commandFor, startWithFile } from "../../lab/member.ts";
+import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
+import { hasNewestRelease, whyMissing } from "../../lab/tools/nats-server.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -61,12 +62,7 @@ describe.skipIf(why !== undefined)(`nats-server 2.15 ${why ?? ""}`.trim(), () =>
       try {
         for (const { key, after } of all) {
           writeFileSync(file, before);
-          server ??= await ServerProcess.start({
-            name: "nats-server",
-            command: [findNatsServer("2.15")!.path, "-c", file],
-            cwd: dir,
-            ready: /Server is ready/,
-          });
+          server ??= await startWithFile(commandFor("2.15"), file);
           writeFileSync(file, JSON.stringify(after));
           const from = server.log.length;
           server.signal("SIGHUP");

@@ -6,9 +6,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { commandFor, type Kind } from "../../lab/member.ts";
+import { commandFor, type Kind, startWithFile } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
-import { guardProcesses, ServerProcess } from "../../lab/process.ts";
+import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
@@ -82,9 +82,7 @@ describeWith("the files of three nats-servers", ["isthmus", "2.15"], () => {
   const clients: NatsConnection[] = [];
 
   const start = async (kind: Kind, file: string): Promise<void> => {
-    const command = [...commandFor(kind), "-c", file];
-    const ready = /Server is ready/;
-    processes.push(await ServerProcess.start({ name: file, command, cwd: REPO_ROOT, ready }));
+    processes.push(await startWithFile(commandFor(kind), file, file, REPO_ROOT));
   };
 
   beforeAll(async () => {

@@ -6,9 +6,9 @@ import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ConnectionOptions, connect } from "@nats-io/transport-node";
-import { commandFor, HAS_STAND_IN, whyAbsent } from "../../lab/member.ts";
+import { commandFor, HAS_STAND_IN, startWithFile, whyAbsent } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
-import { guardProcesses, ServerProcess } from "../../lab/process.ts";
+import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { until } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
@@ -64,9 +64,8 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
       file,
       pairs.reduce((text, [from, to]) => text.replaceAll(from, to), readFileSync(file, "utf8")),
     );
-    const command = ["env", "GATEWAY_NAME=east/1", "GATEWAY_HOST=localhost", ...commandFor(kind), "-c", file];
-    const options = { name: kind, command, cwd: join(file, ".."), ready: /Server is ready/ };
-    servers.push(await ServerProcess.start(options));
+    const command = ["env", "GATEWAY_NAME=east/1", "GATEWAY_HOST=localhost", ...commandFor(kind)];
+    servers.push(await startWithFile(command, file, kind));
   }
 
   /** A client's user does not get in at the new listener. */

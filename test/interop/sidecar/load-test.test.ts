@@ -1,19 +1,18 @@
 // `isthmus bench` through two clusters with a sidecar each, and with the logins of a single nats-server.
 
-import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
 import type { Result } from "../../../src/load/load-test.ts";
 import { Authority } from "../../lab/certificates.ts";
-import { ISTHMUS_COMMAND, type JsonObject, Member } from "../../lab/member.ts";
+import { ISTHMUS_COMMAND, type JsonObject } from "../../lab/member.ts";
 import { Operator } from "../../lab/operator.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { withGateways, withUsers } from "../../lab/topology/sidecars.ts";
-import { describeWith } from "../../lab/topology/sides.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -158,24 +157,16 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
 });
 
 describeWith("isthmus bench with the logins of the nats command", ["2.15"], () => {
-  const dir = mkdtempSync(join(tmpdir(), "isthmus-bench-"));
+  const world = useWorld("each");
+  const { dir } = world;
   let authority: Authority;
   beforeAll(() => {
     authority = new Authority(dir, "bench");
   });
-  afterAll(() => rmSync(dir, { recursive: true }));
 
   /** What a run prints last, with both ends at one nats-server of this configuration. */
   async function outcome(config: JsonObject, flags: readonly string[], url?: string): Promise<string> {
-    const ports = { client: freePort(), monitor: 0, gateway: 0 };
-    const server = new Member(
-      "server",
-      "2.15",
-      ports,
-      { listen: `127.0.0.1:${ports.client}`, ...config },
-      dir,
-    );
-    await server.start();
+    const server = await world.run("server", "2.15", config);
     const at = url ?? server.clientUrl;
     const { text, error } = await bench("--from", at, "--to", at, "--rate", "1", ...flags);
     await server.stop();

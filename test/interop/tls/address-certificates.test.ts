@@ -1,36 +1,24 @@
 // A list of URLs has a host name and an IP address. The server at the address may have a certificate for
 // either of them.
 
-import { afterAll, afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, Member, whyAbsent } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
+import { HAS_STAND_IN, type JsonObject, whyAbsent } from "../../lab/member.ts";
+import { loopback as at, freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");
-const at = (port = freePort()): string => `127.0.0.1:${port}`;
 
 describe.skipIf(HAS_STAND_IN || why !== undefined)("a server that is dialed by its address", () => {
-  const dir = mkdtempSync(join(tmpdir(), "isthmus-address-"));
-  const members: Member[] = [];
-  afterEach(() => Promise.all(members.splice(0).map((member) => member.stop())));
-  afterAll(() => rmSync(dir, { recursive: true, force: true }));
-
-  async function start(name: string, config: JsonObject): Promise<Member> {
-    const ports = { client: freePort(), monitor: freePort(), gateway: 0 };
-    const all = { server_name: name, listen: at(ports.client), http: at(ports.monitor), ...config };
-    const member = new Member(name, name.startsWith("dialer") ? "isthmus" : "2.15", ports, all, dir);
-    members.push(member);
-    await member.start();
-    return member;
-  }
+  const world = useWorld("each");
+  const { dir } = world;
+  const start = (name: string, config: JsonObject) =>
+    world.run(name, name.startsWith("dialer") ? "isthmus" : "2.15", config);
 
   /** Dials nats-servers that have the certificate `tls`: as a region, a route, a hub and a hub behind a
    *  WebSocket. Nothing listens at the URLs with the host name. Returns a reader of the log. */

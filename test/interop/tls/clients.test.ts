@@ -1,19 +1,20 @@
 // Clients with TLS: common client libraries and tools with Isthmus and, to check the tests themselves,
 // with nats-server.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, type NatsConnection, type NodeConnectionOptions } from "@nats-io/transport-node";
+import type { NatsConnection, NodeConnectionOptions } from "@nats-io/transport-node";
 import { keyDigestOf } from "../../../src/net/tls/certificate.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { type JsonObject, type Kind, Member, whyAbsent } from "../../lab/member.ts";
+import { type JsonObject, type Kind, type Member, whyAbsent } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
 import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
+import { useWorld } from "../../lab/topology/sides.ts";
 import { until, within } from "../../lab/wait.ts";
 
 setDefaultTimeout(30_000);
@@ -58,36 +59,18 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
     if (absent !== undefined) console.error(`SKIPPED ${kind}: ${absent}`);
     describe.skipIf(absent !== undefined)(kind, () => {
       let member: Member;
-      const clients: NatsConnection[] = [];
-      afterEach(async () => {
-        for (const client of clients.splice(0))
-          await within("it closes", client.close(), 2_000).catch(() => {});
-        await member?.stop();
-      });
+      const world = useWorld("each");
 
       /** A server with this tls block, and more keys at the top level. */
       async function start(tls: JsonObject | null, more: JsonObject = {}, monitored = true): Promise<void> {
-        const ports = { client: freePort(), monitor: freePort(), gateway: 0 };
-        const config = {
-          server_name: "ISTHMUS",
-          listen: `127.0.0.1:${ports.client}`,
-          ...(monitored ? { http: `127.0.0.1:${ports.monitor}` } : {}),
-          ...(tls === null ? {} : { tls }),
-          ...more,
-        };
-        member = new Member("ISTHMUS", kind, ports, config, dir);
-        await member.start();
+        await member?.stop();
+        const keys = { ...(monitored ? {} : { http: undefined }), tls: tls ?? undefined, ...more };
+        member = await world.run("ISTHMUS", kind, keys);
       }
 
-      async function client(options: NodeConnectionOptions): Promise<NatsConnection> {
-        const made = await connect({
-          servers: `localhost:${member.ports.client}`,
-          reconnect: false,
-          timeout: 5_000,
-          ...options,
-        });
-        clients.push(made);
-        return made;
+      function client(options: NodeConnectionOptions): Promise<NatsConnection> {
+        const servers = `localhost:${member.ports.client}`;
+        return world.client("ISTHMUS", { more: { servers, reconnect: false, ...options } });
       }
 
       const trusting = (block?: JsonObject, handshakeFirst = false): NodeConnectionOptions => ({

@@ -6,7 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { whyNoCertificates } from "../certificates.ts";
-import { ServerProcess } from "../process.ts";
+import { startWithFile } from "../member.ts";
+import type { ServerProcess } from "../process.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../tools/nats-server.ts";
 
 interface Started {
@@ -72,12 +73,8 @@ export class Deployment {
       : [process.execPath, join(REPO_ROOT, "src/main.ts"), "-a", this.addressOf(name)];
     const script = `mount --make-rprivate / && mount --bind ${this.#hosts} /etc/hosts && exec "$@"`;
     const variables = Object.entries(env).map(([key, value]) => `${key}=${value}`);
-    const started = await ServerProcess.start({
-      name,
-      command: ["unshare", "--mount", "sh", "-c", script, "sh", "env", ...variables, ...program, "-c", file],
-      cwd: this.dir,
-      ready: /Server is ready/,
-    });
+    const command = ["unshare", "--mount", "sh", "-c", script, "sh", "env", ...variables, ...program];
+    const started = await startWithFile(command, file, name);
     this.#started.set(name, started);
     return started;
   }

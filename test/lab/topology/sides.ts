@@ -1,8 +1,9 @@
 // The peers with which every interop test runs, and the messages for peers that are not installed.
 
-import { describe } from "bun:test";
+import { afterAll, afterEach, describe } from "bun:test";
 import { describeKind, type Kind, whyAbsent } from "../member.ts";
 import { OLD_LINES, OLD_MARK } from "../tools/nats-server.ts";
+import { World } from "./world.ts";
 
 export interface PeerSpec {
   readonly title: string;
@@ -68,4 +69,12 @@ export function describeUnless(why: string | undefined, title: string, cases: ()
 export function peer(kind: Kind, servers: 1 | 3): PeerSpec {
   const name = kind === "isthmus" ? `another ${describeKind(kind)}` : describeKind(kind);
   return { title: servers === 1 ? name : `${name} × ${servers}`, kind, servers, optimistic: kind === "2.8" };
+}
+
+/** An empty world for the tests of a describe block. Its servers stop after each test, or after all. */
+export function useWorld(lifetime: "each" | "all"): World {
+  const world = new World();
+  if (lifetime === "each") afterEach(() => world.clear());
+  afterAll(() => world.close());
+  return world;
 }

@@ -177,19 +177,30 @@ export class World {
       await within("a client closes", client.close(), 2_000).catch(() => {});
   }
 
-  /** Stops all processes and removes all files. `INTEROP_LOGS=1` prints the logs. */
+  /** Closes the clients, and stops and forgets the servers; the folder stays for the next ones. */
+  async clear(): Promise<void> {
+    await this.closeClients();
+    await this.#stopAll();
+    this.#clusters.clear();
+  }
+
+  /** Stops all processes and removes all files. */
   async close(): Promise<void> {
     await this.closeClients();
     this.wiring.close();
-    await Promise.all(this.members().map((member) => member.stop()));
-    if (process.env["INTEROP_LOGS"])
-      for (const { name, kind, log } of this.members())
-        console.error(`--- log of ${name} (${kind}):\n${log}`);
+    await this.#stopAll();
     rmSync(this.dir, { recursive: true, force: true });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** `INTEROP_LOGS=1` prints the logs. */
+  async #stopAll(): Promise<void> {
+    await Promise.all(this.members().map((member) => member.stop()));
+    if (!process.env["INTEROP_LOGS"]) return;
+    for (const { name, kind, log } of this.members()) console.error(`--- log of ${name} (${kind}):\n${log}`);
   }
 
   #memberOf(name: string, kind: Kind, keys: Keys | string, ports: Ports): Member {

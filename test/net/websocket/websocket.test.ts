@@ -12,23 +12,23 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 import { Rig } from "../fake-core.ts";
 import { HttpProxy } from "../http-proxy.ts";
 import { expectDownward, expectUpward } from "../leaf-traffic.ts";
-import { NatsServer, whyNoNats } from "../nats.ts";
+import { whyNoNats } from "../nats.ts";
 import { actAsHub, actAsSpoke, dialOf, proxyAt, tlsOf } from "../scripts.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
 
 let rig: Rig;
-let nats: NatsServer | undefined;
+const world = useWorld("all");
 const ends: (() => void)[] = [];
 afterEach(async () => {
   for (const end of ends.splice(0)) end();
-  await nats?.stop();
-  nats = undefined;
+  await world.clear();
   await rig.stop();
 });
 
@@ -59,7 +59,7 @@ function listen(options: Partial<WebSocketOptions> = {}): number {
 async function expectTraffic(tls: string | null = null): Promise<void> {
   const session = await rig.core.session();
   await session.hears("PONG\r\n");
-  const client = await nats!.client();
+  const client = await world.client("NATS");
   await expectUpward(client, session);
   await expectDownward(client, session, rig);
   expect(rig.core.sessions.length).toBe(1);
@@ -88,7 +88,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
   describe("a nats-server that connects", () => {
     async function dialledBy(url: string, more: JsonObject = {}): Promise<void> {
       const remote = { url, compression: "off", ...more };
-      nats = await NatsServer.start({ leafnodes: { reconnect: 1, remotes: [remote] } });
+      await world.run("NATS", "2.15", { leafnodes: { reconnect: 1, remotes: [remote] } });
     }
 
     test("can use no TLS", async () => {
@@ -131,7 +131,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
       await session.hears("PONG\r\n");
       session.close("Stale Connection", "Stale Connection");
       rig.flush();
-      await nats!.process.logged(/Leafnode Error 'Stale Connection'/);
+      await world.member("NATS").process.logged(/Leafnode Error 'Stale Connection'/);
       expect(session.endedBy).toBe("Stale Connection");
     });
 
@@ -140,7 +140,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
       await dialledBy(`ws://127.0.0.1:${port}`);
       const session = await rig.core.session();
       await session.hears("PONG\r\n");
-      await nats!.process.kill();
+      await world.member("NATS").process.kill();
       expect(await session.ends()).toBe("Client Closed");
     });
   });
@@ -153,7 +153,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
 
     async function startHub(webSocket: JsonObject = { no_tls: true }): Promise<number> {
       const port = freePort();
-      nats = await NatsServer.start({
+      await world.run("NATS", "2.15", {
         leafnodes: { listen: `127.0.0.1:${freePort()}`, compression: "off" },
         websocket: { listen: `127.0.0.1:${port}`, ...webSocket },
       });
@@ -258,7 +258,7 @@ describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), (
       rig.driver.dialLeaf(dialOf("ws", port));
       const session = await rig.core.session();
       await session.hears("PONG\r\n");
-      await nats!.process.kill();
+      await world.member("NATS").process.kill();
       expect(await session.ends()).toBe("Client Closed");
     });
   });
