@@ -82,8 +82,8 @@ A reload (SIGHUP) applies all changes or none: if one changed key requires a res
 
 Some changes reconnect a link, which loses messages for up to about a second:
 
-- A region's rules (\`allow\`, \`deny\`, \`export\`, \`import\`, \`accounts\`) reconnect the direction that they
-  apply to; with an \`allow\` list, both directions.
+- A region's rules (\`allow\`, \`deny\`, \`export\`, \`import\`, \`accounts\`) reconnect the direction that
+  they apply to; with an \`allow\` list, both directions.
 - An entry of \`leafnodes.remotes\` reconnects to its hub.
 - \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
 

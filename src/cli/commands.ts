@@ -158,7 +158,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: asking(logLevel),
   },
   yield: {
-    says: "Let the standby take over",
+    says: "Switch over to the standby",
     words: [],
     extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: BY_SOCKET,

@@ -14,7 +14,7 @@ function asked(filter: SubjectFilter, question: "allows" | "allowsInterest", sub
 const filterOf = (allow: string[] | null, deny: string[] = []) => new SubjectFilter({ allow, deny });
 const passing = (filter: SubjectFilter, ...subjects: string[]) =>
   subjects.filter((subject) => asked(filter, "allows", subject));
-const told = (filter: SubjectFilter, ...subjects: string[]) =>
+const advertised = (filter: SubjectFilter, ...subjects: string[]) =>
   subjects.filter((subject) => asked(filter, "allowsInterest", subject));
 
 const isPattern = (subject: string) => subject.split(".").some((token) => token === "*" || token === ">");
@@ -107,7 +107,7 @@ describe("compared with a simple implementation", () => {
 test("without lists the filter is open, and everything passes", () => {
   expect(SubjectFilter.ALL.isOpen).toBe(true);
   expect(passing(SubjectFilter.ALL, "a", "$SYS.x", "_R_.x")).toEqual(["a", "$SYS.x", "_R_.x"]);
-  expect(told(SubjectFilter.ALL, "a", "a.*", ">")).toEqual(["a", "a.*", ">"]);
+  expect(advertised(SubjectFilter.ALL, "a", "a.*", ">")).toEqual(["a", "a.*", ">"]);
   expect(filterOf(["a", ">"]).isOpen).toBe(true);
   expect(filterOf(["a", ">"], ["b"]).isOpen).toBe(false);
   expect(filterOf(["a"]).isOpen).toBe(false);
@@ -117,7 +117,7 @@ test("with an empty allow list nothing passes", () => {
   const filter = filterOf([]);
   expect(filter.isOpen).toBe(false);
   expect(passing(filter, "a", "a.b")).toEqual([]);
-  expect(told(filter, "a", "a.*", ">")).toEqual([]);
+  expect(advertised(filter, "a", "a.*", ">")).toEqual([]);
 });
 
 test("a deny entry has priority over an allow entry", () => {
@@ -129,7 +129,7 @@ test("a deny entry has priority over an allow entry", () => {
 
 test("interest that overlaps an allow entry is sent, and other interest is not", () => {
   const filter = filterOf(["orders.eu.*", "stock"]);
-  expect(told(filter, ">", "*", "orders.>", "orders.*.new", "*.eu.*", "orders.eu.*", "stock")).toEqual([
+  expect(advertised(filter, ">", "*", "orders.>", "orders.*.new", "*.eu.*", "orders.eu.*", "stock")).toEqual([
     ">",
     "*",
     "orders.>",
@@ -138,13 +138,21 @@ test("interest that overlaps an allow entry is sent, and other interest is not",
     "orders.eu.*",
     "stock",
   ]);
-  expect(told(filter, "orders", "orders.*", "orders.us.*", "stock.>", "stock.*", "billing.>")).toEqual([]);
+  expect(advertised(filter, "orders", "orders.*", "orders.us.*", "stock.>", "stock.*", "billing.>")).toEqual(
+    [],
+  );
 });
 
 test("interest is sent unless one deny entry covers all of it", () => {
   const filter = filterOf(null, ["secret.>", "a.*", "b.x"]);
-  expect(told(filter, ">", "*.x", "a.>", "b.*", "secret")).toEqual([">", "*.x", "a.>", "b.*", "secret"]);
-  expect(told(filter, "secret.*", "secret.>", "a.*", "a.x", "b.x")).toEqual([]);
+  expect(advertised(filter, ">", "*.x", "a.>", "b.*", "secret")).toEqual([
+    ">",
+    "*.x",
+    "a.>",
+    "b.*",
+    "secret",
+  ]);
+  expect(advertised(filter, "secret.*", "secret.>", "a.*", "a.x", "b.x")).toEqual([]);
 });
 
 test("a published subject with a wildcard character is checked as a literal subject", () => {

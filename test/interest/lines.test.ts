@@ -134,8 +134,8 @@ test("more lines than fit into one batch are all processed", () => {
 });
 
 /** Classes 0 and 2 as bits. */
-const TOLD = 0b101;
-const told = fc.constantFrom(
+const ADVERTISED = 0b101;
+const advertised = fc.constantFrom(
   "a",
   "*",
   ">",
@@ -147,7 +147,7 @@ const told = fc.constantFrom(
   "$GRx",
   "a.eightbyt.c",
 );
-const entry = fc.record({ subject: told, cls: fc.nat(3), queue: fc.constantFrom(0, 0, 5) });
+const entry = fc.record({ subject: advertised, cls: fc.nat(3), queue: fc.constantFrom(0, 0, 5) });
 
 test("a list contains all plain interest, except subjects reserved for servers", () => {
   const store = new InterestStore(1);
@@ -159,13 +159,14 @@ test("a list contains all plain interest, except subjects reserved for servers",
       for (const { subject, cls, queue } of entries) {
         const buf = bytesOf(subject);
         store.add(rowOf(buf, { account, queue, holder: cls }));
-        const isTold = queue === 0 && (TOLD & (1 << cls)) !== 0 && !isPrefixedSpace(buf, 0, buf.length);
-        if (isTold) expected.add(`RS+ ACC ${subject}\r\n`);
+        const isAdvertised =
+          queue === 0 && (ADVERTISED & (1 << cls)) !== 0 && !isPrefixedSpace(buf, 0, buf.length);
+        if (isAdvertised) expected.add(`RS+ ACC ${subject}\r\n`);
       }
       const cursor = store.cursor(account);
       const lines: string[] = [];
       while (!cursor.isDone) {
-        const chunk = textOf(store.writeSnapshot(cursor, bytesOf(NAME), TOLD, room));
+        const chunk = textOf(store.writeSnapshot(cursor, bytesOf(NAME), ADVERTISED, room));
         expect(chunk.length).toBeLessThan(room + "RS+ ACC a.eightbyt.c\r\n".length);
         lines.push(...chunk.split(/(?<=\n)/).filter((line) => line !== ""));
       }
@@ -184,6 +185,6 @@ test("a list of a large account with few matching entries is written in several 
   const cursor = store.cursor(1);
   let calls = 0;
   for (; !cursor.isDone; calls++)
-    expect(store.writeSnapshot(cursor, bytesOf(NAME), TOLD, 65_536)).toHaveLength(0);
+    expect(store.writeSnapshot(cursor, bytesOf(NAME), ADVERTISED, 65_536)).toHaveLength(0);
   expect(calls).toBeGreaterThan(10);
 });

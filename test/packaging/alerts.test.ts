@@ -67,7 +67,7 @@ const FAILURES: [string, Situation, string[]][] = [
   [
     "a killed active server",
     { stopped: ["east/1"], active: ["east/2", "west/1"], more: { "east/2": TOOK_OVER } },
-    ["warning IsthmusStandbyMissing east", "warning IsthmusFailover east"],
+    ["warning IsthmusFailover east", "warning IsthmusStandbyMissing east"],
   ],
   [
     "a stopped region",

@@ -1,4 +1,5 @@
-// The server tells regions the right interest when accounts, connections and rules change at the same time.
+// The server advertises the right interest to regions when accounts, connections and rules change at the same
+// time.
 
 import { expect, test } from "bun:test";
 import type { CoreOptions } from "../../src/server/options.ts";
@@ -41,9 +42,9 @@ test("a region gets the queue groups of an account that is added after it connec
   const remote = server.inbound("B");
   remote.received();
   accounts(server, ["$G", "NEW"]);
-  const told = readable(remote.received());
-  expect(told).toContain("RS+ NEW plain");
-  expect(told).toContain("RS+ NEW work q 1");
+  const advertised = readable(remote.received());
+  expect(advertised).toContain("RS+ NEW plain");
+  expect(advertised).toContain("RS+ NEW work q 1");
 });
 
 test("optimistic: a subscriber gets what another one with the same wildcard may not receive", () => {
@@ -129,7 +130,7 @@ test("a new account does not get the rules of one whose id it takes over", () =>
   expect(readable(remote.received())).toEqual(["start NEW", "complete NEW"]);
 });
 
-test("a region that connects is not told of the queue groups of a leaf node that is disconnected", () => {
+test("a region that connects gets no queue groups of a leaf node that is disconnected", () => {
   const server = new TestServer();
   const spoke = server.spoke("L");
   spoke.send("LS+ work q 1");

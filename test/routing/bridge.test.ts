@@ -24,21 +24,21 @@ function world(fastPath = false) {
 }
 
 /** What the other server received, without PINGs and the system account. */
-const told = (member: Peer<RouteSession>): string[] =>
+const advertised = (member: Peer<RouteSession>): string[] =>
   member.received().filter((line) => !/^$|^PING$|\$SYS/.test(line));
 
 test("the cluster hears what regions want, and of their queue groups as those of a leaf node", () => {
   const { server, region, member } = world();
   region.send("RS+ ACC orders.*", "RS+ ACC jobs crew 1");
   const wanted = ["RS+ ACC orders.*", "LS+ A-1 ACC jobs crew 1"];
-  expect(told(member)).toEqual(wanted);
+  expect(advertised(member)).toEqual(wanted);
   const later = server.rawRoute();
   later.received();
   later.send(
     'CONNECT {"name":"NL","cluster":"A"}',
     'INFO {"server_id":"NL","cluster":"A","lnoc":true,"lnocu":true}',
   );
-  expect(told(later).toSorted()).toEqual(wanted.toSorted());
+  expect(advertised(later).toSorted()).toEqual(wanted.toSorted());
   member.received();
   region.send("RS- ACC orders.*", "RS- ACC jobs crew");
   expect(member.received()).toEqual(["RS- ACC orders.*", "LS- A-1 ACC jobs crew"]);
@@ -65,18 +65,21 @@ test.each([false, true])("a request of the cluster names the way back (fast path
   expect(region.received()).toEqual(["RMSG ACC svc _INBOX.1 1", "x"]);
 });
 
-test.each([false, true])("a request of a region is told without its prefix (fast path: %p)", (fastPath) => {
-  const { server, region, from, member } = world(fastPath);
-  member.send("RS+ ACC svc");
-  for (let i = 0; i < 4; i++) {
-    from.send(`RMSG ACC svc ${THEIRS}_INBOX.${i} 1\r\nx`);
-    expect(member.received()).toEqual([`RS+ ACC _INBOX.${i}`, `RMSG ACC svc _INBOX.${i} 1`, "x"]);
-    member.send(`RMSG ACC _INBOX.${i} 1\r\ny`);
-    expect(region.received()).toEqual([`RMSG ACC ${THEIRS}_INBOX.${i} 1`, "y"]);
-  }
-  server.wait(5_000);
-  expect(told(member)).toEqual([0, 1, 2, 3].map((i) => `RS- ACC _INBOX.${i}`));
-});
+test.each([false, true])(
+  "the reply of a region is advertised without its prefix (fast path: %p)",
+  (fastPath) => {
+    const { server, region, from, member } = world(fastPath);
+    member.send("RS+ ACC svc");
+    for (let i = 0; i < 4; i++) {
+      from.send(`RMSG ACC svc ${THEIRS}_INBOX.${i} 1\r\nx`);
+      expect(member.received()).toEqual([`RS+ ACC _INBOX.${i}`, `RMSG ACC svc _INBOX.${i} 1`, "x"]);
+      member.send(`RMSG ACC _INBOX.${i} 1\r\ny`);
+      expect(region.received()).toEqual([`RMSG ACC ${THEIRS}_INBOX.${i} 1`, "y"]);
+    }
+    server.wait(5_000);
+    expect(advertised(member)).toEqual([0, 1, 2, 3].map((i) => `RS- ACC _INBOX.${i}`));
+  },
+);
 
 test("another server with gateways is refused, because messages would cross twice", () => {
   const { server } = world();

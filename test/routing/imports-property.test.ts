@@ -88,8 +88,8 @@ test("after random subscribes and unsubscribes, the exporting account has the ri
         expect(server.core.store.rows(server.account("ACC"))).toBe(wanted);
         for (const client of clients) client.disconnect();
         expect(server.core.store.rows(server.account("ACC"))).toBe(0);
-        const told = remote.received().filter((line) => line.includes(" ACC "));
-        expect(told.filter((line) => line.startsWith("RS+")).length).toBe(told.length / 2);
+        const advertised = remote.received().filter((line) => line.includes(" ACC "));
+        expect(advertised.filter((line) => line.startsWith("RS+")).length).toBe(advertised.length / 2);
       },
     ),
     { numRuns: 100 },

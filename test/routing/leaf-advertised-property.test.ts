@@ -238,7 +238,7 @@ class World {
       } else if (leaf.isSpoke) add(other.wants);
       else if (!leaf.isolated) add([...other.wants].filter(([key]) => key.startsWith("$LDS.")));
     }
-    const told: Wants = new Map([
+    const advertised: Wants = new Map([
       ["_GR_.>", 1],
       ["$GR.*.>", 1],
     ]);
@@ -246,17 +246,17 @@ class World {
       const [subject, queue] = key.split(" ");
       if (isMapped(subject!) || isJetStream(subject!)) continue;
       if (leaf.restricted && !TELLABLE.has(subject!)) continue;
-      told.set(key, queue === undefined ? 1 : weight);
+      advertised.set(key, queue === undefined ? 1 : weight);
     }
-    return told;
+    return advertised;
   }
 
   expectedOfGateways(): Wants {
-    const told: Wants = new Map();
+    const advertised: Wants = new Map();
     const keys = this.clients.flatMap(({ subs }) => [...subs.values()]);
     for (const { wants } of this.leafs) keys.push(...wants.keys());
-    for (const key of keys) if (!isMapped(key)) told.set(key, 1);
-    return told;
+    for (const key of keys) if (!isMapped(key)) advertised.set(key, 1);
+    return advertised;
   }
 
   /** Lets all peers read the rest, and applies the lines in order. */

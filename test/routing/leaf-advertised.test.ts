@@ -38,7 +38,7 @@ const SAY: Record<string, [(w: World, subject: string) => void, (w: World, subje
 };
 
 /** The other peers that receive the interest. */
-function told(w: World, subject: string): string {
+function advertised(w: World, subject: string): string {
   const heard = (["client", "spoke", "spoke2", "hub", "hub2", "gateway", "outbound"] as const).filter(
     (name) => w[name].received().some((line) => line.includes(subject)),
   );
@@ -55,9 +55,9 @@ describe("interest of", () => {
     const w = world();
     const [add, remove] = SAY[who]!;
     add(w, "foo.bar");
-    expect(told(w, "foo.bar")).toBe(expected);
+    expect(advertised(w, "foo.bar")).toBe(expected);
     remove(w, "foo.bar");
-    expect(told(w, "foo.bar")).toBe(expected);
+    expect(advertised(w, "foo.bar")).toBe(expected);
     expect(w.server.core.store.rows()).toBe(0);
   });
 
@@ -69,9 +69,9 @@ describe("interest of", () => {
     const w = world();
     const [add, remove] = SAY[who]!;
     add(w, LDS);
-    expect(told(w, LDS)).toBe(expected);
+    expect(advertised(w, LDS)).toBe(expected);
     remove(w, LDS);
-    expect(told(w, LDS)).toBe(expected);
+    expect(advertised(w, LDS)).toBe(expected);
   });
 
   test.each(["client", "spoke", "hub", "gateway"])("a %s is also sent to peers that connect later", (who) => {
@@ -163,7 +163,7 @@ describe("isolation", () => {
     const w = world();
     const alone = w.server.spoke("alone", { isolate: true });
     alone.send("LS+ foo.bar");
-    expect(told(w, "foo.bar")).toBe("spoke spoke2 hub hub2 gateway");
+    expect(advertised(w, "foo.bar")).toBe("spoke spoke2 hub hub2 gateway");
   });
 
   test("of a remote keeps the spokes' interest and loop detection subjects from that hub only", () => {

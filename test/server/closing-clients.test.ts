@@ -97,9 +97,9 @@ test("gateways receive RS- for the interest of a client that disconnected", () =
   client.sendRaw(subscribes(ROWS));
   inbound.received();
   client.disconnect();
-  const told = inbound.received();
-  expect(told.length).toBeLessThan(SLICE_MAX);
+  const advertised = inbound.received();
+  expect(advertised.length).toBeLessThan(SLICE_MAX);
   finish(server);
-  told.push(...inbound.received());
-  expect(told.filter((line) => /^RS- \S+ s\.\d+ group-/.test(line))).toHaveLength(ROWS / 4);
+  advertised.push(...inbound.received());
+  expect(advertised.filter((line) => /^RS- \S+ s\.\d+ group-/.test(line))).toHaveLength(ROWS / 4);
 });

@@ -119,18 +119,18 @@ describe("a leaf node with interest in 50,000 subjects that disconnects", () => 
     peer.disconnect();
     const first = watcher.received().length;
     expect([first > 100, first < SLICE_MAX]).toEqual([true, true]);
-    const told: string[] = [];
+    const advertised: string[] = [];
     const toldGateways = inbound.received();
     const count = steps(server, () => {
       const lines = watcher.received();
       expect(lines.length).toBeLessThan(SLICE_MAX);
-      told.push(...lines);
+      advertised.push(...lines);
       toldGateways.push(...inbound.received());
     });
     expect(count).toBeGreaterThan(2);
-    expect(told.length + first).toBe(ROWS + 1);
+    expect(advertised.length + first).toBe(ROWS + 1);
     expect(new Set(toldGateways).size).toBe(ROWS + 1);
-    expect(told).toContain("LS- s.0");
+    expect(advertised).toContain("LS- s.0");
     expect([server.core.store.rows(), server.core.store.nodes, server.core.leaf(peer.session.id)]).toEqual([
       0,
       0,

@@ -13,7 +13,7 @@ const OWN_AFFAIRS = ["$SYS.", "$JS.API.", "$KV.", "$OBJ."] as const;
 
 export class ExpectedInterest {
   readonly #clients = new Map<string, Interest>();
-  readonly #told = new Map<string, Interest>();
+  readonly #advertised = new Map<string, Interest>();
 
   constructor(
     ledger: Ledger,
@@ -36,9 +36,9 @@ export class ExpectedInterest {
   }
 
   /** Interest that `from` sends to `to` over their leaf node link. */
-  told(from: string, to: string, account: string): Interest {
+  advertised(from: string, to: string, account: string): Interest {
     const where = `${from} ${to} ${account}`;
-    const known = this.#told.get(where);
+    const known = this.#advertised.get(where);
     if (known !== undefined) return known;
     const { topology } = this;
     const sum: Interest = new Map(this.clients(from, account));
@@ -51,15 +51,15 @@ export class ExpectedInterest {
       }
     }
     for (const key of this.own(from, account)) add(sum, key, 1);
-    this.#told.set(where, sum);
+    this.#advertised.set(where, sum);
     return sum;
   }
 
   /** The part of that interest that `place` keeps. */
   held(place: string, from: string, account: string): Interest {
-    const told = this.told(from, place, account);
-    if (!this.topology.isIsthmus(place)) return told;
-    return new Map([...told].filter(([key]) => !OWN_AFFAIRS.some((prefix) => key.startsWith(prefix))));
+    const advertised = this.advertised(from, place, account);
+    if (!this.topology.isIsthmus(place)) return advertised;
+    return new Map([...advertised].filter(([key]) => !OWN_AFFAIRS.some((prefix) => key.startsWith(prefix))));
   }
 
   /** Interest that a place sends to gateways. */

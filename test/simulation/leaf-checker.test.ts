@@ -71,7 +71,7 @@ test("a missing connection, and one that closed without a reason, are found", ()
   expect(said).toContain("Loop Detected");
 });
 
-test("the topology knows whose interest is told where, and where messages may go", () => {
+test("the topology knows whose interest is advertised where, and where messages may go", () => {
   const fleet = new Topology(FLEET.regions, FLEET.links);
   expect(fleet.passes("s", "u", "ONE")).toBe(false);
   expect(fleet.owes("u", "s", "ONE")).toBe(false); // u is isolated: it gets no interest of s either,
@@ -88,7 +88,7 @@ test("the topology knows whose interest is told where, and where messages may go
   const hubs = [region("leaf", "x"), region("leaf", "y"), region("isthmus", "a")];
   const between = new Topology(hubs, [link("a", "x"), link("a", "y")]);
   expect(between.passes("x", "y", "ONE")).toBe(true);
-  expect(between.tells("x", "y", "ONE")).toBe(false); // A hub doesn't receive the interest of another hub.
+  expect(between.advertises("x", "y", "ONE")).toBe(false); // A hub gets no interest of another hub.
 });
 
 test("the expected interest has the members of a queue group in each place", () => {
@@ -101,11 +101,11 @@ test("the expected interest has the members of a queue group in each place", () 
   ledger.opened(user("r", "b"), "1", "jobs", "g", 0);
   ledger.opened(user("r", "b"), "2", "news.*", null, 0);
   const truth = new ExpectedInterest(ledger, topology, (place) => [`$LDS.${place}`, "$SYS.REQ"]);
-  expect(truth.told("y", "b", "ONE")).toEqual(
+  expect(truth.advertised("y", "b", "ONE")).toEqual(
     new Map(Object.entries({ "jobs g": 2, "$LDS.y": 1, "$SYS.REQ": 1 })),
   );
   expect([...truth.toGateways("b", "ONE")].sort()).toEqual(["$LDS.y", "jobs g", "news.*"]);
-  expect(truth.told("b", "y", "ONE").get("jobs g")).toBe(1);
+  expect(truth.advertised("b", "y", "ONE").get("jobs g")).toBe(1);
   // A gateway announces that a queue group has members, not how many.
   expect([...truth.held("x", "a", "ONE")].sort()).toEqual([
     ["$LDS.a", 1],

@@ -36,7 +36,7 @@ export interface LeafLinkHost {
   loopSubject(account: string): string;
   fail(what: string): void;
   /** Handles an -ERR from the peer. */
-  told(by: string, text: string): void;
+  advertised(by: string, text: string): void;
   /** Called when this end detects a loop. */
   looped(link: ModelLeafLink): void;
   /** Called after the handshake, when interest and messages may be sent. */
@@ -287,7 +287,7 @@ export class ModelLeafLink {
 
   /** Source: leafnode.md §5.2. */
   #error(text: string): void {
-    this.host.told(this.peer, text);
+    this.host.advertised(this.peer, text);
     if (!text.includes("Loop detected") && !text.includes("same cluster name")) return;
     this.delayMillis = LOOP_MILLIS;
     if (text.includes("Loop detected")) this.host.looped(this);

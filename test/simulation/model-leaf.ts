@@ -95,7 +95,7 @@ export class ModelLeafServer implements LeafLinkHost, UserServer {
   }
 
   /** Only errors caused by stalled connections are expected. */
-  told(by: string, text: string): void {
+  advertised(by: string, text: string): void {
     const isLate = /Authentication Timeout|Stale|Duplicate Remote/.test(text);
     const isLoop = this.options.mayLoop && text.includes("Loop detected");
     if (!isLate && !isLoop) this.ledger.fail(`${by} told ${this.name}: -ERR ${text}`);
@@ -161,7 +161,7 @@ export class ModelLeafServer implements LeafLinkHost, UserServer {
     for (const { wish } of this.#subs.get(link.account) ?? []) add(keyOf(wish), 1);
     for (const other of this.#linksOf(link.account)) {
       if (other === link || isOneCluster(other, link)) continue;
-      for (const [key, weight] of other.rows) if (isTold(other, link, key)) add(key, weight);
+      for (const [key, weight] of other.rows) if (isAdvertised(other, link, key)) add(key, weight);
     }
     return interest;
   }
@@ -241,7 +241,7 @@ function isOneCluster(a: ModelLeafLink, b: ModelLeafLink): boolean {
 }
 
 /** Whether interest of one link's peer is sent to the other link's peer. */
-function isTold(from: ModelLeafLink, to: ModelLeafLink, key: string): boolean {
+function isAdvertised(from: ModelLeafLink, to: ModelLeafLink, key: string): boolean {
   if (from.isHub) return !to.isolated;
   return to.isHub || (key.startsWith("$LDS.") && !to.isolated);
 }

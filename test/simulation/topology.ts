@@ -101,13 +101,13 @@ export class Topology {
   }
 
   /** Whether interest at one place is known at the other. */
-  tells(from: string, to: string, account: string): boolean {
+  advertises(from: string, to: string, account: string): boolean {
     return this.#along(from, to, account, (came, goes) => mayTell(came, goes, ""));
   }
 
   /** Whether a message published at `from` must reach subscribers at `to`. */
   owes(from: string, to: string, account: string): boolean {
-    return this.passes(from, to, account) && this.tells(to, from, account);
+    return this.passes(from, to, account) && this.advertises(to, from, account);
   }
 
   #along(from: string, to: string, account: string, may: (came: Edge, goes: Edge) => boolean): boolean {

@@ -75,7 +75,8 @@ export class GatewayTap {
   #isBehind(place: string, account: string): boolean {
     const { topology, dialer, acceptor } = this;
     return (
-      topology.route(place, dialer, account)?.at(-2) === acceptor && topology.tells(place, dialer, account)
+      topology.route(place, dialer, account)?.at(-2) === acceptor &&
+      topology.advertises(place, dialer, account)
     );
   }
 

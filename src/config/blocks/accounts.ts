@@ -151,7 +151,7 @@ export const AUTHORIZATION = block(
     ),
     other_token: key(
       secret("a token in quotes"),
-      "Another token with which logins are accepted, to change the token without a cut.",
+      "Another token with which logins are accepted, to rotate the token without an outage.",
       { needs: "token" },
     ),
     users: key(USERS, "Users of account $G."),

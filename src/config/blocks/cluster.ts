@@ -102,7 +102,7 @@ export const CLUSTER = block(
     no_advertise: key(flag(), "Does not advertise the addresses of the other servers to clients.", {
       default: false,
     }),
-    authorization: key(AUTHORIZATION, "Login of the cluster's servers at each other.", CHECKS_AGAIN),
+    authorization: key(AUTHORIZATION, "Login for routes between the cluster's servers.", CHECKS_AGAIN),
     permissions: key(
       PERMISSIONS,
       "Subjects that may cross the routes of this server, in all accounts.",
@@ -141,7 +141,7 @@ export const CLUSTER = block(
     ),
     accounts: key(
       list(name("an account name", "ORDERS"), "a list of accounts", "[ORDERS]"),
-      "Accounts with a further connection of their own to each of them. The same on all servers.",
+      "Accounts with a dedicated route to each nats-server. The same on all servers.",
       { default: [], ...RECONNECTS },
     ),
   },

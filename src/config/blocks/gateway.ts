@@ -46,7 +46,7 @@ export const GATEWAY = block(
     ),
     authorization: key(
       AUTHORIZATION,
-      "Login of other clusters at this one, except those with a login of their own in gateways.",
+      "Login for gateways of other clusters, unless their entry in gateways has its own.",
       CHECKS_AGAIN,
     ),
     tls: key(
@@ -83,10 +83,7 @@ export const GATEWAY = block(
       "For nats-server before 2.9: subjects without interest before interest-only mode; 0: immediately.",
       { default: 0, later: true },
     ),
-    link: key(
-      GATEWAY_LINK,
-      "What happens to messages when a link to another cluster is slower than they come.",
-    ),
+    link: key(GATEWAY_LINK, "Priorities, drops, compression and resumption on links to other clusters."),
     gateways: key(
       list(
         REMOTE,

@@ -14,7 +14,7 @@ export const LABELS = {
   ),
   server_metadata: key(
     table(LABEL, { wants: "a block with a text for each name", example: "{team: platform}" }),
-    "Texts in /varz and in the system account. Isthmus itself sets product and product_version.",
+    "Key-value pairs in /varz and in the system account. Isthmus itself sets product and product_version.",
   ),
 };
 

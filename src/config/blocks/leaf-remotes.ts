@@ -124,7 +124,7 @@ const INTEREST = {
   }),
   request_isolation: key(
     flag(),
-    "Asks the hub not to report the interest of its other leaf nodes. Not for a server with a standby.",
+    "Asks the hub not to advertise the interest of its other leaf nodes. Not for a server with a standby.",
     { default: false },
   ),
 };

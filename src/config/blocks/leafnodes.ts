@@ -172,10 +172,7 @@ export const LEAFNODES = block(
       size(EGRESS),
       "Maximum send buffer of a leaf node or hub; further messages are dropped (default: max_pending).",
     ),
-    link: key(
-      LEAF_LINK,
-      "What happens to messages when the link to a leaf node or hub is slower than they come.",
-    ),
+    link: key(LEAF_LINK, "Priorities, drops, compression and resumption on links to leaf nodes and hubs."),
     remotes: key(
       list(REMOTE, "a list of hubs", '[{urls: ["nats://host:7422"]}]', hubName),
       "Hubs that this server connects to as a leaf node. Each entry connects one account, or a folder of them.",

@@ -31,7 +31,7 @@ const RESUME = block({
   ),
   max_bytes: key(
     size({ min: CONFIRMED_BYTES, max: GIB }),
-    "Maximum bytes that are sent and not confirmed by the other side (default: 64MB).",
+    "Maximum bytes that are sent and not yet acknowledged by the other side (default: 64MB).",
   ),
 });
 
@@ -42,7 +42,7 @@ export const RESUMABLE_KEYS = {
   ),
   resume: key(
     choice([flag(), RESUME], { wants: "false, or max_time and max_bytes", example: "false" }),
-    "Between two Isthmus servers, a new connection continues a broken one without loss.",
+    "Resumable links: two Isthmus servers reconnect without losing messages.",
   ),
 };
 

@@ -63,7 +63,7 @@ const ACCOUNTS = {
 };
 
 const LANES_HELP =
-  "Lanes in which messages wait. A message uses the first one that fits, else the lane default.";
+  "Priority queues for a slow link. A message uses the first matching lane, else the lane default.";
 const LANES_EXAMPLE = '[{name: alarms, subjects: ["alarms.>"], priority: 10}]';
 
 const MAX_AGE = key(

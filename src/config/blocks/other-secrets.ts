@@ -8,7 +8,7 @@ import { key } from "../schema/schema.ts";
 export const OTHER_PASSWORD = {
   other_password: key(
     secret("a password in quotes"),
-    "Another password or hash with which logins are accepted, to change the password without a cut.",
+    "Another password or hash with which logins are accepted, to rotate the password without an outage.",
     { needs: "password" },
   ),
 };

@@ -52,7 +52,7 @@ export const PROCESS = {
   }),
   fast_path: key(
     flag(),
-    "Forward usual messages in WebAssembly. Turn it off only to rule out a fault in it.",
+    "Forwards ordinary messages in WebAssembly. Turn it off only to rule out a fault in it.",
     {
       default: true,
       restart: true,

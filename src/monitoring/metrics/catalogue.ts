@@ -27,7 +27,10 @@ const PROCESS = {
     "Always 1. The labels identify this server.",
   ),
   isthmus_ready: gauge("", "1 while all listeners accept connections, else 0. /readyz has the reason."),
-  isthmus_problems: gauge("kind", "Problems that the server cannot cure. /healthz?details=1 lists them."),
+  isthmus_problems: gauge(
+    "kind",
+    "Problems that the server cannot fix itself. /healthz?details=1 lists them.",
+  ),
   isthmus_start_time_seconds: gauge("", "Start time of the server, as Unix time."),
   isthmus_config_load_time_seconds: gauge("", "Time at which the configuration was loaded, as Unix time."),
   isthmus_config_reload_failed: gauge(
@@ -92,7 +95,7 @@ const REGIONS = {
   isthmus_region_standbys: gauge("region", "Servers that could take over now. A standby counts itself."),
   isthmus_region_link_up: gauge(
     "region server",
-    "1 while this server hears that other server of its region by a gateway connection, else 0.",
+    "1 while heartbeats arrive from this peer of the same region, else 0.",
   ),
   isthmus_region_changes_total: counter(
     "region reason",
@@ -100,12 +103,12 @@ const REGIONS = {
   ),
   isthmus_region_cluster_split: gauge(
     "region",
-    "1 on a standby that hears the active server, but no longer sees it at the cluster.",
+    "1 on a standby that gets heartbeats from the active server, but no longer sees it through the cluster.",
   ),
 } as const;
 
 const GATEWAYS = {
-  isthmus_bridge_active: gauge("", "1 while this bridge is active, 0 while it waits. Only of a bridge."),
+  isthmus_bridge_active: gauge("", "1 while this bridge is active, 0 while it waits. Only on a bridge."),
   isthmus_gateway_up: gauge(
     "gateway region configured",
     "1 while messages can be sent to the remote cluster, else 0.",
@@ -121,7 +124,7 @@ const GATEWAYS = {
   isthmus_gateway_reconnects_total: counter("gateway region", "Reconnections to the remote cluster."),
   isthmus_gateway_resumptions_total: counter(
     "gateway region",
-    "Broken connections to the remote cluster that a new one continued without loss.",
+    "Times that the link to the remote cluster was resumed without loss.",
   ),
   isthmus_gateway_failed_dials: gauge(
     "gateway region",
@@ -279,7 +282,7 @@ const LEAFS = {
   isthmus_leaf_remote_reconnects_total: counter(LEAF_REMOTE, "Reconnections to the hub."),
   isthmus_leaf_remote_resumptions_total: counter(
     LEAF_REMOTE,
-    "Broken connections to the hub that a new one continued without loss.",
+    "Times that the link to the hub was resumed without loss.",
   ),
   isthmus_leaf_remote_failed_attempts: gauge(
     LEAF_REMOTE,

@@ -71,9 +71,9 @@ else
       // The cluster's interest takes the same path after it.
       await collect(east, `${subject}.east`);
       await reaches(second!, east);
-      const told = (await leafs(world.member("edge-2"), "?subs=1"))[0]!.subscriptions_list!;
-      expect(told).toContain(`${subject}.east`);
-      expect(told).not.toContain(`${subject}.edge`);
+      const advertised = (await leafs(world.member("edge-2"), "?subs=1"))[0]!.subscriptions_list!;
+      expect(advertised).toContain(`${subject}.east`);
+      expect(advertised).not.toContain(`${subject}.edge`);
     });
 
     test("requests between any two of them are answered", async () => {

@@ -240,9 +240,9 @@ for (const kind of ["isthmus", "2.15"] as const) {
           kept(await dialAsSpoke(leafPort(), { name: "two", cluster: "TWO" })),
         ];
         link.send(`LS+ ${subject}\r\n`);
-        await until("the other is told", () => leafInterest(other.frames, subject).length === 1);
+        await until("the interest is advertised", () => leafInterest(other.frames, subject).length === 1);
         link.close();
-        await until("the other is told", () => leafInterest(other.frames, subject).length === 2);
+        await until("the interest is advertised", () => leafInterest(other.frames, subject).length === 2);
         expect(leafInterest(other.frames, subject)).toEqual([`LS+ ${subject}`, `LS- ${subject}`]);
         client.publish(subject, "for nobody");
         await client.flush();

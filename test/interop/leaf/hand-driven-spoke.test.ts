@@ -79,7 +79,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
         const client = await world.client("SPOKE", { account: account("served") });
         const subject = unique("least");
         const received = await collect(client, subject);
-        await until("interest is told", () => leafInterest(link.frames, subject).length === 1);
+        await until("interest is advertised", () => leafInterest(link.frames, subject).length === 1);
         link.send(`LMSG ${subject} 5\r\nhello\r\nLS+ ${subject}.up\r\n`);
         await received.has(1);
         await link.barrier();
@@ -103,9 +103,9 @@ for (const kind of ["isthmus", "2.15"] as const) {
         await collect(client, subject, "crew");
         for (let round = 0; round < 2; round++) {
           const link = await rawHub("again").spoke();
-          const told = () => leafInterest(link.frames, subject).sort();
-          await until("interest is told", () => told().length === 2);
-          expect(told()).toEqual([`LS+ ${subject}`, `LS+ ${subject} crew 1`]);
+          const advertised = () => leafInterest(link.frames, subject).sort();
+          await until("interest is advertised", () => advertised().length === 2);
+          expect(advertised()).toEqual([`LS+ ${subject}`, `LS+ ${subject} crew 1`]);
           link.close();
           await until("the spoke knows", async () => (await linksOf("again")).length === 0);
         }

@@ -40,8 +40,8 @@ for (const isSidecar of [false, true]) {
       const subject = unique("old");
       const got = await collect(old, subject);
       const tap = world.tap(isSidecar ? "LEAF" : "ISTHMUS");
-      const told = () => leafInterest(tap.frames(isSidecar ? "forth" : "back"), subject);
-      await until("the leaf is told", () => told().length > 0);
+      const advertised = () => leafInterest(tap.frames(isSidecar ? "forth" : "back"), subject);
+      await until("the interest is advertised", () => advertised().length > 0);
       await until("it has read that", async () =>
         (await leafs(world.member("LEAF"), "?subs=1"))[0]?.subscriptions_list?.includes(subject),
       );

@@ -30,12 +30,12 @@ acrossLeafs((pair) => {
       publish: { allow: ["up.>", ...PROBES], deny: ["up.secret"] },
       subscribe: { allow: ["down.>", ...PROBES], deny: ["down.secret"] },
     });
-    const told = world
+    const advertised = world
       .tap("HUB")
       .frames("back")
       .filter(({ verb }) => verb === "INFO")
       .map(documentOf);
-    expect(told.find((info) => info["connect_info"] === true)).toMatchObject({
+    expect(advertised.find((info) => info["connect_info"] === true)).toMatchObject({
       export: { allow: ["up.>", ...PROBES], deny: ["up.secret"] },
       import: { allow: ["down.>", ...PROBES], deny: ["down.secret"] },
     });
@@ -116,8 +116,8 @@ acrossLeafs((pair) => {
     const [production, laptop] = [await clientOf(world, "HUB"), await clientOf(world, "SPOKE")];
     const subject = unique("orders");
     const [read, written] = [await collect(laptop, subject), await collect(production, `${subject}.new`)];
-    const told = () => leafInterest(world!.tap("HUB").frames("forth"), subject);
-    await until("the interest is told", () => told().length > 0);
+    const advertised = () => leafInterest(world!.tap("HUB").frames("forth"), subject);
+    await until("the interest is advertised", () => advertised().length > 0);
     await until("messages come", async () => {
       production.publish(subject, "an order");
       await production.flush();

@@ -45,20 +45,20 @@ function weights(world: () => World, from: LeafEnd, to: LeafEnd): void {
   test("the weight of a queue group is updated for each new and removed member", async () => {
     const [near, far] = [await world().client(from), await world().client(to)];
     const subject = unique("weight");
-    const told = () => leafInterest(said(world(), to), subject);
+    const advertised = () => leafInterest(said(world(), to), subject);
     const crew: Collector[] = [];
     for (let size = 1; size <= 3; size++) {
       crew.push(await collect(far, subject, "crew"));
-      await until("the weight is told", () => told().length === size);
+      await until("the weight is told", () => advertised().length === size);
     }
     for (let left = 2; left >= 0; left--) {
       crew.pop()!.unsubscribe();
       await far.flush();
-      await until("the weight is told", () => told().length === 6 - left);
+      await until("the weight is told", () => advertised().length === 6 - left);
     }
     await reaches(near, far);
     const up = [1, 2, 3, 2, 1].map((weight) => `LS+ ${subject} crew ${weight}`);
-    expect(told()).toEqual([...up, `LS- ${subject} crew`]);
+    expect(advertised()).toEqual([...up, `LS- ${subject} crew`]);
   });
 }
 

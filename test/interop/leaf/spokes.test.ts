@@ -115,9 +115,9 @@ acrossLeafs((pair) => {
       await reaches(top, middle);
       await reaches(middle, edge);
       expect(collectors.map(({ count }) => count)).toEqual([1, 0]);
-      const told = world.tap("TOP").frames("forth", "MIDDLE");
-      expect(leafInterest(told, `${subject}.m`).length).toBe(1);
-      expect(leafInterest(told, `${subject}.e`)).toEqual([]);
+      const advertised = world.tap("TOP").frames("forth", "MIDDLE");
+      expect(leafInterest(advertised, `${subject}.m`).length).toBe(1);
+      expect(leafInterest(advertised, `${subject}.e`)).toEqual([]);
     } finally {
       await world.close();
     }

@@ -57,9 +57,9 @@ test("a region learns no interest outside the list, and the cluster gets none bu
   toB.send(...["_INBOX.b.*", "$LDS.REGION.x", "_GR_.>", "secret"].map((each) => `RS+ $G ${each}`));
   toB.send("RS- $G _INBOX.b.*");
   expect(hub.received()).toEqual([`LS+ _INBOX.${tag}.*.b.*`, `LS- _INBOX.${tag}.*.b.*`]);
-  const told = readable(server.inbound("D").received()).filter((line) => line.startsWith("RS+ $G"));
+  const advertised = readable(server.inbound("D").received()).filter((line) => line.startsWith("RS+ $G"));
   const own = `_I${hash6("A")}`;
-  expect(told).toEqual([`RS+ $G _INBOX.${own}.>`, `RS+ $G _R_.${own}.>`, "RS+ $G >"]);
+  expect(advertised).toEqual([`RS+ $G _INBOX.${own}.>`, `RS+ $G _R_.${own}.>`, "RS+ $G >"]);
 });
 
 describe("the response to a region's request", () => {

@@ -96,10 +96,10 @@ test("interest that a rule denies is not sent, neither in a list nor as a change
   const client = server.client();
   client.send("SUB a.1 1", "SUB c 2", "SUB a.secret 3", "SUB a.* q 4");
   const dialer = server.inbound("B");
-  const told = () => readable(dialer.received()).filter((line) => /^RS. \S+ [^_]/.test(line));
-  expect(told().sort()).toEqual(["RS+ $G a.* q 1", "RS+ $G a.1"]);
+  const advertised = () => readable(dialer.received()).filter((line) => /^RS. \S+ [^_]/.test(line));
+  expect(advertised().sort()).toEqual(["RS+ $G a.* q 1", "RS+ $G a.1"]);
   client.send("SUB b 5", "SUB d 6", "UNSUB 2", "UNSUB 5");
-  expect(told()).toEqual(["RS+ $G b", "RS- $G b"]);
+  expect(advertised()).toEqual(["RS+ $G b", "RS- $G b"]);
 });
 
 test("an incoming message that a rule denies is dropped, counted, and answered by RS-", () => {

@@ -33,7 +33,7 @@ test("a reconnecting leaf node without a cluster does not receive the interest o
   // still exists.
   const again = server.rawLeaf();
   again.send(connectOf("edge", { cluster: "" }));
-  const told = again.received().filter((line) => line.startsWith("LS+"));
-  expect(told.map((line) => line.split(" ")[1])).not.toContain(mark);
-  expect(told).not.toContain("LS+ x");
+  const advertised = again.received().filter((line) => line.startsWith("LS+"));
+  expect(advertised.map((line) => line.split(" ")[1])).not.toContain(mark);
+  expect(advertised).not.toContain("LS+ x");
 });

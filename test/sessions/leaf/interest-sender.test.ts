@@ -99,7 +99,7 @@ test("interest of clients and spokes that changes while the list is sent is corr
   const leaf = stuckLeaf(server);
   const heard = readAll(leaf, () => {
     const lines: string[] = [];
-    const told: string[] = [];
+    const advertised: string[] = [];
     for (let i = 0; i < 40; i++) {
       const key = `s.${below(random, 25_000)}${below(random, 4) === 0 ? " q" : ""}`;
       const held = subs.get(key) ?? [];
@@ -110,15 +110,15 @@ test("interest of clients and spokes that changes while the list is sent is corr
       }
       subs.set(key, held);
       const theirs = `s.${below(random, 25_000)}${below(random, 2) === 0 ? " q" : ""}`;
-      if (ofSpoke.delete(theirs)) told.push(`LS- ${theirs}\r\n`);
+      if (ofSpoke.delete(theirs)) advertised.push(`LS- ${theirs}\r\n`);
       else {
         const weight = 1 + below(random, 3);
         ofSpoke.set(theirs, weight);
-        told.push(theirs.endsWith("q") ? `LS+ ${theirs} ${weight}\r\n` : `LS+ ${theirs}\r\n`);
+        advertised.push(theirs.endsWith("q") ? `LS+ ${theirs} ${weight}\r\n` : `LS+ ${theirs}\r\n`);
       }
     }
     client.session.receive(bytesOf(lines.join("")), server.now);
-    spoke.session.receive(bytesOf(told.join("")), server.now);
+    spoke.session.receive(bytesOf(advertised.join("")), server.now);
   });
   heard.push(...leaf.received());
   const expected = new Map<string, string>();

@@ -161,8 +161,8 @@ describe("a spoke", () => {
     const leaf = server.rawLeaf();
     leaf.received();
     leaf.send(connectOf("one", LOGIN));
-    const told = leaf.received().slice(1).sort();
-    expect(told.map((line) => line.replace(/(LDS\.).*/, "$1"))).toEqual([
+    const advertised = leaf.received().slice(1).sort();
+    expect(advertised.map((line) => line.replace(/(LDS\.).*/, "$1"))).toEqual([
       "LS+ $GR.*.>",
       "LS+ $LDS.",
       "LS+ $LDS.",
@@ -348,8 +348,8 @@ describe("JetStream", () => {
     [...OWN, ...PASSING].forEach((subject, sid) => {
       client.send(`SUB ${subject} ${sid}`);
     });
-    const told = PASSING.map((subject) => `LS+ ${subject}`).sort();
-    expect(interest(peer.received())).toEqual(told);
+    const advertised = PASSING.map((subject) => `LS+ ${subject}`).sort();
+    expect(interest(peer.received())).toEqual(advertised);
     peer.send(...[...OWN, ...PASSING].map((subject) => `LS+ ${subject}`), "LS+ >");
     expect(peer.session.rows.count).toBe(PASSING.length + 1);
     for (const subject of [...OWN, ...PASSING])
@@ -433,8 +433,8 @@ describe("$SYS", () => {
     remote.send(start("B", "$SYS"), "RS+ $SYS there", "RS+ $SYS jobs q 1", complete("B", "$SYS"));
     const leaf = server.rawLeaf();
     leaf.send(connectOf("one", { user: "s", pass: "s" }));
-    const told = leaf.received().filter((line) => line.startsWith("LS"));
-    expect(told.slice(1).sort()).toEqual(["LS+ $GR.*.>", "LS+ _GR_.>", "LS+ jobs q 1", "LS+ there"]);
+    const advertised = leaf.received().filter((line) => line.startsWith("LS"));
+    expect(advertised.slice(1).sort()).toEqual(["LS+ $GR.*.>", "LS+ _GR_.>", "LS+ jobs q 1", "LS+ there"]);
     leaf.send("LMSG there 1\r\nx");
     expect(remote.received()).toEqual(["RMSG $SYS there 1", "x"]);
     remote.send("RS- $SYS there", "RS+ $SYS more");

@@ -153,7 +153,7 @@ describe("interest and messages", () => {
     expect(spoke.received().sort()).toEqual(["LS- orders.ap", "LS- orders.eu"]);
   });
 
-  test("leaf nodes are told with their cluster, and their messages carry it", () => {
+  test("leaf nodes are advertised with their cluster, and their messages carry it", () => {
     const server = new TestServer({ route: {} });
     const peer = server.route("B");
     const named = server.spoke("E", { user: "a", pass: "a" });
