@@ -46,6 +46,9 @@ export function startTls(
   };
   const cancelTimer = after(driver.clock, timeoutMillis, () => end("i/o timeout"));
   const handlers = socketHandlers(driver);
+  // With a `data` handler, Bun copies all ciphertext for it. Only a dialed socket can drop the handler: an
+  // accepted one shares it with its listener.
+  const { data: _, ...withoutData } = handlers;
   const server = handshake.explainsRefusal
     ? { ...context.server, rejectUnauthorized: false }
     : context.server;
@@ -59,6 +62,7 @@ export function startTls(
         const refusal = isServer
           ? context.refusalOfClient(secure, success, error)
           : context.refusalOfServer(secure, success, error, names);
+        if (!isServer && sockets !== undefined) sockets[0].reload({ socket: withoutData });
         end(refusal, success || refusal === null ? secure : undefined);
       },
       close: (secure) => {

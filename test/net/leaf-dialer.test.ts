@@ -1,7 +1,7 @@
 // Isthmus dials a nats-server as its hub: without TLS, with TLS after INFO and before it, and through
 // proxies; and the error messages of failed dials.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { createHash, X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -206,6 +206,15 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
       });
     },
   );
+
+  test("after the handshake, Bun hands over no copies of the ciphertext", async () => {
+    newRig(own);
+    rig.driver.dialLeaf(dialOf("nats", await startHub({ tls: hub })));
+    await (await rig.core.session()).hears("PONG\r\n");
+    using received = spyOn(rig.driver, "received");
+    await expectTraffic();
+    expect(new Set(received.mock.calls.map(([link]) => link)).size).toBe(1);
+  });
 
   test("a leaf node starts TLS before INFO", async () => {
     newRig(own);
