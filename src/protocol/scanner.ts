@@ -3,6 +3,7 @@
 
 import type { Arena } from "../lib/arena.ts";
 import { CR, LF, SP, TAB } from "../lib/ascii.ts";
+import { freeBytes } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 import type { FaultName } from "./fault.ts";
 import type { Frame } from "./frame.ts";
@@ -10,7 +11,7 @@ import { Op } from "./op.ts";
 
 const EMPTY = new Uint8Array(0);
 const CRLF_BYTES = 2;
-/** A buffer for incomplete frames that is larger than this is released after use. */
+/** A buffer for incomplete frames that is larger than this is freed after use. */
 const REST_KEPT_BYTES = 64 * 1024;
 const NEAR_BYTES = 40;
 /** When more bytes of an incomplete line have arrived, it is read again from its start up to this length. */
@@ -308,7 +309,7 @@ export abstract class Scanner {
     this.at = 0;
     this.end = rest + taken;
     bytes[this.end] = 0; // End mark: it stops every loop over a word.
-    if (this.#rest.length > REST_KEPT_BYTES) this.#rest = EMPTY;
+    this.#freeLargeRest();
     this.#skipPayload();
     return true;
   }
@@ -318,7 +319,7 @@ export abstract class Scanner {
     const wanted = this.#need === 0 ? left : Math.min(left, this.#need - rest);
     const total = rest + wanted;
     if (total === 0) {
-      if (this.#rest.length > REST_KEPT_BYTES) this.#rest = EMPTY;
+      this.#freeLargeRest();
       this.#offset += this.at;
       this.buf = this.#rest;
       this.at = this.end = 0;
@@ -330,6 +331,7 @@ export abstract class Scanner {
         kept = new Uint8Array(Math.max(256, Math.min(this.#need || total * 2, total * 2), total) + 1);
       kept.set(this.buf.subarray(this.at, this.end), 0);
       this.#offset += this.at;
+      if (kept !== this.#rest) this.#freeLargeRest();
       this.#rest = kept;
     }
     this.#rest.set(this.#chunk.subarray(this.#chunkAt, this.#chunkAt + wanted), rest);
@@ -341,6 +343,12 @@ export abstract class Scanner {
     this.#need = 0;
     this.#rest[total] = 0;
     return true;
+  }
+
+  #freeLargeRest(): void {
+    if (this.#rest.length <= REST_KEPT_BYTES) return;
+    freeBytes(this.#rest);
+    this.#rest = EMPTY;
   }
 }
 

@@ -257,3 +257,14 @@ test("a fault does not contain the credentials of CONNECT", () => {
   reader.brokenLine("json-unreadable");
   expect(reader.where("peer").near).toBe("CONNECT …");
 });
+
+test("the buffer of a large message is freed without a garbage collection", () => {
+  const reader = new Desk().gateway();
+  const whole = joined([bytes("RMSG ACC big 2000000\r\n"), pattern(2_000_000), bytes("\r\n")]);
+  reader.feed(whole);
+  reader.next();
+  const { buf } = reader.frame;
+  expect(buf.length).toBeGreaterThan(2_000_000);
+  reader.next();
+  expect(buf.length).toBe(0);
+});
