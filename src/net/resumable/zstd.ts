@@ -11,6 +11,9 @@ export const PLAIN_BYTES_MAX = 60 * 1024;
 
 /** How far a chunk may refer back, as a power of two: 1 MiB. The receiver reserves as much. */
 const WINDOW_LOG = 20;
+/** The same below TABLE_LEVEL: 128 KiB stay in the processor's cache, and those levels find little further
+ *  back. */
+const FAST_WINDOW_LOG = 17;
 /** Size of the encoder's tables from this level on, as a power of two. They would take 10 MB for each
  *  connection at level 9 and 70 MB at level 19, and compress no better. Lower levels have smaller ones. */
 const TABLE_LOG = 18;
@@ -27,7 +30,7 @@ export class ZstdEncoder {
     const tables = { [ZSTD_c_hashLog]: TABLE_LOG, [ZSTD_c_chainLog]: TABLE_LOG };
     const params = {
       [ZSTD_c_compressionLevel]: level,
-      [ZSTD_c_windowLog]: WINDOW_LOG,
+      [ZSTD_c_windowLog]: level >= TABLE_LEVEL ? WINDOW_LOG : FAST_WINDOW_LOG,
       ...(level >= TABLE_LEVEL ? tables : {}),
     };
     this.#codec = createZstdCompress({ params }) as unknown as ZlibCodec;
