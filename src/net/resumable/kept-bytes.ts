@@ -1,8 +1,11 @@
 // The part of a resumable link that was sent and may have to be sent again.
 
+import { freeBytes } from "../../lib/bytes.ts";
+
 /** Memory is allocated and released in blocks of this size. */
 const BLOCK_BYTES = 65_536;
-/** Released blocks that are kept for the next bytes: allocating one takes longer than filling it. */
+/** Released blocks are used again, because allocating one takes longer than filling it. This many survive
+ *  trim(). */
 const SPARE_BLOCKS = 4;
 
 /** Positions count from the begin of the link. */
@@ -53,6 +56,11 @@ export class KeptBytes {
     const count = isEmpty ? this.#blocks.length : Math.floor((position - this.#base) / BLOCK_BYTES);
     const released = this.#blocks.splice(0, count);
     this.#base = isEmpty ? position : this.#base + count * BLOCK_BYTES;
-    this.#spare.push(...released.slice(0, SPARE_BLOCKS - this.#spare.length));
+    for (const block of released) this.#spare.push(block);
+  }
+
+  /** Frees the blocks that a burst has left. */
+  trim(): void {
+    while (this.#spare.length > SPARE_BLOCKS) freeBytes(this.#spare.pop()!);
   }
 }

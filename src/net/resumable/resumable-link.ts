@@ -117,6 +117,11 @@ export class ResumableLink {
     this.#kept.push(chunk);
   }
 
+  /** Frees unused memory. Must be called now and then. */
+  trim(): void {
+    this.#kept.trim();
+  }
+
   // ---- connections ----
 
   /** The dialer has its first connection: begins the link on it. */

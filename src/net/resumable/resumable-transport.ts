@@ -215,6 +215,7 @@ export class ResumableTransport implements Transport, Carried {
     if (now - this.#disconnectedAt >= resumeMillisMax)
       return this.giveUp(`not resumed within ${resumeMillisMax / 1_000} s`);
     this.#resumable.keptBytesMax = keptBytesMax;
+    this.#resumable.trim();
     this.#chooseLevel(now, load);
     if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
       this.#asked.link.close("Stale Connection");

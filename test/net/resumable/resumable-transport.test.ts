@@ -1,6 +1,6 @@
 // A resumable link and its connections: a refused login, a thin link, and a peer that breaks the protocol.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import fc from "fast-check";
 import {
@@ -10,6 +10,7 @@ import {
   Frame,
   openFrame,
 } from "../../../src/net/resumable/frame.ts";
+import { ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
 import { Connection, End, pass, Time } from "./wire.ts";
 
 const REFUSAL = "-ERR 'Authorization Violation'\r\n";
@@ -122,6 +123,25 @@ test("a large chunk takes longer than ten seconds over a thin link, and arrives"
   expect(dialer.events).toEqual([]);
   expect(acceptor.received.equals(content.subarray(0, acceptor.received.length))).toBe(true);
   expect(acceptor.received.length).toBeGreaterThan(120_000);
+});
+
+test.each([
+  ["keeps up stays at the fast level", 1e9, [1]],
+  ["is full gets a higher level, and the peer follows", 20_000, [1, 9]],
+])("a link that %s", (_what, bytesPerSecond, levels) => {
+  using encode = spyOn(ZstdEncoder.prototype, "encode");
+  const time = new Time();
+  const [dialer, acceptor] = [new End(time, "", { compression: "auto" }), new End(time, "peer")];
+  const connection = new Connection(time, acceptor.transport, null, bytesPerSecond);
+  dialer.transport.begin(connection.near);
+  const content = Buffer.from(randomBytes(100_000).toString("hex"));
+  let left = content;
+  pass(time, 10_000, [dialer, acceptor], () => {
+    left = dialer.write(left) as typeof left;
+    connection.move();
+  });
+  expect([...new Set((encode.mock.contexts as ZstdEncoder[]).map(({ level }) => level))]).toEqual(levels);
+  expect(acceptor.received.equals(content)).toBe(true);
 });
 
 test("a peer that is silent while it owes an acknowledgement is left after ten seconds", () => {
