@@ -24,7 +24,8 @@
 # Tags in /varz and in the system account, whose requests can select servers by them. Example:
 #server_tags: ["cloud:aws", "az:1"]
 
-# Texts in /varz and in the system account. Isthmus itself sets product and product_version. Example:
+# Key-value pairs in /varz and in the system account. Isthmus itself sets product and
+# product_version. Example:
 #server_metadata: {team: platform}
 
 
@@ -80,7 +81,8 @@ gateway:
         #user: region-c
         # Password of this cluster, in plain text or as a bcrypt hash ($2a$...). Also: pass.
         #password: "secret"
-        # Another password or hash with which logins are accepted, to change the password without a cut.
+        # Another password or hash with which logins are accepted, to rotate the password without an
+        # outage.
         #other_password: "secret"
       # Keys that differ from gateway.link for this remote cluster.
       #link:
@@ -132,14 +134,15 @@ gateway:
             #allow: ["orders.>"]
             #deny: ["orders.test.>"]
 
-  # Login of other clusters at this one, except those with a login of their own in gateways. Example:
+  # Login for gateways of other clusters, unless their entry in gateways has its own. Example:
   #authorization:
     # User name that remote gateways must send. Also sent to remotes whose URL has no user. Also:
     # username.
     #user: gateway
     # Password of user. Also: pass.
     #password: "secret"
-    # Another password or hash with which logins are accepted, to change the password without a cut.
+    # Another password or hash with which logins are accepted, to rotate the password without an
+    # outage.
     #other_password: "secret"
     # Time limit for a remote gateway to log in (default: 2s, with TLS tls.timeout plus 1s).
     #timeout: 2s
@@ -198,11 +201,12 @@ gateway:
   # For nats-server before 2.9: subjects without interest before interest-only mode; 0: immediately.
   #interest_only_threshold: 0
 
-  # What happens to messages when a link to another cluster is slower than they come.
+  # Priorities, drops, compression and resumption on links to other clusters.
   #link:
     # Time after which a waiting message is dropped and counted; 0: never (default: 10s).
     #max_age: 10s
-    # Lanes in which messages wait. A message uses the first one that fits, else the lane default. Example:
+    # Priority queues for a slow link. A message uses the first matching lane, else the lane
+    # default. Example:
     #lanes:
       # Name of the lane in monitoring.
       #- name: alarms
@@ -225,11 +229,11 @@ gateway:
     #weights: {EU: 3}
     # Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.
     #compression: auto
-    # Between two Isthmus servers, a new connection continues a broken one without loss.
+    # Resumable links: two Isthmus servers reconnect without losing messages.
     #resume:
       # Time for which messages wait for the next connection (default: 30s).
       #max_time: 30s
-      # Maximum bytes that are sent and not confirmed by the other side (default: 64MB).
+      # Maximum bytes that are sent and not yet acknowledged by the other side (default: 64MB).
       #max_bytes: 64MB
     # Price of 1,000,000,000 bytes sent, in the currency of your bill. /gatewayz then has the cost (default:
     # none). Example:
@@ -262,7 +266,7 @@ gateway:
   # Does not advertise the addresses of the other servers to clients.
   #no_advertise: false
 
-  # Login of the cluster's servers at each other.
+  # Login for routes between the cluster's servers.
   #authorization:
     # User name that other servers of the cluster must send. Also sent to servers whose URL has no user. Also:
     # username.
@@ -271,7 +275,8 @@ gateway:
     # Password of user. Also: pass.
     #password: "secret"
 
-    # Another password or hash with which logins are accepted, to change the password without a cut.
+    # Another password or hash with which logins are accepted, to rotate the password without an
+    # outage.
     #other_password: "secret"
 
     # Time limit for another server to log in (default: 2s).
@@ -338,7 +343,7 @@ gateway:
   # Connections to each nats-server of the cluster; -1: one. The same on all servers.
   #pool_size: 3
 
-  # Accounts with a further connection of their own to each of them. The same on all servers.
+  # Accounts with a dedicated route to each nats-server. The same on all servers.
   #accounts: []
 
 
@@ -374,7 +379,8 @@ gateway:
     #user: edge
     # Password of the single user. Also: pass.
     #password: "secret"
-    # Another password or hash with which logins are accepted, to change the password without a cut.
+    # Another password or hash with which logins are accepted, to rotate the password without an
+    # outage.
     #other_password: "secret"
     # Public key (U...) that leaf nodes log in with. Cannot be combined with user or users.
     #nkey: UBEKJNE75OW7NICZ6IHEBSLCX6IPLGCVWQGLOJX5IKWNN7QA2XXR6PRT
@@ -386,7 +392,8 @@ gateway:
       #- user: edge-1
         # Password of the leaf node, in plain text or as a bcrypt hash ($2a$...). Also: pass.
         #password: "secret"
-        # Another password or hash with which logins are accepted, to change the password without a cut.
+        # Another password or hash with which logins are accepted, to rotate the password without an
+        # outage.
         #other_password: "secret"
         # Account that the leaf node joins (default: $G).
         #account: ORDERS
@@ -453,11 +460,12 @@ gateway:
   # Maximum send buffer of a leaf node or hub; further messages are dropped (default: max_pending).
   #max_pending: 64MB
 
-  # What happens to messages when the link to a leaf node or hub is slower than they come.
+  # Priorities, drops, compression and resumption on links to leaf nodes and hubs.
   #link:
     # Time after which a waiting message is dropped and counted; 0: never (default: 10s).
     #max_age: 10s
-    # Lanes in which messages wait. A message uses the first one that fits, else the lane default. Example:
+    # Priority queues for a slow link. A message uses the first matching lane, else the lane
+    # default. Example:
     #lanes:
       # Name of the lane in monitoring.
       #- name: alarms
@@ -476,11 +484,11 @@ gateway:
         #drop: oldest
     # Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.
     #compression: auto
-    # Between two Isthmus servers, a new connection continues a broken one without loss.
+    # Resumable links: two Isthmus servers reconnect without losing messages.
     #resume:
       # Time for which messages wait for the next connection (default: 30s).
       #max_time: 30s
-      # Maximum bytes that are sent and not confirmed by the other side (default: 64MB).
+      # Maximum bytes that are sent and not yet acknowledged by the other side (default: 64MB).
       #max_bytes: 64MB
 
   # Hubs that this server connects to as a leaf node. Each entry connects one account, or a folder of them.
@@ -506,7 +514,8 @@ gateway:
       #hub: false
       # Sends no interest or messages of other leaf nodes on this link. Also: isolate.
       #isolate_leafnode_interest: false
-      # Asks the hub not to report the interest of its other leaf nodes. Not for a server with a standby.
+      # Asks the hub not to advertise the interest of its other leaf nodes. Not for a server with a
+      # standby.
       #request_isolation: false
       # Keeps the entry but does not connect.
       #disabled: false
@@ -715,7 +724,8 @@ listen: 127.0.0.1:4222
       #- user: alice
         # Password, in plain text or as a bcrypt hash ($2a$...). Also: pass.
         #password: $ALICE_PASSWORD
-        # Another password or hash with which logins are accepted, to change the password without a cut.
+        # Another password or hash with which logins are accepted, to rotate the password without an
+        # outage.
         #other_password: "secret"
         # Connection types that the user may use (default: all). Also: connection_types, clients.
         #allowed_connection_types: [STANDARD, LEAFNODE]
@@ -873,17 +883,19 @@ listen: 127.0.0.1:4222
   #user: bob
   # Password of user, in plain text or as a bcrypt hash ($2a$...). Also: pass.
   #password: "secret"
-  # Another password or hash with which logins are accepted, to change the password without a cut.
+  # Another password or hash with which logins are accepted, to rotate the password without an
+  # outage.
   #other_password: "secret"
   # Token that clients log in with, instead of a user name. They join account $G.
   #token: "secret"
-  # Another token with which logins are accepted, to change the token without a cut.
+  # Another token with which logins are accepted, to rotate the token without an outage.
   #other_token: "secret"
   # Users of account $G.
   #users:
     #- user: bob
       #password: "secret"
-      # Another password or hash with which logins are accepted, to change the password without a cut.
+      # Another password or hash with which logins are accepted, to rotate the password without an
+      # outage.
       #other_password: "secret"
       #allowed_connection_types: [STANDARD]
       #permissions:
@@ -956,7 +968,7 @@ http: 127.0.0.1:8222
   # File permissions of the socket.
   #mode: "0600"
 
-# Forward usual messages in WebAssembly. Turn it off only to rule out a fault in it.
+# Forwards ordinary messages in WebAssembly. Turn it off only to rule out a fault in it.
 #fast_path: true
 
 # File for the process id. Also: pidfile. Example:
