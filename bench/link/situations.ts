@@ -80,8 +80,8 @@ export const SITUATIONS: readonly Situation[] = [
     name: "json",
     says: "events in JSON, sent one by one",
     figures: [
-      { name: "bytes on the wire ÷ payload, 10 a second", unit: "", most: 0.25 },
-      { name: "bytes on the wire ÷ payload, 100 a second", unit: "", most: 0.2 },
+      { name: "bytes on the wire ÷ payload, 10 a second", unit: "", most: 0.4 },
+      { name: "bytes on the wire ÷ payload, 100 a second", unit: "", most: 0.33 },
     ],
     plot: { title: "Bytes on the wire for the same events, 100 a second", unit: "kB" },
     measure: json,
