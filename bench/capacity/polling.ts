@@ -4,7 +4,7 @@
 import { Regions } from "../../test/interop/sidecar/imports/regions.ts";
 import { SHAPES } from "../../test/interop/sidecar/imports/shapes.ts";
 import type { JsonObject } from "../../test/lab/member.ts";
-import { problemsAt } from "../../test/lab/monitoring/gatewayz.ts";
+import { problemsAt } from "../../test/lab/monitoring/endpoints.ts";
 import { withRemotes } from "../../test/lab/topology/sidecars.ts";
 import { until } from "../../test/lab/wait.ts";
 import { machineNotes, machineText } from "../lib/machine.ts";

@@ -3,6 +3,7 @@
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject, Kind } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { documentOf } from "../../lab/raw/gateway-frames.ts";
@@ -51,8 +52,9 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     return link.text.slice(link.text.indexOf("-ERR"));
   };
   const reasons = async (): Promise<string[]> => {
-    const answer = await fetch(`${world!.member("HUB").monitorUrl}/connz?state=closed`);
-    return ((await answer.json()) as Closed).connections.map(({ reason }) => reason);
+    return (await monitor<Closed>(world!.member("HUB"), "connz?state=closed")).connections.map(
+      ({ reason }) => reason,
+    );
   };
 
   test("max_connections: a connection over the limit is closed, and other accounts are not affected", async () => {

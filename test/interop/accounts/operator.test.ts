@@ -9,6 +9,7 @@ import { createUser } from "@nats-io/nkeys";
 import { credsAuthenticator, jwtAuthenticator, type NatsConnection } from "@nats-io/transport-node";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject, Kind } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -186,8 +187,10 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
     };
     const first = await come();
     expect(await refusal(come())).not.toBe("");
-    const closed = await fetch(`${world!.member("HUB").monitorUrl}/connz?state=closed`);
-    const { connections } = (await closed.json()) as { connections: { reason: string }[] };
+    const { connections } = await monitor<{ connections: { reason: string }[] }>(
+      world!.member("HUB"),
+      "connz?state=closed",
+    );
     expect(connections.map(({ reason }) => reason)).toEqual(["Maximum Account Connections Exceeded"]);
     await first.close();
     await until("there is room again", async () => (await refusal(come())) === "");

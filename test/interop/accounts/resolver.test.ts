@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { createAccount } from "@nats-io/nkeys";
 import { credsAuthenticator, type NatsConnection } from "@nats-io/transport-node";
 import type { JsonObject, Kind } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";

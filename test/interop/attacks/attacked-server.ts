@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import type { Socket } from "bun";
 import { commandFor, type JsonObject, type Member } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePorts, type Ports } from "../../lab/ports.ts";
 import type { ServerProcess } from "../../lab/process.ts";
 import { World } from "../../lab/topology/world.ts";

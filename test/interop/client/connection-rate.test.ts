@@ -4,6 +4,7 @@
 
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { HAS_STAND_IN } from "../../lab/member.ts";
+import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
@@ -23,9 +24,9 @@ const RATE = 4;
 const FLOOD = 40;
 
 const refusedAt = async (): Promise<Record<string, number>> => {
-  const answer = await fetch(`${world!.member("ISTHMUS").monitorUrl}/varz`);
   return (
-    ((await answer.json()) as { refused_connections?: Record<string, number> }).refused_connections ?? {}
+    (await monitor<{ refused_connections?: Record<string, number> }>(world!.member("ISTHMUS"), "varz"))
+      .refused_connections ?? {}
   );
 };
 
@@ -64,7 +65,7 @@ describe.skipIf(HAS_STAND_IN)("Isthmus with connection_rate", () => {
       await member.process.logged(new RegExp(`Rejected \\d+ ${kind} connections`), 10_000);
       await until("who was sent away is cut", () => away.every(({ closed }) => closed));
       expect(taken.every(({ closed }) => closed)).toBe(false);
-      const metrics = await (await fetch(`${member.monitorUrl}/metrics`)).text();
+      const metrics = await metricsAt(member);
       expect(metrics).toContain(`isthmus_connections_refused_total{listener="${kind}"} ${away.length}\n`);
       for (const link of links) link.close();
     },

@@ -5,7 +5,7 @@
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { HAS_STAND_IN, type JsonObject, type Kind, whyAbsent } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 

@@ -2,6 +2,7 @@
 // counted, and the connection stays open.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -48,8 +49,10 @@ describeWith("a large message", ["isthmus", "2.15"], () => {
   }
 
   async function droppedTo(name: string): Promise<number | undefined> {
-    const answer = await fetch(`${world.member("L").monitorUrl}/leafz`);
-    const { leafs } = (await answer.json()) as { leafs: { name: string; dropped_too_large: number }[] };
+    const { leafs } = await monitor<{ leafs: { name: string; dropped_too_large: number }[] }>(
+      world.member("L"),
+      "leafz",
+    );
     return leafs.find((leaf) => leaf.name === name)?.dropped_too_large;
   }
 

@@ -4,7 +4,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
 import { freeze } from "../../lab/faults/faults.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { describeWith } from "../../lab/topology/sides.ts";

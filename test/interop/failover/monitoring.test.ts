@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { isthmus } from "../../lab/admin.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
 import { describeWith } from "../../lab/topology/sides.ts";

@@ -5,7 +5,7 @@ import { type Mark, PRESENCE_PREFIX, presenceSubject, readPresence } from "../..
 import { DEGRADED_MILLIS } from "../../../src/failover/times.ts";
 import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import type { Member } from "../../lab/member.ts";
-import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
+import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { dialAsSpoke, dialLeafPort, leafConnect } from "../../lab/raw/raw-leaf.ts";
 import { marksIn, YIELD } from "../../lab/scenarios/pair/steps.ts";

@@ -3,7 +3,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { describeKind } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";
 import {
@@ -110,7 +110,7 @@ describeWith("three servers of one region", ["2.15"], () => {
   testSteps(pair, [KILL, STOP]);
 
   test("the last one reports that it has no standby", async () => {
-    const metrics = await (await fetch(`${pair().active.monitorUrl}/metrics`)).text();
+    const metrics = await metricsAt(pair().active);
     expect(metrics).toMatch(/^isthmus_region_active\S* 1$/m);
     expect(metrics).toMatch(/^isthmus_region_standbys\S* 0$/m);
     await expect(pair().yield()).rejects.toThrow("409 there is no standby");

@@ -5,6 +5,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { HAS_STAND_IN, type Member, whyAbsent } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -20,10 +21,9 @@ const ELECTION_MILLIS = 40_000;
 
 /** The leader and the size of the group that places all streams, as a server reports them. */
 async function groupOf(member: Member): Promise<string> {
-  const answer = await fetch(`${member.monitorUrl}/jsz`);
-  const { meta_cluster: group } = (await answer.json()) as {
+  const { meta_cluster: group } = await monitor<{
     meta_cluster?: { leader?: string; cluster_size: number };
-  };
+  }>(member, "jsz");
   return `${group?.leader?.slice(0, 1)} of ${group?.cluster_size}`;
 }
 

@@ -3,7 +3,7 @@
 // reports it in both regions until one connection is closed.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
+import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";

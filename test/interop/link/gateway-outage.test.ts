@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
@@ -71,15 +72,14 @@ test("almost no interest is sent again after a cut, although the regions have 50
   await until("the link is back", async () => (await remoteOf(all)).resumptions === 1);
   await reaches(near!, far!);
   expect(all.tap("WEST").bytes("back") - told).toBeLessThan(20_000);
-  const health = await fetch(`http://127.0.0.1:${all.member("EAST").ports.monitor}/healthz?details=1`);
+  const health = await fetch(`${all.member("EAST").monitorUrl}/healthz?details=1`);
   const { resumed_lately } = (await health.json()) as { resumed_lately: object[] };
   expect(resumed_lately).toMatchObject([{ kind: "gateway", peer: "WEST", count: 1 }]);
 });
 
 async function remoteOf(all: World): Promise<{ state: string; resumptions?: number }> {
-  const response = await fetch(`http://127.0.0.1:${all.member("EAST").ports.monitor}/gatewayz`);
-  const { outbound_gateways: remotes } = (await response.json()) as {
+  const { outbound_gateways: remotes } = await monitor<{
     outbound_gateways: Record<string, { state: string; resumptions?: number }>;
-  };
+  }>(all.member("EAST"), "gatewayz");
   return remotes["WEST"]!;
 }

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -46,8 +47,10 @@ async function linked(hub: JsonObject = {}, remote: JsonObject = {}): Promise<Pa
 
 /** What EDGE says of its hub. */
 async function remoteOf(all: World): Promise<{ state: string; resumptions?: number }> {
-  const response = await fetch(`${all.member("EDGE").monitorUrl}/leafz`);
-  const { remotes } = (await response.json()) as { remotes: { state: string; resumptions?: number }[] };
+  const { remotes } = await monitor<{ remotes: { state: string; resumptions?: number }[] }>(
+    all.member("EDGE"),
+    "leafz",
+  );
   return remotes[0]!;
 }
 

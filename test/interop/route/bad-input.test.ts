@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from 
 import { connect } from "@nats-io/transport-node";
 import { freeze } from "../../lab/faults/faults.ts";
 import type { JsonObject } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -51,11 +52,10 @@ describeWith(
         ...(await Promise.all([OWN, RIGHT].map((index) => world.client("M", { index, account: ACCOUNT })))),
       );
     const routez = async () => {
-      const answer = await fetch(`${world.member("M", OWN).monitorUrl}/routez`);
-      return (await answer.json()) as {
+      return await monitor<{
         routes: { remote_name: string }[];
         remotes: { url: string; state: string }[];
-      };
+      }>(world.member("M", OWN), "routez");
     };
 
     test("another cluster and a second server with its name are refused, with advice", async () => {

@@ -49,11 +49,7 @@ describeWith("two bridges between two nats-servers and a region", ["isthmus", HO
 
   /** A client of each server: of the cluster, with the bridges last, and of the region. */
   const clients = (account = "ONE", clusters = ["M", "R"]): Promise<NatsConnection[]> =>
-    Promise.all(
-      clusters.flatMap((name) =>
-        world.members(name).map((_, index) => world.client(name, { index, account })),
-      ),
-    );
+    world.clients(clusters, { account });
 
   test("each client gets each message once, also behind a leaf node of the cluster", async () => {
     const all = await clients("ONE", ["M", "E", "R"]);

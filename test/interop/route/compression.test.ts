@@ -4,6 +4,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LinkTap } from "../../lab/faults/link-tap.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
+import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
@@ -47,14 +48,13 @@ async function pair(acceptor: Kind, dialer: Kind, accepts: JsonObject, dials: Js
 
 /** The mode that the server shows for all its routes; several if they differ. */
 async function modeOf(member: Member): Promise<string> {
-  const answer = await fetch(`${member.monitorUrl}/routez`);
-  const { routes } = (await answer.json()) as { routes: { compression?: string }[] };
+  const { routes } = await monitor<{ routes: { compression?: string }[] }>(member, "routez");
   return [...new Set(routes.map(({ compression }) => compression))].join();
 }
 
 /** The metrics have the bytes before and after compression. */
 async function expectSaved(member: Member, peer: string): Promise<void> {
-  const text = await (await fetch(`${member.monitorUrl}/metrics`)).text();
+  const text = await metricsAt(member);
   for (const direction of ["in", "out"]) {
     const [plain, wire] = ["plain", "wire"].map((side) => {
       const labels = `server="${peer}",direction="${direction}",side="${side}"`;

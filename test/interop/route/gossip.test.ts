@@ -34,9 +34,7 @@ describeWith("servers that know only the first one", ["isthmus", "2.15"], () => 
 
   test.each(ORDERS.map((kinds) => [kinds.join(", "), kinds] as const))("%s", async (_, kinds) => {
     world = await startRouted({ name: "M", kind: kinds, seeds: (index) => (index === 0 ? [] : [0]) });
-    const clients = await Promise.all(
-      kinds.map((_, index) => world.client("M", { index, account: ACCOUNT })),
-    );
+    const clients = await world.clients(["M"], { account: ACCOUNT });
     await allReach(...clients);
     const all = world.members("M").map(({ ports }) => `127.0.0.1:${ports.client}`);
     const says = (index: number, addresses: readonly string[]): Promise<true> =>

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Member } from "../../lab/member.ts";
+import { metricsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -57,7 +58,7 @@ describeWith("monitoring in a cluster", ["isthmus", "2.15"], () => {
       expect(subscriptions_list.filter((listed) => listed === subject)).toHaveLength(2);
       expect(Math.min(in_msgs, out_msgs)).toBeGreaterThan(0);
     }
-    const metrics = await (await fetch(`${own.monitorUrl}/metrics`)).text();
+    const metrics = await metricsAt(own);
     expect(metrics).toContain('\nisthmus_connections{kind="route"} 8\n');
   });
 

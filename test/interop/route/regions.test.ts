@@ -4,7 +4,7 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -32,7 +32,7 @@ describeWith("a cluster of three servers beside a region", ["isthmus", "2.15"], 
   afterAll(() => world?.close());
 
   const clients = (cluster: string, account = "ONE"): Promise<NatsConnection[]> =>
-    Promise.all(world.members(cluster).map((_, index) => world.client(cluster, { index, account })));
+    world.clients([cluster], { account });
 
   test.each([
     ["M", "R"],

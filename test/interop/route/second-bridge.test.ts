@@ -3,7 +3,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Member } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -42,9 +42,7 @@ describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
 
   async function activeBridges(): Promise<Member[]> {
     const running = BRIDGES.map((name) => world.member(name)).filter(({ running }) => running);
-    const pages = await Promise.all(
-      running.map(async (one) => (await fetch(`${one.monitorUrl}/metrics`)).text()),
-    );
+    const pages = await Promise.all(running.map(async (one) => metricsAt(one)));
     const active = running.filter((_, i) => /^isthmus_bridge_active\S* 1$/m.test(pages[i]!));
     // Alerts ignore a waiting bridge by this metric.
     const carrying = running.filter((_, i) => /^isthmus_region_active\S* 1$/m.test(pages[i]!));

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -37,8 +38,7 @@ describeWith("routes with TLS", ["isthmus", "2.15"], () => {
 
   /** The TLS versions of all routes of the first server. It has several to the nats-server. */
   async function versions(): Promise<string[]> {
-    const routez = await fetch(`${world.member("M", 0).monitorUrl}/routez`);
-    const { routes } = (await routez.json()) as { routes: { tls_version: string }[] };
+    const { routes } = await monitor<{ routes: { tls_version: string }[] }>(world.member("M", 0), "routez");
     return routes.map(({ tls_version }) => tls_version);
   }
 

@@ -39,11 +39,7 @@ for (const [what, kind, cluster, own = {}] of PEERS) {
     afterAll(() => world?.close());
 
     test("each message reaches each client once, also with leaf nodes, and requests are answered", async () => {
-      const all = await Promise.all(
-        ["M", "E"].flatMap((name) =>
-          world.members(name).map((_, index) => world.client(name, { index, account: ACCOUNT })),
-        ),
-      );
+      const all = await world.clients(["M", "E"], { account: ACCOUNT });
       await allReach(...all);
       const subject = unique("old");
       const heard = await Promise.all(all.map((client) => collect(client, subject)));

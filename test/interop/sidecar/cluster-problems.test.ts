@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
+import { metricsAt, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { accountsOf, type ClusterSpec } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -77,7 +77,7 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
       "import of all subjects ALL",
     ];
     await listed([server], expected);
-    const metrics = await (await fetch(`${server.monitorUrl}/metrics`)).text();
+    const metrics = await metricsAt(server);
     expect(metrics).toContain('isthmus_problems{kind="mapping applied twice"} 1');
     expect(metrics).toContain('isthmus_problems{kind="account down"} 0');
     await server.process.logged(

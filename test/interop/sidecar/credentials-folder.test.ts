@@ -10,7 +10,7 @@ import type { Leafz } from "../../../src/monitoring-api/shapes/leafz.ts";
 import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import { isthmus } from "../../lab/admin.ts";
 import type { JsonObject } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";

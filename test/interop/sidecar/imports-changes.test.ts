@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
-import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
+import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";

@@ -9,7 +9,7 @@ import { headers, type NatsConnection } from "@nats-io/transport-node";
 import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
 import { loginOf } from "../../lab/topology/description.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { connect as dialTls } from "node:tls";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, whyAbsent } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort, freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { useWorld } from "../../lab/topology/sides.ts";

@@ -10,6 +10,7 @@ import type { NatsConnection, NodeConnectionOptions } from "@nats-io/transport-n
 import { keyDigestOf } from "../../../src/net/tls/certificate.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, type Kind, type Member, whyAbsent } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
@@ -104,8 +105,7 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
       }
 
       async function connz(query = ""): Promise<Connection[]> {
-        const response = await fetch(`${member.monitorUrl}/connz?auth=1${query}`);
-        return ((await response.json()) as { connections: Connection[] }).connections;
+        return (await monitor<{ connections: Connection[] }>(member, `connz?auth=1${query}`)).connections;
       }
 
       test("TLS after INFO, announced in INFO and shown in /connz", async () => {
@@ -339,7 +339,7 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
           { ...server, timeout: 0.2 },
           { authorization: { users: [{ user: "a", password: "b" }] } },
         );
-        const varz = (await (await fetch(`${member.monitorUrl}/varz`)).json()) as Record<string, unknown>;
+        const varz = await monitor<Record<string, unknown>>(member, "varz");
         expect(varz).toMatchObject({ auth_timeout: 1.2, tls_timeout: 0.2, tls_required: true });
         const ends = Date.parse(String(varz["tls_cert_not_after"]));
         expect(ends).toBe(Date.parse(x509Of(server).validTo));

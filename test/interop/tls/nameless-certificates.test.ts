@@ -4,7 +4,8 @@
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
-import { inbound, monitor } from "../../lab/monitoring/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
+import { inbound } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";

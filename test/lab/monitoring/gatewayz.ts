@@ -1,8 +1,8 @@
 // Gateway connections as a server's monitoring shows them; tests wait for these instead of fixed times.
 
-import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import type { Member } from "../member.ts";
 import { until } from "../wait.ts";
+import { monitor } from "./endpoints.ts";
 
 export interface GatewayConnection {
   readonly cid: number;
@@ -33,19 +33,6 @@ export interface Gatewayz {
   readonly name: string;
   readonly outbound_gateways?: Record<string, GatewayRemote> | null;
   readonly inbound_gateways?: Record<string, readonly GatewayRemote[]> | null;
-}
-
-/** One monitoring response of a server, such as `varz`. Throws unless the status is 200. */
-export async function monitor<T>(member: Member, path: string): Promise<T> {
-  const answer = await fetch(`${member.monitorUrl}/${path}`, { keepalive: false });
-  if (!answer.ok) throw new Error(`${member.name} /${path}: ${answer.status} ${await answer.text()}`);
-  return (await answer.json()) as T;
-}
-
-/** The list of problems, also of a server that is not healthy. */
-export async function problemsAt(member: Member): Promise<Problem[]> {
-  const answer = await fetch(`${member.monitorUrl}/healthz?details=1`, { keepalive: false });
-  return ((await answer.json()) as { problems?: Problem[] }).problems ?? [];
 }
 
 export function gatewayz(member: Member, query = ""): Promise<Gatewayz> {

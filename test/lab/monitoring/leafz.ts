@@ -2,7 +2,7 @@
 
 import type { Member } from "../member.ts";
 import { until } from "../wait.ts";
-import { monitor } from "./gatewayz.ts";
+import { monitor } from "./endpoints.ts";
 
 export interface LeafConnection {
   readonly id?: number;

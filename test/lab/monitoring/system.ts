@@ -4,6 +4,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { JsonObject } from "../member.ts";
 import { findNatsCli, nats } from "../tools/nats-cli.ts";
 import type { World } from "../topology/world.ts";
+import { monitor } from "./endpoints.ts";
 
 /** Options for every cluster of such a topology: an account for applications and the system account. */
 export const SYSTEM_ACCOUNTS = { accounts: ["APP", "SYS"], top: { system_account: "SYS" } } as const;
@@ -61,8 +62,7 @@ export async function idOf(world: World, cluster: string): Promise<string> {
 
 /** The response of a monitoring endpoint. */
 export async function shown(world: World, cluster: string, path: string): Promise<Reply> {
-  const response = await fetch(`${world.member(cluster).monitorUrl}/${path}`);
-  return (await response.json()) as Reply;
+  return await monitor<Reply>(world.member(cluster), `${path}`);
 }
 
 /** Runs the nats tool as the user of an account. If it fails, throws an error with its output. */

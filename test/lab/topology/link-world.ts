@@ -1,8 +1,9 @@
 // Two regions of one system with a slow and distant link between them.
 
 import type { JsonObject, Kind, Member } from "../member.ts";
+import { countedAt } from "../monitoring/endpoints.ts";
 import type { NatsLine } from "../tools/nats-server.ts";
-import { startRegions } from "./clusters.ts";
+import { meshRegions } from "./clusters.ts";
 import type { World } from "./world.ts";
 
 export const NATS: NatsLine = "2.15";
@@ -30,15 +31,7 @@ export class LinkWorld {
       top: { system_account: `SYS_${name}` },
       gateway: kind === "isthmus" ? { link } : {},
     }));
-    const regions = await startRegions(...specs);
-    const world = new LinkWorld(regions);
-    try {
-      await regions.meshed();
-    } catch (error) {
-      await regions.close();
-      throw error;
-    }
-    return world;
+    return new LinkWorld(await meshRegions(...specs));
   }
 
   client(region: Region, account: string) {
@@ -60,10 +53,8 @@ export class LinkWorld {
 
   /** Messages to the west that the server in the east has dropped, as it counts them. A nats-server
    *  doesn't. */
-  async dropped(): Promise<number> {
-    const metrics = await (await fetch(`${this.member("EAST").monitorUrl}/metrics`)).text();
-    const counts = metrics.matchAll(/^isthmus_gateway_dropped_messages_total\{gateway="WEST".*\} (\d+)$/gm);
-    return counts.reduce((sum, [, count]) => sum + Number(count), 0);
+  dropped(): Promise<number> {
+    return countedAt([this.member("EAST")], /^isthmus_gateway_dropped_messages_total\{gateway="WEST"/);
   }
 
   member(region: Region): Member {

@@ -3,7 +3,7 @@
 
 import type { Browser, Page } from "playwright-core";
 import type { Problem } from "../../../../src/monitoring-api/shapes/servers.ts";
-import { monitor } from "../../monitoring/gatewayz.ts";
+import { metricsAt, monitor } from "../../monitoring/endpoints.ts";
 import { findChromium, launchBrowser, openPage } from "../../tools/browser.ts";
 import type { Subject } from "./failures.ts";
 import type { TourWorld } from "./world.ts";
@@ -107,14 +107,13 @@ async function endpointSeen(world: TourWorld, subject: Subject): Promise<Seen[]>
 const FIELDS = ["state", "reason", "last_error"] as const;
 
 async function metricsSeen(world: TourWorld, subject: Subject): Promise<Seen[]> {
-  const answer = await fetch(`${world.isthmus.monitorUrl}/metrics`, { keepalive: false });
   const wanted = {
     gateway: `isthmus_gateway_down_info{gateway="${nameOf(world, subject)}"`,
     leaf: "isthmus_leaf_remote_down_info{",
     client: 'isthmus_connections_closed_total{kind="client"',
     spoke: 'isthmus_connections_closed_total{kind="leaf"',
   }[subject.kind];
-  const lines = (await answer.text()).split("\n").filter((line) => line.startsWith(wanted));
+  const lines = (await metricsAt(world.isthmus)).split("\n").filter((line) => line.startsWith(wanted));
   return lines
     .filter((line) => line.includes(nameOf(world, subject)) && !line.endsWith(" 0"))
     .map((line) => ({ code: /reason="([^"]*)"/.exec(line)?.[1] ?? "", text: line }));

@@ -3,7 +3,7 @@
 
 import { Authority } from "../../certificates.ts";
 import type { JsonObject, Member } from "../../member.ts";
-import { problemsAt } from "../../monitoring/gatewayz.ts";
+import { problemsAt } from "../../monitoring/endpoints.ts";
 import { loopback } from "../../ports.ts";
 import type { Description, LeafLink } from "../../topology/description.ts";
 import { World } from "../../topology/world.ts";

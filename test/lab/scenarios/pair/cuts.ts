@@ -3,7 +3,7 @@
 import { type Cable, cut, during, gatewayCables, hubCables, isolate, stall } from "../../faults/faults.ts";
 import type { Way } from "../../faults/link-tap.ts";
 import type { JsonObject } from "../../member.ts";
-import { monitor } from "../../monitoring/gatewayz.ts";
+import { monitor } from "../../monitoring/endpoints.ts";
 import { withLogin, withUsers } from "../../topology/sidecars.ts";
 import type { Pair, Step } from "./pair.ts";
 import { LONG_OUTAGE_MILLIS, OUTAGE_MILLIS, outage, UNNOTICED } from "./steps.ts";

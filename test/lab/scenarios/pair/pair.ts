@@ -6,7 +6,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { RegionStatus } from "../../../../src/failover/status.ts";
 import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
-import { monitor } from "../../monitoring/gatewayz.ts";
+import { monitor } from "../../monitoring/endpoints.ts";
 import { descriptionOf, type Layout, SMALLEST, socketOf } from "../../topology/sidecars.ts";
 import { World } from "../../topology/world.ts";
 import { totalOf } from "../../traffic/delivery.ts";

@@ -3,7 +3,7 @@
 import { PRESENCE_PREFIX } from "../../../../src/failover/presence.ts";
 import { during, freeze, kill } from "../../faults/faults.ts";
 import type { Member } from "../../member.ts";
-import { monitor } from "../../monitoring/gatewayz.ts";
+import { monitor } from "../../monitoring/endpoints.ts";
 import { withGateways } from "../../topology/sidecars.ts";
 import type { Pair, Step } from "./pair.ts";
 

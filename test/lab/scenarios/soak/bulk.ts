@@ -1,6 +1,6 @@
 // Messages that a link cannot carry: what is lost of them, and what the servers say that they have dropped.
 
-import type { Member } from "../../member.ts";
+import { countedAt } from "../../monitoring/endpoints.ts";
 import { type Delivery, deliveryOf } from "../../traffic/delivery.ts";
 import { Flow } from "../../traffic/flow.ts";
 import { reaches } from "../../traffic/messages.ts";
@@ -22,7 +22,7 @@ const MESSAGE_BYTES = 5_000;
 const MESSAGES_A_TICK = (2 * FULL_BYTES_PER_SECOND * TICK_MILLIS) / 1_000 / MESSAGE_BYTES;
 const LAST_MILLIS = 500;
 const WITHIN_MILLIS = 30_000;
-const DROPPED = /^isthmus_(?:gateway|leaf)_lane_dropped_messages_total\{.*lane="bulk".*\} (\d+)$/gm;
+const DROPPED = /^isthmus_(?:gateway|leaf)_lane_dropped_messages_total\{.*lane="bulk"/;
 
 /** `disturb` does something to the link, and restores it. Its `send` offers twice the rate of a full link. */
 export async function withBulk(
@@ -40,7 +40,7 @@ export async function withBulk(
   const servers = [from, to]
     .flatMap((place) => topology.serversOf(PLACES[place][0]))
     .filter(({ kind }) => kind === "isthmus");
-  const before = await dropped(servers);
+  const before = await countedAt(servers, DROPPED);
   await disturb(async (millis) => {
     for (const end = performance.now() + millis; performance.now() < end; await Bun.sleep(TICK_MILLIS))
       for (let i = 0; i < MESSAGES_A_TICK; i++) flow.send();
@@ -54,17 +54,10 @@ export async function withBulk(
     return flow.hasLastArrived;
   };
   await until("the link has caught up", sendLast, WITHIN_MILLIS);
-  return new BulkOutcome(deliveryOf(flow.fates), (await dropped(servers)) - before, overAt);
+  return new BulkOutcome(deliveryOf(flow.fates), (await countedAt(servers, DROPPED)) - before, overAt);
 }
 
 /** A payload that compression does not make much shorter. */
 function noise(): string {
   return crypto.getRandomValues(new Uint8Array((MESSAGE_BYTES * 3) / 4)).toBase64();
-}
-
-async function dropped(servers: readonly Member[]): Promise<number> {
-  const scrape = async ({ monitorUrl }: Member): Promise<string> =>
-    (await fetch(`${monitorUrl}/metrics`, { keepalive: false })).text();
-  const pages = await Promise.all(servers.map(scrape));
-  return [...pages.join("\n").matchAll(DROPPED)].reduce((sum, [, value]) => sum + Number(value), 0);
 }

@@ -11,7 +11,7 @@ import { regionOf } from "../../../../src/lib/region-name.ts";
 import { Authority } from "../../certificates.ts";
 import { throttle } from "../../faults/faults.ts";
 import type { JsonObject, Member } from "../../member.ts";
-import { problemsAt } from "../../monitoring/gatewayz.ts";
+import { problemsAt } from "../../monitoring/endpoints.ts";
 import { ownerOfPort } from "../../sockets.ts";
 import type { ClusterSpec, Description } from "../../topology/description.ts";
 import { descriptionOf, FACING, type Layout, socketOf } from "../../topology/sidecars.ts";
