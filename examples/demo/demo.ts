@@ -10,8 +10,8 @@ import { findNatsServer } from "../../test/lab/tools/nats-server.ts";
 import { startRegions } from "../../test/lab/topology/clusters.ts";
 import type { World } from "../../test/lab/topology/world.ts";
 import { until } from "../../test/lab/wait.ts";
-import { bold, dim, green, red, Steps } from "../terminal.ts";
 import { showSlowLink } from "./slow-link.ts";
+import { bold, dim, green, red, Steps } from "./terminal.ts";
 import { interestAt, linked, type Sent, sentBy } from "./traffic.ts";
 
 interface Region {

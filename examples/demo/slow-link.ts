@@ -5,7 +5,7 @@ import { table } from "../../src/cli/output.ts";
 import { LinkWorld } from "../../test/lab/topology/link-world.ts";
 import { Load, type Offer } from "../../test/lab/traffic/load.ts";
 import { until } from "../../test/lab/wait.ts";
-import type { Steps } from "../terminal.ts";
+import type { Steps } from "./terminal.ts";
 
 /** 1 Mbit/s. */
 const BYTES_PER_SECOND = 125_000;

@@ -1,6 +1,6 @@
 // `bun run lab SCENARIO`: runs a scenario of the laboratory. docs/develop/tests.md.
 
-import { red } from "../../examples/terminal.ts";
+import { styleText } from "node:util";
 import { failuresCommand } from "./scenarios/failures/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
 import { soakCommand } from "./scenarios/soak/command.ts";
@@ -26,6 +26,6 @@ if (scenario === undefined) {
 try {
   process.exit((await scenario(args)) ? 0 : 1);
 } catch (error) {
-  console.error(`\n${red(`${name}:`)} ${(error as Error).message}`);
+  console.error(`\n${styleText("red", `${name}:`)} ${(error as Error).message}`);
   process.exit(1);
 }

@@ -24,6 +24,7 @@ const MORE: readonly Allowed[] = [
   [/^\/varz\.(cluster|gateway|leaf)\.write_deadline$/, "what counts, also where it is that of clients"],
   [/^\/varz\.websocket\.(handshake_timeout|auth_timeout)$/, "what counts, also where it is not written"],
   [/^\/varz\.metadata$/, "the product beside the version of nats-server that it speaks for"],
+  [/^\/varz\.in_fast_path_msgs$/, "the messages that WebAssembly has routed"],
   [/^\/routez\.remotes$/, "servers that are down have no route to be shown by"],
   [/^\/gatewayz\.regions$/, "the gateways, grouped by region"],
   [/^\/leafz\.remotes$/, "hubs that are down have no link to be shown by"],

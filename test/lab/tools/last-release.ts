@@ -21,5 +21,5 @@ export function executableOf({ commit }: Release): string {
 export function whyNoLastRelease(): string | undefined {
   if (LAST_RELEASE === null || existsSync(executableOf(LAST_RELEASE))) return undefined;
   const { version, commit } = LAST_RELEASE;
-  return `no Isthmus ${version} in .cache; in a clone with commit ${commit}, run: bun test/support/fetch.ts release`;
+  return `no Isthmus ${version} in .cache; in a clone with commit ${commit}, run: bun test/lab/tools/fetch.ts release`;
 }

@@ -1,8 +1,7 @@
 // `bun run lab pair`: the table of failures in docs/guide/high-availability.md.
 
 import { loadavg } from "node:os";
-import { parseArgs } from "node:util";
-import { green, red } from "../../../../examples/terminal.ts";
+import { parseArgs, styleText } from "node:util";
 import { connectRaw } from "../../raw/raw-client.ts";
 import { whyMissing } from "../../tools/nats-server.ts";
 import { loginOf } from "../../topology/description.ts";
@@ -117,7 +116,9 @@ export async function pairCommand(args: string[]): Promise<boolean> {
   }
   const load = loadavg().map((each) => each.toFixed(1));
   console.log(`\nThe machine held processes up for at most ${machineMillis} ms. Load: ${load.join(", ")}.`);
-  console.log(broken.length === 0 ? green("All promises held.") : red(broken.join("\n")));
+  console.log(
+    broken.length === 0 ? styleText("green", "All promises held.") : styleText("red", broken.join("\n")),
+  );
   return broken.length === 0;
 }
 

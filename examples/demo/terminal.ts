@@ -1,4 +1,4 @@
-// Terminal output of the examples: numbered sections, and checks with their results.
+// Terminal output of the demo: numbered sections, and checks with their results.
 
 import { styleText } from "node:util";
 
