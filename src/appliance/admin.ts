@@ -103,6 +103,6 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     tap: (options) => taps.open(appliance.core, options),
     kick: (id) => appliance.kick(id),
     switchOver: () => appliance.switchOver("yield"),
-    activeServer: () => appliance.core?.region?.status.active ?? "",
+    activeServer: () => appliance.core?.pair?.status.active ?? "",
   };
 }

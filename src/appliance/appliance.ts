@@ -226,17 +226,17 @@ export class IsthmusServer {
 
   /** Lets a standby take over. Resolves with null when one has, else with a sentence that says why not. */
   async switchOver(cause: PlannedCause): Promise<string | null> {
-    const region = this.core?.region ?? null;
-    if (region === null) return 'there is no standby: gateway.name does not have the form "region/server"';
+    const pair = this.core?.pair ?? null;
+    if (pair === null) return 'there is no standby: gateway.name does not have the form "region/server"';
     const ended = async (): Promise<void> => {
-      while (region.isSwitchingOver) await Bun.sleep(YIELD_LOOK_MILLIS);
+      while (pair.isSwitchingOver) await Bun.sleep(YIELD_LOOK_MILLIS);
     };
-    if (region.status.role === "joining") await ended();
-    const refusal = region.yield(cause, this.#clock.now());
+    if (pair.status.role === "joining") await ended();
+    const refusal = pair.yield(cause, this.#clock.now());
     this.#driver.planTurn();
     if (refusal !== null) return refusal;
     await ended();
-    return region.status.role === "standby" ? null : "the standby did not take over; see its log";
+    return pair.status.role === "standby" ? null : "the standby did not take over; see its log";
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */
@@ -314,10 +314,10 @@ export class IsthmusServer {
     requireReloadable(changes);
     let successor: string | null = null;
     let prepared = this.#prepare(next, started);
-    if (core.region !== null && wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
+    if (core.pair !== null && wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
       // New ports and files must not stay open meanwhile.
       prepared.parts.drop();
-      successor = await switchOverBeforeReload(this, core.region);
+      successor = await switchOverBeforeReload(this, core.pair);
       prepared = this.#prepare(next, started);
     }
     const { parts, options, tls, credentials, accountFiles } = prepared;

@@ -1,6 +1,6 @@
 // The switchover before a reload that would interrupt messages.
 
-import type { Region } from "../failover/pair.ts";
+import type { Pair } from "../failover/failover.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 
@@ -15,14 +15,11 @@ export interface ReloadingServer {
 
 /** Resolves when the server forwards no messages, or when no standby can take them. The reload goes on in
  *  both cases: a new rule must not depend on a standby. The result is the server that took over, or null. */
-export async function switchOverBeforeReload(
-  server: ReloadingServer,
-  region: Region,
-): Promise<string | null> {
+export async function switchOverBeforeReload(server: ReloadingServer, pair: Pair): Promise<string | null> {
   const until = performance.now() + STANDBY_MILLIS;
   for (; ; await Bun.sleep(RETRY_MILLIS)) {
     const refusal = await server.switchOver("reload");
-    const { role, servers, active } = region.status;
+    const { role, servers, active } = pair.status;
     if (refusal === null) return active;
     if (role !== "active") return null;
     if (performance.now() >= until || !servers.some(({ link }) => link === "up")) {

@@ -5,8 +5,8 @@
 import { hostname } from "node:os";
 import type { Configuration } from "../config/blocks/config.ts";
 import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
-import { loginCluster } from "../failover/presence.ts";
 import { hash6 } from "../lib/digest.ts";
+import { loginCluster } from "../lib/region-name.ts";
 import { NATS_VERSION } from "../lib/version.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import type { CoreOptions } from "../server/options.ts";

@@ -69,13 +69,13 @@ export class CredentialsWatch {
     const isQuiet = isRecent && now.folders === this.#read.folders && faultsOf(before) === "";
     const next = isQuiet ? before : await readInSlices(before);
     if (this.#newest !== before) return;
-    const { region } = this.server.core!;
+    const { pair } = this.server.core!;
     // A switchover is made for a fixed list of connections.
-    if (region?.isSwitchingOver === true) return this.watch(before);
+    if (pair?.isSwitchingOver === true) return this.watch(before);
     if (!isQuiet) this.#read = now;
     this.#newest = next;
     const due = this.#outdated(next).filter((remote) => isDue(remote, next));
-    if (region !== null && due.some(isForwarding)) await switchOverBeforeReload(this.server, region);
+    if (pair !== null && due.some(isForwarding)) await switchOverBeforeReload(this.server, pair);
     if (this.#newest !== next) return;
     if (this.#logChanges(before, next) || due.length > 0 || faultsOf(before) !== faultsOf(next))
       this.#use(next);

@@ -1,40 +1,32 @@
-// Decides the role of this server in its region. It is given heartbeats, signs at the cluster and the time,
-// and finds the events of the table in roles.ts. It does no I/O: src/failover/pair.ts acts on the role.
+// Decides the role of this server. It is given the peer's heartbeats, what the cluster shows and the time,
+// and detects the events of the table in roles.ts. It does no I/O: pair.ts acts on the role.
 //
-// Comments here and in src/server name these rules:
-//   1. Fence a server that may still be connected to the cluster before carrying in its place.
-//   2. When heartbeats stop, ask at the cluster.
-//   3. A heartbeat echoes our last timestamp, and its age counts from that.
-//   4. Time in which this process slept is not silence of others.
-//   5. Neither is time in which the cluster did not read our questions.
-//   6. After losing all connections to the cluster, carry again only if no peer can have taken over.
-//   7. A silent server is replaced after 2 s, whatever the load.
-//   8. A mark without a proof never makes an active server leave, and one account alone decides nothing.
-//   9. Compare only the regions and accounts that both servers have configured.
-//  10. Peers exchange heartbeats, and neither interest nor messages.
-//  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
-//  12. Switchovers to a better standby that repeat for one cause wait for a growing pause.
+// The active server stays active until it fails, yields, or the standby is better (reach.ts). If neither is
+// active, the better one takes over; if both are, the later term stays. The smaller name breaks ties.
+// "Rule N" refers to the list in failover.ts.
 
+import { assert } from "../lib/assert.ts";
 import type { Millis } from "../lib/clock.ts";
-import { PARTNERS_MAX } from "../lib/limits.ts";
+import { arePeers, namesServer } from "../lib/region-name.ts";
 import { causesOf, Damping } from "./damping.ts";
-import { accountsBehind, compareReach, type Heartbeat, type Reach, regionsBehind } from "./heartbeat.ts";
-import type { MarkSign } from "./hub-presence.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import type { PresenceEvent } from "./hub.ts";
 import { Peer } from "./peer.ts";
-import { carries, type RegionEvent, ROLES } from "./roles.ts";
+import { accountsBehind, compareReach, type Reach, regionsBehind } from "./reach.ts";
+import { forwards, type RegionEvent, ROLES } from "./roles.ts";
 import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
 import {
   ABSENT_MILLIS,
-  AWAKE_QUESTIONS,
+  AWAKE_PROBES,
   DEFER_MILLIS,
   DEGRADED_MILLIS,
   DOUBT_MILLIS,
   FAILOVER_TIMEOUT_MILLIS,
-  PATIENT_QUESTIONS,
-  QUESTIONS,
-  QUESTIONS_MAX,
+  PROBES,
+  PROBES_MAX,
   REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
+  TIMEOUT_PROBES,
 } from "./times.ts";
 
 const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
@@ -43,96 +35,140 @@ const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
 export interface Situation {
   readonly now: Millis;
   readonly reach: Reach;
-  /** Number of other servers that the configuration lists for the region. */
-  readonly peerCount: number;
-  /** A connection to the cluster carries, and the cluster answers on it. */
-  readonly isCarrying: boolean;
+  /** A connection to the cluster forwards, and the cluster responds on it. */
+  readonly isForwarding: boolean;
   /** For a leaving server. withdrawing: it can no longer go back. */
   readonly switchover: "running" | "withdrawing" | "over" | "stuck";
   /** The names of the accounts that `reach` counts as down. */
   downAccounts(): readonly string[];
-  /** Whether the cluster has removed all marks of the named server. */
-  isMarkGone(name: string): boolean;
-  /** Whether it has a mark of that server, proved or not: the key changes with a restart. */
-  hasMark(name: string): boolean;
-  /** The same for any other server of the region, also one that this server has not met. */
-  hasPeerMark(): boolean;
+  /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
+  isPresenceGone(name: string): boolean;
+  /** Whether the cluster has a presence subscription of such a server, with any MAC. */
+  hasPresence(isAuthor: (name: string) => boolean): boolean;
 }
 
 export class Election {
-  role: RegionRole = "candidate";
+  role: RegionRole;
   /** When this server took its role. */
   since: Millis;
   /** Why the role last changed. It describes the server that was active, which may be this one. */
   cause: ChangeCause = "start";
-  /** Counts failovers: a server that becomes active takes the highest term that it knows, plus one. */
+  /** A server that becomes active takes the highest term that it knows, plus one. */
   term = 0;
-  readonly peers = new Map<string, Peer>();
-  /** For a standby or a successor: the last server that it knew as active. That one may have failed since. */
-  leader: Peer | null = null;
-  /** The server to which this one switches over. */
-  successor: Peer | null = null;
-  /** Rule 1: the server to fence, on each connection to the cluster before it carries. */
+  /** The other server of the region; null until they have met. */
+  peer: Peer | null = null;
+  /** Rule 1: the peer, while it may still be connected to the cluster as the active server. */
   replaced: Peer | null = null;
   readonly damping = new Damping();
   #steppedAt: Millis;
-  /** How long the leader has been silent. */
+  /** How long the leader has been silent, this server has been degraded, and there has been no leader. */
   #silentMillis = 0;
-  /** How long a standby has been better than this server, or this one has had no cluster. */
-  #lackMillis = 0;
-  /** How long no server has been active. */
-  #vacantMillis = 0;
-  /** Questions that the cluster has read: since the last answer, and since this process last paused or
-   *  lost the cluster. */
-  #unansweredQuestions = 0;
-  #awakeQuestions = 0;
-  /** The last sign of life of any peer, and the last question of one that goes before this server. */
-  #signAt = LONG_AGO;
+  #degradedMillis = 0;
+  #leaderlessMillis = 0;
+  /** Probes that the cluster has read: since the last reply, and since this process last paused or lost the
+   *  cluster. */
+  #unansweredProbes = 0;
+  #awakeProbes = 0;
+  /** When the last heartbeat, probe or reply of the peer arrived. */
+  #peerAliveAt = LONG_AGO;
+  /** When a server with a smaller name last probed, and so was about to take over too. */
   #precededAt = LONG_AGO;
-  /** The last step at which this server carried. */
-  #carriedAt = LONG_AGO;
-  /** Heartbeats arrive from as many peers as the configuration lists. */
-  #isComplete = false;
+  /** The last step at which this server forwarded. */
+  #forwardedAt = LONG_AGO;
+  /** The last heartbeat that showed a third server in the region, which may be this one. */
+  #third = { name: "", at: LONG_AGO };
   #planned: PlannedCause | null = null;
 
-  /** `name`: the gateway name of this server. */
+  /** `name`: the gateway name of this server. Without a slash it has no peer, and is always active. */
   constructor(
     readonly name: string,
     now: Millis,
   ) {
+    this.role = namesServer(name) ? "candidate" : "active";
     this.since = this.#steppedAt = now;
   }
 
-  onHeartbeat(name: string, heartbeat: Heartbeat, now: Millis): void {
-    this.#peer(name).onHeartbeat(heartbeat, now);
-    if (heartbeat.echo !== null)
-      this.damping.merge(heartbeat.damping ?? [], heartbeat.time, Math.min(heartbeat.echo, now));
-    this.#signAt = now;
+  /** On a standby or a successor: the peer, which was active and may have failed since. Else null. */
+  get leader(): Peer | null {
+    return this.role === "standby" || this.role === "joining" ? this.peer : null;
   }
 
-  onSign(sign: MarkSign, now: Millis): void {
-    const { gateway, mark, isProved } = sign;
-    this.#signAt = now;
-    const peer = this.peers.get(gateway);
-    const isHeard = this.#isComplete || peer?.heard(now) != null;
-    // Rule 8: a mark without a proof can only keep a server waiting that has no better source.
-    const knowsActive = this.leader?.isProved === true && this.leader.heard(now)?.role !== "standby";
-    const isGuessing = this.role === "candidate" || (this.role === "standby" && !knowsActive);
-    if (!isProved && (isHeard || !isGuessing)) return;
-    if (mark.term !== null) this.#peer(gateway).onAnswer(sign);
+  // ---- who the peer is ----
+
+  /** Whether the named server is the peer, or can become it. Any other server is a conflicting one. */
+  mayBePeer(name: string, now: Millis): boolean {
+    return arePeers(this.name, name) && (name === this.peer?.name || !this.#isPaired(now));
+  }
+
+  /** Returns `peer` for our heartbeats. */
+  pairedWith(now: Millis): string | null {
+    return this.#isPaired(now) ? this.peer!.name : this.third(now) === this.name ? null : "";
+  }
+
+  /** Returns the name of a third server in the region; "" for none. A third server never takes over. */
+  third(now: Millis): string {
+    const { name, at } = this.#third;
+    if (name !== this.name) return now - at < FAILOVER_TIMEOUT_MILLIS ? name : "";
+    // If it hears only one of the other two, and that server fails, the remaining one must go first.
+    return now - at < ABSENT_MILLIS && !this.#isPaired(now) ? name : "";
+  }
+
+  /** Whether the peer keeps its place. It loses it when it has stopped, is absent, or has another peer. */
+  #isPaired(now: Millis): boolean {
+    if (this.role === "leaving" || this.role === "joining") return true;
+    if (this.peer?.heartbeat == null) return false;
+    const { heartbeat, isLinked, isForwarding, seenAt } = this.peer;
+    const isThere = isLinked || (isForwarding && this.role !== "active");
+    return isThere && now - seenAt < ABSENT_MILLIS && this.#wantsUs(heartbeat);
+  }
+
+  #wantsUs({ peer }: Heartbeat): boolean {
+    return peer === "" || peer === this.name;
+  }
+
+  #adopt(name: string): Peer {
+    if (this.peer?.name === name) return this.peer;
+    this.replaced = null;
+    this.peer = new Peer(name);
+    return this.peer;
+  }
+
+  // ---- inputs ----
+
+  /** Returns false if the author is a server of the region, but not the peer. */
+  onHeartbeat(name: string, heartbeat: Heartbeat, now: Millis): boolean {
+    if (!this.#isPaired(now)) {
+      const wantsUs = this.#wantsUs(heartbeat);
+      if (!wantsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
+      // A third server follows the active one. It must not pair with a server that has just restarted.
+      if (forwards(heartbeat.role) || (wantsUs && this.third(now) !== this.name)) this.#adopt(name);
+    } else if (name !== this.peer!.name) this.#third = { name, at: now };
+    if (name !== this.peer?.name) return false;
+    this.peer.onHeartbeat(heartbeat, now);
+    const { echo, time, damping = [] } = heartbeat;
+    if (echo !== null) this.damping.merge(damping, time, Math.min(echo, now));
+    this.#peerAliveAt = now;
+    return true;
+  }
+
+  /** A probe or a reply of a server for which mayBePeer() holds. */
+  onPresence(event: PresenceEvent, now: Millis): void {
+    const { gateway, presence, isAuthentic } = event;
+    const { peer, role } = this;
+    this.#peerAliveAt = now;
+    // Rule 8: without a valid MAC, it can only delay a server that has no better source.
+    const knowsLeader =
+      peer?.isAuthentic === true && peer.heard(now)?.role !== "standby" && this.third(now) !== this.name;
+    const isGuessing = role === "candidate" || (role === "standby" && !knowsLeader);
+    if (!isAuthentic && (peer?.heard(now) != null || !isGuessing)) return;
+    if (presence.term !== null) this.#adopt(gateway).onReply(event);
     else if (gateway < this.name && peer?.heard(now, DOUBT_MILLIS) == null) this.#precededAt = now;
   }
 
-  /** The cluster has read one more of our questions. */
-  onAsked(): void {
-    this.#unansweredQuestions++;
-    this.#awakeQuestions++;
-  }
-
-  /** Rule 2: whether to ask at the cluster who is active, because no heartbeat says it. */
-  asks(now: Millis): boolean {
-    if (this.role === "active" || this.role === "leaving") return false;
-    return this.leader?.carries !== true || this.leader.heard(now, DOUBT_MILLIS) === null;
+  /** The cluster has read one more of our probes. */
+  onProbeRead(): void {
+    this.#unansweredProbes++;
+    this.#awakeProbes++;
   }
 
   /** Makes the next step begin a switchover. Returns null, or why there can be none. */
@@ -142,240 +178,195 @@ export class Election {
       const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
       return `this server is not active${active}`;
     }
-    const successor = this.#candidates(now)[0];
-    if (successor === undefined)
-      return "there is no standby that is connected to this server and to the cluster";
-    const [lacked] = regionsBehind(successor.heartbeat!, reach);
-    if (lacked !== undefined && cause !== "stop")
-      return `the standby "${successor.name}" does not reach "${lacked}"`;
+    const standby = this.#ablePeer(now);
+    if (standby === null) return "there is no standby that is connected to this server and to the cluster";
+    const [region] = regionsBehind(standby, reach);
+    if (region !== undefined && cause !== "stop")
+      return `the standby "${this.peer!.name}" does not reach "${region}"`;
     this.#planned = cause;
     return null;
   }
 
-  /** Whether a peer gave a sign of life shortly before this time, or after it. */
-  hasCompany(at: Millis): boolean {
-    return this.#signAt >= at - ABSENT_MILLIS;
+  // ---- outputs ----
+
+  /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
+  needsProbes(now: Millis): boolean {
+    if (this.role === "active" || this.role === "leaving") return false;
+    return this.leader?.isForwarding !== true || this.leader.heard(now, DOUBT_MILLIS) === null;
   }
 
-  /** Rule 4: the time since the last step, without that in which this process slept. */
+  /** Whether the peer was alive shortly before this time, or after it. */
+  hadPeerAt(at: Millis): boolean {
+    return this.#peerAliveAt >= at - ABSENT_MILLIS;
+  }
+
+  /** Rule 4: the time since the last step, without the time in which this process was stalled. */
   awakeMillis(now: Millis): Millis {
     return Math.min(now - this.#steppedAt, STEP_MILLIS_MAX);
   }
 
+  // ---- steps ----
+
   /** Makes at most one transition, and returns its event. Call it at least five times a second. */
   step(seen: Situation): RegionEvent | null {
-    this.#observe(seen);
+    this.#advanceTimers(seen);
     let happened: RegionEvent | null = null;
     for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
       const cause = this.#events[event](seen);
       if (cause === null) continue;
       if (this.role === "active" && cause === "degraded" && seen.reach.accountsUp > 0)
-        for (const each of this.#whyOutdone(seen)) this.damping.count(each, seen.now);
+        for (const each of this.#whyWorse(seen)) this.damping.count(each, seen.now);
       this.#enter(role, cause, seen.now);
       happened = event;
       break;
     }
     this.#planned = null;
     this.#steppedAt = seen.now;
-    if (seen.isCarrying) this.#carriedAt = seen.now;
+    if (seen.isForwarding) this.#forwardedAt = seen.now;
     return happened;
   }
 
   /** Each returns the cause if its event has happened, else null. */
   readonly #events: Record<RegionEvent, (seen: Situation) => ChangeCause | null> = {
-    outranked: ({ now }) => (this.#isOutranked(now) ? "conflict" : null),
-    vacant: (seen) => (this.#isOurTurn(seen) ? this.#whyVacant(seen) : null),
+    superseded: ({ now }) => (this.#isSuperseded(now) ? "conflict" : null),
+    noLeader: (seen) => (this.#isOurTurn(seen) ? this.#whyNoLeader(seen) : null),
     unsure: (seen) => this.#whyUnsure(seen),
-    yields: (seen) => this.#planned ?? (this.#hasLacked && this.#isOutdone(seen) ? "degraded" : null),
-    named: (seen) => this.#whyNamed(seen),
+    yields: (seen) => this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
+    invited: (seen) => this.#whyInvited(seen),
     left: ({ switchover }) => (switchover === "over" ? this.cause : null),
     stuck: ({ switchover, now }) =>
-      switchover === "stuck" || (switchover === "running" && this.successor?.heard(now) === null)
-        ? "silent"
-        : null,
+      switchover === "stuck" || (switchover === "running" && !this.peer!.heard(now)) ? "silent" : null,
   };
 
   #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
-    const hasLeft =
-      cause === "gone" || (this.role === "joining" && this.leader?.heartbeat?.role === "standby");
-    this.replaced = role === "active" && !hasLeft ? (this.successor ?? this.leader) : null;
-    if (role === "active") this.term = Math.max(this.term, ...this.#all.map(({ term }) => term)) + 1;
-    if (role === "joining") this.term = this.leader!.term;
-    if (role === "standby") this.leader = this.#claimant(now) ?? this.successor;
-    else if (role !== "joining") this.leader = null;
-    this.successor = role === "leaving" ? this.#candidates(now)[0]! : null;
+    const { peer, role: before } = this;
+    assert(peer !== null || role === "candidate" || role === "active", "this role needs a peer");
+    assert(role !== "active" || this.third(now) !== this.name, "a third server stays out");
+    const hasLeft = cause === "gone" || (before === "joining" && peer!.heartbeat?.role === "standby");
+    this.replaced = role === "active" && before !== "candidate" && !hasLeft ? peer : null;
+    if (role === "active") this.term = Math.max(this.term, peer?.term ?? 0) + 1;
+    if (role === "joining") this.term = peer!.term;
     this.role = role;
     this.cause = cause;
     this.since = now;
-    this.#silentMillis = this.#lackMillis = this.#vacantMillis = this.#unansweredQuestions = 0;
+    this.#silentMillis = this.#degradedMillis = this.#leaderlessMillis = this.#unansweredProbes = 0;
   }
 
-  /** Follows the server that carries, and lets the times run. */
-  #observe(seen: Situation): void {
+  #advanceTimers(seen: Situation): void {
     const { now, reach } = seen;
-    const awake = this.awakeMillis(now);
-    // Rule 4: the leader may have spoken during the sleep, in heartbeats that are too old to count now.
-    if (this.#hasSlept(now)) this.#silentMillis = this.#unansweredQuestions = 0;
-    if (awake < now - this.#steppedAt || reach.accountsUp === 0) this.#awakeQuestions = 0;
-    const heard = this.#all.filter((each) => each.heard(now) !== null);
-    this.#isComplete = seen.peerCount > 0 && heard.length >= seen.peerCount;
-    if (this.role === "standby") this.leader = this.#claimant(now) ?? this.leader;
     const { leader, replaced } = this;
-    this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.spokeAt ?? LONG_AGO));
-    const isAnswered = leader?.carries === true && now - leader.spokeAt < DOUBT_MILLIS;
-    if (isAnswered || reach.accountsUp === 0) this.#unansweredQuestions = 0;
-    // Rule 5: the questions that waited reach the leader only when the cluster is back.
-    if (reach.accountsUp === 0) this.#silentMillis = 0;
-    this.#lackMillis = reach.accountsUp === 0 || this.#isOutdone(seen) ? this.#lackMillis + awake : 0;
-    this.#vacantMillis =
-      carries(this.role) || this.#whyVacant(seen) === null ? 0 : this.#vacantMillis + awake;
-    if (replaced?.carries === false && replaced.spokeAt > this.since + DOUBT_MILLIS) this.replaced = null;
+    const awake = this.awakeMillis(now);
+    const hasNoCluster = reach.accountsUp === 0;
+    // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
+    if (this.#wasStalled(now)) this.#silentMillis = this.#unansweredProbes = 0;
+    if (awake < now - this.#steppedAt || hasNoCluster) this.#awakeProbes = 0;
+    this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.seenAt ?? LONG_AGO));
+    if (leader?.isForwarding === true && now - leader.seenAt < DOUBT_MILLIS) this.#unansweredProbes = 0;
+    // Rule 5: the probes that were pending reach the leader only when the cluster is back.
+    if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
+    this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
+    const hasLeader = forwards(this.role) || this.#whyNoLeader(seen) === null;
+    this.#leaderlessMillis = hasLeader ? 0 : this.#leaderlessMillis + awake;
+    if (replaced?.isForwarding === false && replaced.seenAt > this.since + DOUBT_MILLIS) this.replaced = null;
   }
 
   /** Of two active servers, the later term stays, and then the smaller name. */
-  #isOutranked(now: Millis): boolean {
-    const other = this.#claimant(now);
-    if (other === null || this.role === "candidate") return other !== null;
-    if (other.term !== this.term) return other.term > this.term;
-    // Both servers of a switchover carry in one term.
-    return other !== this.successor && other !== this.leader && other.name < this.name;
+  #isSuperseded(now: Millis): boolean {
+    const { peer, role } = this;
+    if (peer?.claims(now) !== true) return false;
+    if (role === "candidate") return true;
+    if (peer.term !== this.term) return peer.term > this.term;
+    // The two sides of a switchover have the same term.
+    return role === "active" && peer.name < this.name;
   }
 
-  /** Returns why no other server is active; null if one is, or may be. */
-  #whyVacant(seen: Situation): ChangeCause | null {
-    const { now, reach, isMarkGone, hasMark } = seen;
-    const { leader } = this;
-    const hasThirdClaim = this.#all.some((each) => each !== leader && each.claims(now));
-    if (reach.accountsUp === 0 || hasThirdClaim) return null;
-    // Rule 5.
-    const isUpToDate = this.#awakeQuestions >= AWAKE_QUESTIONS || this.#unansweredQuestions >= QUESTIONS_MAX;
-    const hasAsked = this.#unansweredQuestions >= QUESTIONS && isUpToDate;
-    // A mark shows that a server was active a moment ago. It gets the same patience as a leader.
-    const wasPatient = this.#unansweredQuestions >= PATIENT_QUESTIONS;
+  /** Returns why the peer is not active; null if it is, or may be, or this server could not replace it. */
+  #whyNoLeader({ now, reach, isPresenceGone, hasPresence }: Situation): ChangeCause | null {
+    const { peer, leader } = this;
+    if (reach.accountsUp === 0 || this.third(now) === this.name) return null;
+    // Rules 4 and 5.
+    const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_MAX;
+    const hasProbed = this.#unansweredProbes >= PROBES && isUpToDate;
     if (leader === null) {
-      const hasWaited = !seen.hasPeerMark() || wasPatient;
-      return (hasAsked && hasWaited) || this.#hearsAllPeers(seen) ? this.cause : null;
+      if (peer?.claims(now) === true) return null;
+      if (peer?.heard(now) != null && peer.heartbeatAt >= this.since) return this.cause;
+      // A presence subscription shows that a server was active a moment ago. It gets the whole timeout.
+      const isPeer = (name: string): boolean => this.mayBePeer(name, now);
+      return hasProbed && (this.#unansweredProbes >= TIMEOUT_PROBES || !hasPresence(isPeer))
+        ? this.cause
+        : null;
     }
-    // A third server may have taken over unheard. Its mark can be forged, so it has to answer.
-    const unheard = this.#all.filter((each) => each !== leader && each.heard(now, DOUBT_MILLIS) === null);
-    if (unheard.some(({ name }) => !isUpToDate || (hasMark(name) && !wasPatient))) return null;
-    // A leader that carries again after an old resignation would have answered.
-    const resignation = leader.carries
-      ? null
-      : leader.heard(now, hasAsked ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
-    if (resignation !== null) {
-      const { role, cause } = resignation;
-      // In a region of three, the leader may have left for the third server, whose heartbeat we still miss.
-      const followsThird = this.role === "joining" ? cause === "conflict" : role === "standby";
-      if (followsThird) return hasAsked ? "silent" : null;
-      const hasRestarted = cause === "start";
-      return hasRestarted ? "gone" : cause;
-    }
-    // A mark without a proof may be that of its next process, which started while we slept.
-    if (!leader.isLinked && isMarkGone(leader.name) && !hasMark(leader.name)) return "gone";
-    return hasAsked && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
+    // After probes, an older heartbeat is enough: a leader that has become active again would have replied.
+    const resignation = leader.idle(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
+    if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
+    // A subscription with an unknown MAC may be from the leader's next process, if this one was stalled.
+    const isLeader = (name: string): boolean => name === leader.name;
+    if (!leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
+    return hasProbed && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
   }
 
-  /** Whether each peer, configured or met, has sent a heartbeat since this server took its role. */
-  #hearsAllPeers({ now, peerCount }: Situation): boolean {
-    const heard = this.#all.filter((each) => each.heard(now) !== null && each.heartbeatAt >= this.since);
-    return heard.length >= Math.max(1, peerCount, this.peers.size);
-  }
-
-  /** The server that lacks least goes first, and then the smaller name. */
+  /** If both servers could take over, the better one goes first, and then the smaller name. */
   #isOurTurn({ now, reach }: Situation): boolean {
-    if (this.role === "joining" || this.#vacantMillis >= DEFER_MILLIS) return true;
+    if (this.role === "joining" || this.#leaderlessMillis >= DEFER_MILLIS) return true;
     if (now - this.#precededAt < DOUBT_MILLIS) return false;
-    const [best] = this.#candidates(now);
-    return best === undefined || (compareReach(reach, best.heartbeat!) || compareNames(this, best)) < 0;
+    const other = this.#ablePeer(now);
+    if (other === null) return true;
+    const order = compareReach(reach, other);
+    return order === 0 ? this.name < this.peer!.name : order < 0;
   }
 
-  /** Returns the cause for which a peer may take over from this server now; null if none can. */
-  #whyUnsure({ now, reach, isCarrying }: Situation): ChangeCause | null {
-    const isAlone = !this.hasCompany(Math.max(this.#carriedAt, this.since));
-    if (isAlone) return null;
-    // In both cases, what has waited in our sockets would arrive behind what the peer has carried.
-    const isCutOff = reach.accountsUp === 0 && now - this.#signAt >= REPLACEABLE_MILLIS;
-    if (this.#hasSlept(now) || isCutOff) return "silent";
-    const hasNothingToCarry = reach.accountsUp === 0 || reach.reaches.length === 0;
-    if (this.#hasLacked && hasNothingToCarry) return "degraded";
-    // Without this, `stuck` would make a server active that has lost the cluster, and has not asked who is.
-    if (this.role === "leaving" && !isCarrying) return this.cause;
-    // Rule 6: our connections had ended, and a new one waits.
-    const isBack = !isCarrying && reach.accountsUp > 0 && this.#carriedAt >= this.since;
-    return isBack && !this.#allStandBy(now) ? "gone" : null;
+  /** Returns the cause for which the peer may be taking over from this server; null if it cannot be. */
+  #whyUnsure({ now, reach, isForwarding }: Situation): ChangeCause | null {
+    if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
+    // In both cases, the messages that have waited in our sockets would arrive behind those of the peer.
+    const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
+    if (this.#wasStalled(now) || isCutOff) return "silent";
+    const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
+    if (this.#isLongDegraded && hasNothingToForward) return "degraded";
+    // Otherwise `stuck` would make a server active that has lost the cluster, and has not probed since.
+    if (this.role === "leaving" && !isForwarding) return this.cause;
+    // Rule 6: all our connections to the cluster had ended, and a new one waits.
+    const isBack = !isForwarding && reach.accountsUp > 0 && this.#forwardedAt >= this.since;
+    return isBack && !this.#isPeerIdle(now) ? "gone" : null;
   }
 
-  /** Whether all peers that were there when we last carried have just said that they do not. */
-  #allStandBy(now: Millis): boolean {
-    const present = this.#all.filter(({ spokeAt }) => spokeAt >= this.#carriedAt - ABSENT_MILLIS);
-    return (
-      present.length > 0 && present.every((each) => !each.carries && each.heard(now, DOUBT_MILLIS) !== null)
-    );
+  /** Whether the peer has just said that it does not forward. */
+  #isPeerIdle(now: Millis): boolean {
+    return this.peer?.idle(now, DOUBT_MILLIS) != null;
   }
 
-  /** Returns why the leader switches over to this server; null if it does not, or we lack more than it
-   *  does. */
-  #whyNamed({ now, reach }: Situation): ChangeCause | null {
-    const heartbeat = this.leader?.heard(now) ?? null;
-    if (heartbeat?.role !== "leaving" || heartbeat.successor !== this.name || heartbeat.group === "")
-      return null;
-    const isReady =
-      reach.accountsUp > 0 && (heartbeat.cause === "stop" || compareReach(reach, heartbeat) <= 0);
-    return isReady ? heartbeat.cause : null;
+  /** Returns why the leader switches over to this server; null if it does not, or if it is the better one. */
+  #whyInvited({ now, reach }: Situation): ChangeCause | null {
+    const leader = this.leader?.heard(now);
+    if (leader?.role !== "leaving" || leader.peer !== this.name || leader.group === "") return null;
+    const isReady = reach.accountsUp > 0 && (leader.cause === "stop" || compareReach(reach, leader) <= 0);
+    return isReady ? leader.cause : null;
   }
 
-  #hasSlept(now: Millis): boolean {
+  #wasStalled(now: Millis): boolean {
     return now - this.#steppedAt >= REPLACEABLE_MILLIS;
   }
 
-  get #hasLacked(): boolean {
-    return this.#lackMillis >= DEGRADED_MILLIS;
+  /** For DEGRADED_MILLIS, this server has had no cluster, or has been worse than the standby. */
+  get #isLongDegraded(): boolean {
+    return this.#degradedMillis >= DEGRADED_MILLIS;
   }
 
-  /** Rule 12: whether a standby is better, for a cause that need not wait. */
-  #isOutdone(seen: Situation): boolean {
-    return this.#whyOutdone(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
+  /** Rule 12: whether the standby is better, for a cause that is not damped. */
+  #isWorse(seen: Situation): boolean {
+    return this.#whyWorse(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
   }
 
-  /** What we lack, if the best standby lacks less. Its heartbeat must be recent, so that it has checked
-   *  that. */
-  #whyOutdone({ now, reach, downAccounts }: Situation): string[] {
-    const heartbeat = this.#candidates(now)[0]?.heard(now, DEGRADED_MILLIS) ?? null;
-    if (heartbeat === null || compareReach(reach, heartbeat) <= 0) return [];
-    return causesOf(
-      regionsBehind(reach, heartbeat),
-      accountsBehind(reach, heartbeat) > 0 ? downAccounts() : [],
-    );
+  /** What we are missing, if the standby is better. Only a recent heartbeat shows that it has checked. */
+  #whyWorse({ now, reach, downAccounts }: Situation): string[] {
+    const standby = this.#ablePeer(now, DEGRADED_MILLIS);
+    if (standby === null || compareReach(reach, standby) <= 0) return [];
+    return causesOf(regionsBehind(reach, standby), accountsBehind(reach, standby) > 0 ? downAccounts() : []);
   }
 
-  /** The peer with the best claim to be active. */
-  #claimant(now: Millis): Peer | null {
-    const claiming = this.#all.filter((each) => each.claims(now));
-    return claiming.sort((a, b) => b.term - a.term || compareNames(a, b))[0] ?? null;
+  /** Returns the peer's recent heartbeat if it could take over; else null. */
+  #ablePeer(now: Millis, withinMillis?: Millis): Heartbeat | null {
+    const heartbeat = this.peer?.idle(now, withinMillis) ?? null;
+    return heartbeat !== null && heartbeat.accountsUp > 0 ? heartbeat : null;
   }
-
-  /** The peers that could take over, best first. */
-  #candidates(now: Millis): Peer[] {
-    const able = this.#all.filter((each) => !each.carries && (each.heard(now)?.accountsUp ?? 0) > 0);
-    return able.sort((a, b) => compareReach(a.heartbeat!, b.heartbeat!) || compareNames(a, b));
-  }
-
-  get #all(): Peer[] {
-    return [...this.peers.values()];
-  }
-
-  #peer(name: string): Peer {
-    const peer = this.peers.get(name) ?? new Peer(name);
-    if (!this.peers.has(name) && this.peers.size >= PARTNERS_MAX) {
-      const [least] = this.#all.sort((a, b) => Number(a.isLinked) - Number(b.isLinked));
-      this.peers.delete(least!.name);
-    }
-    this.peers.set(name, peer);
-    return peer;
-  }
-}
-
-function compareNames(one: { readonly name: string }, other: { readonly name: string }): number {
-  return one.name < other.name ? -1 : 1;
 }

@@ -1,153 +1,163 @@
-// The connections of a server with gateways to the cluster beside it. A connection carries only when no other
-// server does. strangers.ts first checks that for the servers of other regions. Then a server that is alone
-// in its region carries at once, and any other leaves the decision to region.ts.
+// Which server forwards the messages between a cluster and the other regions? If two did, each message would
+// arrive twice, or circle. This file is the interface of the folder; host.ts is what it needs of the server.
+//
+// A connection to the cluster forwards when three things hold:
+//   - No server with a wrong name forwards its account: conflicts.ts.
+//   - This server is active. One without a slash in its gateway name always is. `east/1` and `east/2` are
+//     *peers* and elect one: roles.ts has the table, election.ts the decisions, pair.ts inputs and effects.
+//   - Any other server that claims the account has been fenced: fence.ts.
+// The exception is a switchover, in which both peers forward for a moment: switchover.ts.
+//
+// Peers send each other heartbeats (peer.ts). When those stop, the cluster is the witness: the active server
+// has a presence subscription there, and replies to probes (hub.ts, cluster.ts).
+//
+// Comments name these rules; docs/develop/decisions/0016-one-active-server.md has their reasons.
+//   1. Fence a server that may still be connected to the cluster before forwarding in its place.
+//   2. When heartbeats stop, probe at the cluster.
+//   3. A heartbeat echoes our last timestamp, and its age counts from that.
+//   4. Time in which this process was stalled does not count as silence of the peer.
+//   5. Neither does time in which the cluster did not read our probes.
+//   6. After losing all connections to the cluster, forward again only if the peer cannot have taken over.
+//   7. A silent server is replaced after 2 s, whatever the load.
+//   8. A presence without a valid MAC never makes an active server leave. One account alone decides nothing.
+//   9. Compare only the regions and accounts that both servers have configured.
+//  10. Peers exchange heartbeats, and neither interest nor messages.
+//  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
+//  12. Switchovers to a better standby that repeat for one cause wait for a growing pause.
 
-import type { Millis } from "../lib/clock.ts";
-import { base62, type Random } from "../lib/random.ts";
-import type { Core } from "../server/core.ts";
-import { Inspector } from "../server/leafs/inspector.ts";
-import type { SidecarHost } from "../sessions/leaf/host.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { base62 } from "../lib/random.ts";
+import { namesServer } from "../lib/region-name.ts";
+import type { HubEvents } from "../sessions/leaf/host.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
-import { Strangers } from "./conflicts.ts";
-import { OLD_MARK_PREFIX } from "./old-mark.ts";
-import { arePeers } from "./peer.ts";
-import type { HubSeat } from "./presence.ts";
-import { DOUBT_MILLIS } from "./times.ts";
+import { Conflicts } from "./conflicts.ts";
+import { Election } from "./election.ts";
+import { Fencing } from "./fence.ts";
+import type { FailoverHost } from "./host.ts";
+import { Hub, type MacKeys } from "./hub.ts";
+import { Pair } from "./pair.ts";
+
+export type { FailoverHost, Pair };
 
 const KEY_CHARACTERS = 32;
+const REVIEW_MILLIS: Millis = 50;
 
-/** A connection to fence. */
-export interface FenceTarget {
-  /** The gateway name of its server. */
-  readonly gateway: string;
-  readonly mark: HubSeat;
-  isFenced: boolean;
-}
-
-export class Sidecar implements SidecarHost {
-  readonly random: Random;
-  /** The connections that have logged in. */
-  readonly sessions = new Set<HubSession>();
-  readonly strangers: Strangers;
-  readonly inspector: Inspector;
-  readonly #fences = new WeakMap<HubSession, { readonly at: Millis; running: number }>();
+export class Failover implements HubEvents, MacKeys {
+  /** The connections to the cluster that have logged in. */
+  readonly hubs = new Map<HubSession, Hub>();
+  /** null unless the gateway name has the form `region/server`. */
+  readonly pair: Pair | null;
+  readonly conflicts: Conflicts;
+  readonly #election: Election;
+  readonly #fencing: Fencing;
+  /** The connections that tick() reviews. */
+  readonly #unsettled = new Set<Hub>();
+  #reviewedAt: Millis = 0;
   #key = "";
 
-  constructor(private readonly core: Core) {
-    this.random = core.random;
-    this.strangers = new Strangers(core, this);
-    this.inspector = new Inspector(core);
+  constructor(private readonly host: FailoverHost) {
+    const election = new Election(host.name, host.core.now());
+    this.#election = election;
+    this.#fencing = new Fencing(host, election, () => this.pair?.stepSoon());
+    this.conflicts = new Conflicts(host, election, this.hubs);
+    this.pair = namesServer(host.name) ? new Pair(host, election, this.#fencing, this) : null;
   }
 
+  /** The key of our MACs. Random, and new with each start. */
   get key(): string {
-    this.#key ||= base62(this.random, KEY_CHARACTERS);
+    this.#key ||= base62(this.host.core.random, KEY_CHARACTERS);
     return this.#key;
   }
 
   keyOf(gateway: string): string | null {
-    return this.core.region?.election.peers.get(gateway)?.heartbeat?.key ?? null;
+    const { peer } = this.#election;
+    return peer?.name === gateway ? (peer.heartbeat?.key ?? null) : null;
   }
 
-  isRegionPeer(gateway: string): boolean {
-    return arePeers(this.core.options.gateway!.identity.gateway, gateway);
-  }
-
-  // ---- called by sessions ----
+  // ---- called by connections to the cluster ----
 
   loggedIn(session: HubSession, now: Millis): void {
-    const marks = session.marks!;
-    this.sessions.add(session);
-    this.inspector.add(session, now);
-    marks.regions = this.core.gateways!.regions.hashesOf(session.account);
-    // Without a region, there is nothing that two servers could carry twice.
-    if (marks.regions.length === 0) return session.carry(now);
-    this.strangers.begin(session);
-    marks.ask(now);
-    session.probe();
+    const hub = new Hub(session, this, this.host.core.random);
+    this.hubs.set(session, hub);
+    hub.regions = this.host.regionHashes(session.account);
+    if (hub.regions.length > 0) {
+      this.#unsettled.add(hub);
+      hub.probe(now);
+      return session.check();
+    }
+    // A single server without a region in this account: there is nothing that two could forward twice.
+    hub.isAdmitted = true;
+    hub.fence.term = this.#election.term;
+    session.startForwarding(now);
   }
 
-  inspectorConnected(now: Millis): void {
-    this.inspector.connected(now);
+  checked(session: HubSession, now: Millis): void {
+    const hub = this.hubs.get(session);
+    if (hub === undefined) return;
+    if (!hub.isAdmitted) this.#review(hub, now);
+    this.pair?.cluster.onPong(hub);
   }
 
-  probed(session: HubSession, now: Millis): void {
-    this.strangers.review(session, now);
-    this.core.region?.hubs.probed(session);
-  }
-
-  onMark(session: HubSession, subject: string, isThere: boolean): void {
-    const { region } = this.core;
+  onPresence(session: HubSession, subject: string, isThere: boolean): void {
+    const hub = this.hubs.get(session);
     const now = session.lastActivity;
-    if (subject.startsWith(OLD_MARK_PREFIX)) return this.strangers.onOldMark(session, subject, isThere);
-    if (!isThere) return session.marks!.remove(subject) ? region?.stepSoon() : undefined;
-    const sign = session.marks!.add(subject, now);
-    region?.hubs.markAdded(session, now);
-    if (sign === null) return;
-    if (this.isRegionPeer(sign.gateway)) region?.onSign(sign, session.account, now);
-    else if (sign.mark.term !== null) this.strangers.review(session, now);
+    if (hub === undefined) return;
+    if (!isThere) return hub.onRemoved(subject) ? this.pair?.stepSoon() : undefined;
+    const event = hub.onAdded(subject, now);
+    this.#fencing.onPresence(hub, now);
+    if (event === null) return;
+    if (this.#election.mayBePeer(event.gateway, now)) this.pair!.onPresence(event, session.account, now);
+    else if (event.presence.term !== null) this.#review(hub, now);
   }
 
   closing(session: HubSession): void {
-    this.sessions.delete(session);
-    this.strangers.forget(session);
-    this.inspector.remove(session);
-    this.core.region?.hubs.remove(session);
+    const hub = this.hubs.get(session);
+    if (hub === undefined) return;
+    this.hubs.delete(session);
+    this.#unsettled.delete(hub);
+    this.pair?.cluster.remove(hub);
   }
 
   // ---- called by the server ----
 
-  /** No server of another region carries the connection's account. Returns false if it must be called
-   *  again. */
-  cleared(session: HubSession, now: Millis): boolean {
-    const { region } = this.core;
-    if (region !== null) region.hubs.add(session, now);
-    else if (this.inspector.isAwaited(session, now)) return false;
-    else {
-      session.marks!.show(0);
-      session.carry(now);
-    }
-    return true;
-  }
-
   /** Call it when a region connects or disconnects, or a reload changes the list of regions. */
   regionsChanged(): void {
-    this.inspector.review();
-    for (const { marks, account, ready } of this.sessions) {
-      const regions = this.core.gateways!.regions.hashesOf(account);
-      if (marks === null || regions.join() === marks.regions.join()) continue;
-      marks.regions = regions;
+    for (const [{ account, ready }, hub] of this.hubs) {
+      const regions = this.host.regionHashes(account);
+      if (regions.join() === hub.regions.join()) continue;
+      hub.regions = regions;
       if (!ready) continue;
-      marks.show(marks.term ?? 0);
-      marks.ask(this.core.now());
+      hub.show(hub.term ?? 0);
+      hub.probe(this.host.core.now());
     }
   }
 
-  /** Makes the cluster close these connections, in the account of `session`. `isNeeded` is asked before each
-   *  login. */
-  fence(
-    session: HubSession,
-    targets: readonly FenceTarget[],
-    now: Millis,
-    isNeeded: (target: FenceTarget, now: Millis) => boolean = () => true,
-  ): void {
-    const fences = { at: now, running: targets.length };
-    this.#fences.set(session, fences);
-    for (const target of targets) {
-      const order = { seat: target.mark, isNeeded: () => isNeeded(target, this.core.now()) };
-      session.host.remotes.fence(session.entry, order, (hasLoggedIn) => {
-        target.isFenced ||= hasLoggedIn;
-        if (--fences.running === 0) this.core.region?.stepSoon();
-      });
+  get deadline(): Millis {
+    return this.#unsettled.size === 0 ? NEVER : this.#reviewedAt + REVIEW_MILLIS;
+  }
+
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.#reviewedAt = now;
+    for (const hub of [...this.#unsettled]) this.#review(hub, now);
+    this.conflicts.redirectRegions();
+  }
+
+  /** Admits a new connection. A pair then activates it in its steps. A single server has no steps, so its
+   *  connections are activated here, until they forward without a rival. */
+  #review(hub: Hub, now: Millis): void {
+    const { pair, host } = this;
+    const { session, fence } = hub;
+    if (!hub.isAdmitted) {
+      if (!this.conflicts.admits(hub, now) || (pair === null && host.awaitsImports(session, now))) return;
+      hub.isAdmitted = true;
+      hub.conflict = null;
+      pair?.cluster.add(hub, now);
     }
-  }
-
-  isFencing(session: HubSession): boolean {
-    return (this.#fences.get(session)?.running ?? 0) > 0;
-  }
-
-  /** Limits the logins that marks can cause. */
-  mayFenceAgain(session: HubSession, now: Millis): boolean {
-    const last = this.#fences.get(session);
-    return last === undefined || (last.running === 0 && now - last.at >= DOUBT_MILLIS);
+    if (pair === null) this.#fencing.activate(hub, now);
+    else pair.stepSoon();
+    const isAlone = session.ready && fence.rivalSince === NEVER && now >= fence.withholdsUntil;
+    if (pair !== null || isAlone || session.closing !== null) this.#unsettled.delete(hub);
+    else this.#unsettled.add(hub);
   }
 }

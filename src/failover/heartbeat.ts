@@ -1,46 +1,36 @@
-// The heartbeat: what the servers of one region tell each other over their gateway connections, five times a
-// second and after each change. It is the only field of an INFO line.
+// The format of a heartbeat: what the two servers of a region send each other over their gateway connections,
+// five times a second and after each change. It is the only field of an INFO line.
 
 import type { Millis } from "../lib/clock.ts";
+import { HEARTBEAT_FIELD } from "../protocol/gateway-writer.ts";
+import type { HubLogin } from "../sessions/leaf/fence.ts";
 import type { DampedCause } from "./damping.ts";
-import type { HubLogin } from "./presence.ts";
+import type { Reach } from "./reach.ts";
 import { ROLES } from "./roles.ts";
-import { CHANGE_REASONS, type ChangeCause, type RegionRole } from "./status.ts";
-
-/** What a server is connected to. */
-export interface Reach {
-  /** Its configured regions: those connected in both directions, and the others. */
-  readonly reaches: readonly string[];
-  readonly missing: readonly string[];
-  /** Its configured connections to the cluster: the number that work, and of the others. */
-  readonly accountsUp: number;
-  readonly accountsDown: number;
-}
-
-/** Equal JetStream names, and how long they are still remembered; see src/server/clash-watch.ts. */
-export type ReportedClash = readonly [account: string, pattern: string, left: Millis, ...regions: string[]];
+import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
 
 /** What a server says of itself. */
-export interface Standing extends Reach, HubLogin {
+export interface ServerState extends Reach, HubLogin {
   readonly role: RegionRole;
-  /** Grows with each failover. */
+  /** Grows each time that a server becomes active. */
   readonly term: number;
   /** Why it took its role. */
   readonly cause: ChangeCause;
-  /** Leaving: the server that takes over, and the queue group as soon as that one may join it. Else "". */
-  readonly successor: string;
+  /** The gateway name of its peer. "": it has none. null: it is a third server. */
+  readonly peer: string | null;
+  /** The queue group of a switchover, while the successor may join it; else "". */
   readonly group: string;
-  /** Its step in the last switchover, see src/failover/switchover.ts; "" before the first one. */
+  /** Its step in the last switchover, see switchover.ts; "" before the first one. */
   readonly step: string;
-  /** Proves its marks and its reply tags. Random, and new with each start. */
+  /** For the MACs of its presence subscriptions and reply tags. Random, and new with each start. */
   readonly key: string;
-  /** Active: a part of its list. */
+  /** From the active server: the next part of its list. */
   readonly clashes?: readonly ReportedClash[];
   /** The causes of recent switchovers to a better standby. */
   readonly damping?: readonly DampedCause[];
 }
 
-export interface Heartbeat extends Standing {
+export interface Heartbeat extends ServerState {
   /** The author's clock. It grows with each heartbeat. */
   readonly time: Millis;
   /** The last `time` that the author has read on this connection; null before the first. */
@@ -59,7 +49,7 @@ const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
   role: (value) => isText(value) && Object.hasOwn(ROLES, value),
   term: isCount,
   cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
-  successor: isText,
+  peer: (value) => value === null || isText(value),
   group: (value) => isText(value) && /^\w{0,64}$/.test(value),
   step: isText,
   reaches: isTexts,
@@ -75,8 +65,6 @@ const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
   echo: (value) => value === null || Number.isFinite(value),
 };
 
-export const HEARTBEAT_FIELD = "isthmus_heartbeat";
-
 export function heartbeatLine(heartbeat: Heartbeat): string {
   return `INFO ${JSON.stringify({ [HEARTBEAT_FIELD]: heartbeat })}\r\n`;
 }
@@ -84,27 +72,6 @@ export function heartbeatLine(heartbeat: Heartbeat): string {
 /** Returns the heartbeat in a value of HEARTBEAT_FIELD, or the name of its first invalid field. */
 export function readHeartbeat(value: unknown): Heartbeat | string {
   const fields: Record<string, unknown> = Object(value);
-  return (
-    Object.entries(CHECKS).find(([name, isValid]) => !isValid(fields[name]))?.[0] ?? (value as Heartbeat)
-  );
-}
-
-/** Positive if `one` lacks more than `other`, negative if it lacks less. */
-export function compareReach(one: Reach, other: Reach): number {
-  return shortfall(one, other) - shortfall(other, one);
-}
-
-/** Rule 9: only what both have configured counts, because a reload reaches one server before the other. */
-function shortfall(one: Reach, other: Reach): number {
-  return regionsBehind(one, other).length + accountsBehind(one, other);
-}
-
-/** How many more of their common accounts `other` has connected than `one`. */
-export function accountsBehind(one: Reach, other: Reach): number {
-  return Math.max(0, Math.min(other.accountsUp - one.accountsUp, one.accountsDown - other.accountsDown));
-}
-
-/** The regions that `one` lacks and `other` reaches. */
-export function regionsBehind(one: Reach, other: Reach): readonly string[] {
-  return other.reaches.filter((region) => one.missing.includes(region));
+  const invalid = Object.entries(CHECKS).find(([name, isValid]) => !isValid(fields[name]));
+  return invalid?.[0] ?? (value as Heartbeat);
 }

@@ -1,24 +1,25 @@
-// This server as one of several in its region. It tells election.ts what it sees, and acts on the role: at
-// the cluster (hubs.ts), towards its peers (peer-links.ts) and towards all other peers.
+// This server as one of the two of its region. Each step gives the election what the server sees, and acts on
+// the role: at the cluster, towards the peer, and towards regions, clients and leaf nodes.
 
+import { assert } from "../lib/assert.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
-import { isOwnRegion } from "../lib/region-name.ts";
-import type { Core } from "../server/core.ts";
-import type { Gateways } from "../server/gateways/gateways.ts";
+import { arePeers } from "../lib/region-name.ts";
 import { replyKeyOf } from "../sessions/common/reply-keys.ts";
 import type { Session } from "../sessions/common/session.ts";
 import { SWITCHOVER_PREFIX } from "../sessions/common/switchover-group.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
-import type { LeafRemote } from "../sessions/leaf/remotes.ts";
-import { Election, type Situation } from "./election.ts";
-import { type Reach, readHeartbeat, type Standing } from "./heartbeat.ts";
-import type { MarkSign } from "./hub-presence.ts";
-import { RegionHubs } from "./hubs.ts";
-import { type PeerSession, RegionLinks } from "./peer-links.ts";
-import { RegionRecord } from "./reporter.ts";
-import { carries, type RegionEvent } from "./roles.ts";
+import { Cluster } from "./cluster.ts";
+import type { Election, Situation } from "./election.ts";
+import type { Fencing } from "./fence.ts";
+import { readHeartbeat, type ServerState } from "./heartbeat.ts";
+import type { FailoverHost } from "./host.ts";
+import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
+import { type GatewaySession, PeerLinks } from "./peer-links.ts";
+import { OwnReach, type Reach } from "./reach.ts";
+import { Reporter } from "./reporter.ts";
+import { forwards, type RegionEvent } from "./roles.ts";
 import type { PlannedCause, RegionRole, RegionStatus } from "./status.ts";
 import { Switchover } from "./switchover.ts";
 import { DOUBT_MILLIS } from "./times.ts";
@@ -32,24 +33,20 @@ const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
 
 const GROUP_CHARACTERS = 22;
 
-/** How late an active server with a standby answers PINGs: more than the round trips to the two differ,
- *  and less than the round trip to most regions. */
+/** How late an active server with a standby answers PINGs. It is more than the difference between a region's
+ *  round trips to the two servers, and less than the round trip to most regions. */
 const LATE_PONG_MILLIS: Millis = 20;
 
-/** By then, nats-servers have closed their connections to a silent server. */
+/** After this time, nats-servers have closed their connections to a silent server. */
 const SILENT_CLOSED_MILLIS: Millis = 60_000;
 
-/** The active server has this time to connect a new account before it counts as missing. Otherwise a standby
- *  that got the account first, or whose login was accepted first, would cause a switchover. */
-const NEW_ACCOUNT_MILLIS: Millis = 30_000;
-
-export class Region {
-  readonly election: Election;
-  readonly hubs: RegionHubs;
-  /** When to call tick() next. */
+export class Pair {
+  readonly cluster: Cluster;
+  /** When to call tick() next; NEVER before the start and after the stop. */
   deadline: Millis = NEVER;
-  readonly #links = new RegionLinks();
-  readonly #record: RegionRecord;
+  readonly #links = new PeerLinks();
+  readonly #ownReach: OwnReach;
+  readonly #reporter: Reporter;
   /** The current switchover, or the last one. */
   #switchover: Switchover | null = null;
   #wakesAt: Millis = NEVER;
@@ -57,12 +54,14 @@ export class Region {
   #stoodDownAt: Millis = NEVER;
 
   constructor(
-    private readonly core: Core,
-    private readonly gateways: Gateways,
+    private readonly host: FailoverHost,
+    readonly election: Election,
+    private readonly fencing: Fencing,
+    private readonly owner: MacKeys & { readonly hubs: ReadonlyMap<HubSession, Hub> },
   ) {
-    this.election = new Election(gateways.options.identity.gateway, core.now());
-    this.hubs = new RegionHubs(core.sidecar, this.election, () => this.stepSoon());
-    this.#record = new RegionRecord(this.election, core.world.log);
+    this.cluster = new Cluster(election, () => this.stepSoon());
+    this.#ownReach = new OwnReach(host);
+    this.#reporter = new Reporter(election, host.log);
   }
 
   start(now: Millis): void {
@@ -74,7 +73,25 @@ export class Region {
   }
 
   get status(): RegionStatus {
-    return this.#record.status(this.#reach, this.core.now());
+    return this.#reporter.status(this.#reach, this.host.core.now());
+  }
+
+  get isForwarding(): boolean {
+    return forwards(this.election.role);
+  }
+
+  /** Whether a switchover from or to this server is under way. */
+  get isSwitchingOver(): boolean {
+    const { role, leader } = this.election;
+    if (this.deadline === NEVER) return false;
+    return (
+      role === "leaving" || role === "joining" || leader?.heard(this.host.core.now())?.role === "joining"
+    );
+  }
+
+  /** Whether this server forwards, and the peer could take over. False after the stop. */
+  get mayBeReplaced(): boolean {
+    return this.deadline !== NEVER && this.isForwarding && this.election.hadPeerAt(this.host.core.now());
   }
 
   /** Begins a switchover. Returns null, or a sentence that says why there can be none. */
@@ -84,249 +101,229 @@ export class Region {
     return refusal;
   }
 
-  /** Whether a switchover from or to this server is under way. */
-  get isSwitchingOver(): boolean {
-    const { role, leader } = this.election;
-    if (this.deadline === NEVER) return false;
-    return role === "leaving" || role === "joining" || leader?.heard(this.core.now())?.role === "joining";
-  }
-
-  /** Whether this server carries, and a peer could take over. Not after a stop. */
-  get mayBeReplaced(): boolean {
-    return (
-      this.deadline !== NEVER && carries(this.election.role) && this.election.hasCompany(this.core.now())
-    );
-  }
-
   // ---- steps ----
 
-  /** Lets the election decide, and acts on its role. Early calls are harmless. */
+  /** Lets the election decide, and acts on the role. Early calls are harmless. */
   tick(now: Millis): void {
     if (this.deadline === NEVER) return;
-    const { election, hubs } = this;
+    const { election, cluster } = this;
     this.deadline = now + STEP_MILLIS;
-    this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, hubs.count * PAUSE_MILLIS_PER_HUB));
+    this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, cluster.count * PAUSE_MILLIS_PER_HUB));
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
-    hubs.wait(election.awakeMillis(now), now);
-    this.#switchover?.tick((election.successor ?? election.leader)?.heard(now) ?? null, now);
     const before = election.role;
-    const leading = before === "standby" ? election.leader?.heard(now) : null;
-    this.gateways.regions.review(leading?.missing ?? [], now);
+    const heard = election.peer?.heard(now) ?? null;
+    cluster.advanceTimers(election.awakeMillis(now), now);
+    this.#switchover?.tick(before === "active" ? null : heard, now);
+    this.#ownReach.review(before === "standby" ? (heard?.missing ?? []) : [], now);
     const event = election.step(this.#situation(now));
     if (event !== null) this.#roleChanged(before, event, now);
     const { role, leader } = election;
-    if (role === "active") hubs.carry(now);
-    if (role === "standby") hubs.standBy(now);
-    // The switchover to this server ends before the next one begins.
+    if (role === "active") for (const hub of cluster.hubs) this.fencing.activate(hub, now);
+    if (role === "standby") cluster.standBy(now);
+    // A switchover to this server ends before one from it begins.
     if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
-    hubs.probe(now);
+    this.#assertInvariants();
+    cluster.send(now);
     const reach = this.#reach;
-    this.#links.send(this.#standing(reach), now);
-    this.#record.update(reach, leader !== null && hubs.shows(leader.name), now);
+    this.#links.send(this.#state(reach, now), now);
+    this.#reporter.update(reach, leader !== null && cluster.shows(leader.name), now);
     if (this.#isSharing) this.stepSoon(SWITCHOVER_STEP_MILLIS);
+  }
+
+  /** What holds on one server after each step. test/simulation/region checks what holds between the two. */
+  #assertInvariants(): void {
+    const { role, replaced } = this.election;
+    assert(replaced === null || role === "active", "only the active server has replaced its peer");
+    assert(this.#isSharing || (role !== "leaving" && role !== "joining"), "a switchover is under way");
+    for (const [{ ready, closing }, { isAdmitted }] of this.owner.hubs) {
+      const mayForward = forwards(role) && isAdmitted;
+      assert(mayForward || !ready || closing !== null, "a standby forwards on no connection");
+    }
+    assert(forwards(role) || this.host.core.switchoverGroups.size === 0, "a standby is in no switchover");
   }
 
   /** Plans one step for all that happens until then. */
   stepSoon(millis: Millis = 0): void {
-    const now = this.core.now();
+    const now = this.host.core.now();
     const at = Math.max(now + millis, this.#pausesUntil);
     if (this.deadline === NEVER) return;
     this.deadline = Math.min(this.deadline, at);
     if (at >= this.#wakesAt) return;
     this.#wakesAt = at;
-    this.core.world.wakeIn?.(at - now);
+    this.host.wakeIn(at - now);
   }
 
   #roleChanged(before: RegionRole, event: RegionEvent, now: Millis): void {
     const { role, leader } = this.election;
     if (role === "joining") this.#beginSwitchover("joining", leader!.heartbeat!.group, now);
-    if (role === "active") this.#switchover?.carryAlone(now);
-    if (carries(before) && !carries(role)) this.#standDown(event === "left");
-    if (role === "standby" || role === "leaving") this.#closeOwnPeers();
-    if (carries(before) !== carries(role)) {
+    if (role === "active") this.#switchover?.continueAlone(now);
+    if (forwards(before) && !forwards(role)) this.#standDown(event === "left");
+    // Without -ERR, after which some client libraries would not reconnect.
+    if (role === "standby" || role === "leaving")
+      for (const each of this.host.downstream()) each.close("Standby");
+    if (forwards(before) !== forwards(role)) {
       this.#dropStaleInbounds(before, now);
-      for (const session of this.core.inbounds) session.roleChanged();
+      for (const session of this.host.inbounds()) session.roleChanged();
     }
     this.stepSoon();
   }
 
-  /** Drops the connections on which a region may hold messages from before we stood down: those that are
-   *  away, or have not answered since. The messages would arrive behind those that a peer has carried. */
+  /** A region may still hold messages for this server from before it stood down. They would arrive behind the
+   *  messages that the peer has forwarded since. So an inbound connection is dropped if it is disconnected,
+   *  or has not answered the PING that it got when this server stood down. */
   #dropStaleInbounds(before: RegionRole, now: Millis): void {
-    const { role } = this.election;
-    const isBack = carries(role);
-    const replacesOther = before === "standby" && role === "active";
-    const isAnswerDue = replacesOther || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
+    const { role, name } = this.election;
+    const isBack = forwards(role);
+    const replacesPeer = before === "standby" && role === "active";
+    const isPongDue = replacesPeer || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
     if (!isBack) this.#stoodDownAt = now;
-    for (const session of [...this.core.inbounds]) {
-      if (session.disconnectedAt !== NEVER || (isAnswerDue && !session.isSynced)) drop(session);
-      else if (!isBack && session.ready && !this.core.sidecar.isRegionPeer(session.gateway)) session.sync();
+    for (const session of [...this.host.inbounds()]) {
+      if (session.disconnectedAt !== NEVER || (isPongDue && !session.isSynced)) drop(session);
+      else if (!isBack && session.ready && !arePeers(name, session.gateway)) session.sync();
     }
   }
 
-  /** Messages that still wait for a region would arrive behind those of the next server, so they are dropped
-   *  and counted. Some may wait in the kernel, where only a reset reaches them. */
+  /** Closes the connections that forward. Messages that are still pending would arrive behind those of the
+   *  peer, so they are dropped and counted. Some may be in the kernel, where only a reset reaches them. */
   #standDown(isOrderly: boolean): void {
     // A server that is about to stop would break its new connections off in their handshake.
-    if (this.election.cause === "stop") this.core.leafs?.remotes.stop();
-    this.hubs.standDown(!isOrderly);
-    for (const session of [...this.core.outbounds]) {
+    if (this.election.cause === "stop") this.host.hubRemotes()?.stop();
+    for (const { session } of this.cluster.hubs)
+      if (session.ready) session.close("Standby", null, !isOrderly);
+    for (const session of [...this.host.outbounds()]) {
       if (!session.isRegionPeer && !(isOrderly && this.#switchover!.hasDrained(session))) drop(session);
     }
     this.#switchover?.end();
   }
 
   #beginSwitchover(side: "leaving" | "joining", group: string, now: Millis): void {
+    assert(!this.#isSharing, "one switchover at a time");
     this.#switchover?.release();
-    const hubs = this.hubs.answering.filter(({ ready }) => ready === (side === "leaving"));
+    const hubs = this.cluster.responding.filter(({ session }) => session.ready === (side === "leaving"));
     const { term, cause } = this.election;
-    this.#switchover = new Switchover(
-      this.core,
-      { side, group, hubs, term, isUrgent: cause === "degraded" },
-      now,
-    );
+    const plan = { side, group, hubs, term, isUrgent: cause === "degraded" };
+    this.#switchover = new Switchover(this.host, plan, now);
   }
 
   /** Random, so that no client of the cluster can join the group. */
   #newGroup(): string {
-    return SWITCHOVER_PREFIX + base62(this.core.random, GROUP_CHARACTERS);
+    return SWITCHOVER_PREFIX + base62(this.host.core.random, GROUP_CHARACTERS);
   }
 
+  /** Whether this server is a member of a switchover's queue groups. */
   get #isSharing(): boolean {
     return this.#switchover !== null && this.#switchover.step !== "ended";
   }
 
+  get #responding(): HubSession[] {
+    return this.cluster.responding.map(({ session }) => session);
+  }
+
   get #reach(): Reach {
-    const accountsUp = this.hubs.answering.length;
-    return {
-      ...this.gateways.regions.configured,
-      accountsUp,
-      accountsDown: Math.max(0, this.#remotes.length - accountsUp),
-    };
-  }
-
-  /** The remotes that should be connected to the cluster. */
-  get #remotes(): LeafRemote[] {
-    const newSince = carries(this.election.role) ? this.core.now() - NEW_ACCOUNT_MILLIS : NEVER;
-    const all = this.core.leafs?.remotes.ofAccounts ?? [];
-    const remotes = all.filter(({ everConnected, addedAt }) => everConnected || addedAt < newSince);
-    return remotes.filter(({ options, state }) => !options.hub && state !== "disabled");
-  }
-
-  #downAccounts(): string[] {
-    const up = new Set(this.hubs.answering.map(({ entry }) => entry));
-    return this.#remotes.filter((remote) => !up.has(remote)).map(({ options }) => options.account);
+    return this.#ownReach.measure(this.#responding, this.isForwarding);
   }
 
   #situation(now: Millis): Situation {
-    const { name } = this.election;
-    const own = this.gateways.options.remotes.filter((entry) => isOwnRegion(name, entry.name));
-    const others = own.map((entry) =>
-      entry.name.includes("/") ? Number(entry.name !== name) : entry.urls.length - 1,
-    );
+    const up = this.#responding;
     return {
       now,
-      reach: this.#reach,
-      peerCount: others.reduce((sum, count) => sum + count, 0),
-      isCarrying: this.hubs.answering.some(({ ready }) => ready),
+      reach: this.#ownReach.measure(up, this.isForwarding),
+      isForwarding: up.some(({ ready }) => ready),
       switchover: this.#switchover?.progress(now) ?? "running",
-      downAccounts: () => this.#downAccounts(),
-      hasMark: (gateway) => this.hubs.hasMark((each) => each === gateway),
-      hasPeerMark: () => this.hubs.hasMark((each) => this.core.sidecar.isRegionPeer(each)),
-      isMarkGone: (gateway) => this.hubs.isMarkGone(gateway),
+      downAccounts: () => this.#ownReach.downAccounts(up, this.isForwarding),
+      hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
+      isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
     };
   }
 
-  #standing(reach: Reach): Standing {
-    const { role, term, cause, successor } = this.election;
-    const { serverName = "", cluster = "", loginCluster = cluster } = this.core.options.leaf?.identity ?? {};
+  #state(reach: Reach, now: Millis): ServerState {
+    const { election, host } = this;
+    const { role, term, cause } = election;
     const switchover = this.#switchover;
-    const group = switchover?.step === "opens" ? switchover.group : "";
-    const steps = { successor: successor?.name ?? "", group, step: switchover?.step ?? "" };
-    const login = { name: serverName, cluster: loginCluster };
-    const { report } = this.core.clashWatch;
+    const steps = {
+      group: switchover?.step === "opens" ? switchover.group : "",
+      step: switchover?.step ?? "",
+    };
+    const { report } = host.clashes;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
-    const damping = this.election.damping.report(this.core.now());
+    const damping = election.damping.report(now);
     const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}) };
-    return { role, term, cause, ...reach, ...steps, ...login, ...reports, key: this.core.sidecar.key };
+    const peer = election.pairedWith(now);
+    return { role, term, cause, peer, ...reach, ...steps, ...host.login(), ...reports, key: this.owner.key };
   }
 
-  // ---- peers ----
+  // ---- the peer ----
 
-  linked(session: PeerSession): void {
-    if (!this.core.sidecar.isRegionPeer(session.gateway)) return;
+  /** Call it for each gateway connection whose handshake is done. */
+  linked(session: GatewaySession): void {
+    if (!arePeers(this.election.name, session.gateway)) return;
     this.#links.add(session);
     this.stepSoon();
   }
 
-  unlinked(session: PeerSession): void {
-    const peer = this.election.peers.get(session.gateway);
-    if (!this.#links.remove(session) || peer === undefined) return;
+  unlinked(session: GatewaySession): void {
+    const { peer } = this.election;
+    if (!this.#links.remove(session) || peer?.name !== session.gateway) return;
     peer.isLinked &&= this.#links.has(peer.heartbeat?.key);
     this.stepSoon();
   }
 
-  /** `value`: the heartbeat as JSON has it. */
-  onHeartbeat(session: PeerSession, value: unknown, now: Millis): void {
-    const { sidecar } = this.core;
+  /** `value`: the heartbeat as parsed JSON, not yet validated. */
+  onHeartbeat(session: GatewaySession, value: unknown, now: Millis): void {
+    const { election, host, owner } = this;
     const { gateway } = session;
     const heartbeat = readHeartbeat(value);
     if (typeof heartbeat === "string") {
       const why = `the heartbeat of "${gateway}" has an invalid "${heartbeat}"; run the same version on both servers`;
       return session.refuse("Protocol Violation", why);
     }
-    if (!this.#links.received(session, heartbeat)) return;
-    const before = this.election.peers.get(gateway)?.heartbeat;
-    if (before?.key !== heartbeat.key) this.core.replyKeys.learn(replyKeyOf(heartbeat.key));
-    this.election.onHeartbeat(gateway, heartbeat, now);
-    if (this.election.role !== "active") this.core.clashWatch.heard(heartbeat.clashes ?? [], now);
-    if (before?.key !== sidecar.keyOf(gateway)) for (const { marks } of sidecar.sessions) marks?.proveAgain();
+    const before = election.peer?.name === gateway ? election.peer.heartbeat : null;
+    if (!this.#links.onHeartbeat(session, heartbeat) || !election.onHeartbeat(gateway, heartbeat, now))
+      return;
+    if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
+    if (election.role !== "active") host.clashes.heard(heartbeat.clashes ?? [], now);
+    if (before?.key !== owner.keyOf(gateway)) for (const hub of owner.hubs.values()) hub.verifyAgain();
     if (now >= this.#pausesUntil || before?.role !== heartbeat.role) this.tick(now);
     else this.stepSoon();
   }
 
-  onSign(sign: MarkSign, account: number, now: Millis): void {
-    if (!this.hubs.confirms(sign, account)) return;
-    this.election.onSign(sign, now);
-    if (sign.mark.term !== null && this.election.role !== "standby") this.stepSoon();
+  onPresence(event: PresenceEvent, account: number, now: Millis): void {
+    if (!this.cluster.confirms(event, account)) return;
+    this.election.onPresence(event, now);
+    if (event.presence.term !== null && this.election.role !== "standby") this.stepSoon();
   }
 
-  // ---- other peers ----
+  // ---- regions, clients and leaf nodes ----
 
-  /** The connection on which a standby delivers responses to requests that it has carried. There is none in
-   *  the system account, where responses are for this server. */
+  /** The connection on which a standby delivers responses to requests that it forwarded while it was active.
+   *  There is none in the system account, where responses are for this server. */
   standbyHub(account: number): HubSession | undefined {
-    if (this.election.role !== "standby" || this.core.isSystem(account)) return undefined;
-    return this.core.sidecar.sessions.values().find((session) => session.account === account);
+    if (this.election.role !== "standby" || this.host.core.isSystem(account)) return undefined;
+    return this.owner.hubs.keys().find((session) => session.account === account);
   }
 
-  /** Refuses a new client or leaf node if another server is active, so that it goes on to its next URL. */
+  /** Refuses a new client or leaf node if the peer is active, so that it goes on to its next URL. */
   admit(session: Session): void {
-    const { role, leader, successor } = this.election;
-    const other = role === "leaving" ? successor : leader;
-    if (other === null || (role === "standby" && !other.claims(this.core.now()))) return;
-    session.close("Standby", `Standby: "${other.name}" is active`);
-  }
-
-  /** Without -ERR, after which some client libraries would not reconnect. */
-  #closeOwnPeers(): void {
-    for (const client of this.core.clients.all) client.close("Standby");
-    for (const leaf of this.core.leafs?.all ?? []) if (!leaf.solicited) leaf.close("Standby");
+    const { role, peer } = this.election;
+    if (peer === null || role === "candidate" || role === "active") return;
+    if (role === "standby" && !peer.claims(this.host.core.now())) return;
+    session.close("Standby", `Standby: "${peer.name}" is active`);
   }
 
   /** How late to answer a PING. A region sends a message for a queue group to the gateway that answered
-   *  fastest, and goes on for up to 46 seconds when that one freezes. The delay makes the standby the nearer
-   *  one, so that it gets these messages as soon as it takes over. */
+   *  fastest, and goes on for up to 46 seconds if that gateway freezes. The delay makes the standby look
+   *  nearer, so that it gets these messages as soon as it takes over. */
   pongDelayOf({ keepalive, login }: GatewayInbound, now: Millis): Millis {
     const { role, replaced, since } = this.election;
-    // It must stay nearer than a server that is still silent.
+    // After a failover, this server must stay nearer than the silent peer.
     const hasReplaced = replaced !== null && now - since < SILENT_CLOSED_MILLIS;
-    if (role !== "active" || hasReplaced || keepalive.owesPong || !this.election.hasCompany(now)) return 0;
+    if (role !== "active" || hasReplaced || keepalive.owesPong || !this.election.hadPeerAt(now)) return 0;
     // The sender of a resumable link notices the silence itself.
     return login !== null && login.asked.resumableVersion > 0 ? 0 : LATE_PONG_MILLIS;
   }
 }
 
+/** Closes by a reset, and drops what is pending. */
 function drop(session: Session): void {
   session.close("Standby", null, true);
 }

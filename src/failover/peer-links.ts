@@ -1,14 +1,14 @@
-// The gateway connections to the other servers of our region. They carry heartbeats in both directions.
+// The gateway connections within our region, inbound and outbound. Heartbeats cross each in both directions.
 
 import type { Millis } from "../lib/clock.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import { type Heartbeat, heartbeatLine, type Standing } from "./heartbeat.ts";
+import { type Heartbeat, heartbeatLine, type ServerState } from "./heartbeat.ts";
 import { HEARTBEAT_MILLIS } from "./times.ts";
 
-export type PeerSession = GatewayInbound | GatewayOutbound;
+export type GatewaySession = GatewayInbound | GatewayOutbound;
 
-/** Heartbeats of one turn wait together. More waits only if the peer does not read. */
+/** Room for the heartbeats of one turn. If more is pending, the peer does not read, and none is added. */
 const PENDING_BYTES_MAX = 4_096;
 
 /** Keeps two heartbeats of one moment in order. */
@@ -16,50 +16,50 @@ const TIME_STEP: Millis = 0.001;
 
 interface PeerLink {
   /** The last heartbeat that arrived. */
-  read: Heartbeat | null;
-  /** What we said last, and when. */
-  said: string;
-  saidAt: Millis;
+  received: Heartbeat | null;
+  /** The state that we sent last, as JSON, and when. */
+  sent: string;
+  sentAt: Millis;
 }
 
-export class RegionLinks {
-  readonly #links = new Map<PeerSession, PeerLink>();
+export class PeerLinks {
+  readonly #links = new Map<GatewaySession, PeerLink>();
   #time: Millis = 0;
 
-  add(session: PeerSession): void {
-    this.#links.set(session, { read: null, said: "", saidAt: 0 });
+  add(session: GatewaySession): void {
+    this.#links.set(session, { received: null, sent: "", sentAt: 0 });
   }
 
-  /** Returns false if it is not a connection to a peer. */
-  remove(session: PeerSession): boolean {
+  /** Returns false if the connection leads to another region. */
+  remove(session: GatewaySession): boolean {
     return this.#links.delete(session);
   }
 
-  /** Whether the process with this key has a connection. One from before its restart may look open. */
+  /** Whether the process with this key is connected. A connection from before its restart may look open. */
   has(key: string | undefined): boolean {
-    return [...this.#links.values()].some(({ read }) => read !== null && read.key === key);
+    return [...this.#links.values()].some(({ received }) => received !== null && received.key === key);
   }
 
-  /** Returns false if the connection is not one to a peer. */
-  received(session: PeerSession, heartbeat: Heartbeat): boolean {
+  /** Returns false if the connection leads to another region. */
+  onHeartbeat(session: GatewaySession, heartbeat: Heartbeat): boolean {
     const link = this.#links.get(session);
     if (link === undefined) return false;
-    // The peer waits for a fresh echo.
-    if (link.read?.role !== heartbeat.role) link.said = "";
-    link.read = heartbeat;
+    // After a change of its role, the peer waits for a fresh echo.
+    if (link.received?.role !== heartbeat.role) link.sent = "";
+    link.received = heartbeat;
     return true;
   }
 
-  /** Sends a heartbeat where one is due, or says something new. */
-  send(standing: Standing, now: Millis): void {
-    const said = JSON.stringify(standing);
+  /** Sends a heartbeat on each connection where one is due, or where the state has changed. */
+  send(state: ServerState, now: Millis): void {
+    const text = JSON.stringify(state);
     this.#time = Math.max(now, this.#time + TIME_STEP);
     for (const [{ egress, closing }, link] of this.#links) {
-      if (said === link.said && now - link.saidAt < HEARTBEAT_MILLIS) continue;
+      if (text === link.sent && now - link.sentAt < HEARTBEAT_MILLIS) continue;
       if (closing !== null || egress.pendingBytes > PENDING_BYTES_MAX) continue;
-      link.said = said;
-      link.saidAt = now;
-      egress.text(heartbeatLine({ ...standing, time: this.#time, echo: link.read?.time ?? null }));
+      link.sent = text;
+      link.sentAt = now;
+      egress.text(heartbeatLine({ ...state, time: this.#time, echo: link.received?.time ?? null }));
     }
   }
 }

@@ -1,32 +1,25 @@
-// What a server knows of a peer, another server of its region: from heartbeats, and from answers at the
-// cluster.
+// What a server knows of its peer, the other server of its region: from heartbeats, and from replies to
+// probes.
 
 import type { Millis } from "../lib/clock.ts";
-import { isOwnRegion, namesServer } from "../lib/region-name.ts";
+import type { HubLogin } from "../sessions/leaf/fence.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import type { MarkSign } from "./hub-presence.ts";
-import type { HubLogin } from "./presence.ts";
-import { carries } from "./roles.ts";
+import type { PresenceEvent } from "./hub.ts";
+import { forwards } from "./roles.ts";
 import { FAILOVER_TIMEOUT_MILLIS } from "./times.ts";
 
-/** Whether two gateway names are those of different servers of one region. */
-export function arePeers(one: string, other: string): boolean {
-  return one !== other && namesServer(other) && isOwnRegion(one, other);
-}
-
 export class Peer {
-  /** Its newest heartbeat. */
+  /** Its latest heartbeat, which it wrote after `heartbeatAt` on our clock. */
   heartbeat: Heartbeat | null = null;
-  /** It has had a gateway connection ever since that heartbeat. A later one does not make the heartbeat count
-   *  again. */
-  isLinked = false;
-  /** It wrote that heartbeat after this time of our clock. */
   heartbeatAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The same for its newest word, heartbeat or answer. The fields below are from that word. */
-  spokeAt: Millis = Number.NEGATIVE_INFINITY;
-  carries = false;
+  /** It has had a gateway connection ever since that heartbeat. */
+  isLinked = false;
+  /** Time of its latest heartbeat or probe reply. The fields below are from that message. */
+  seenAt: Millis = Number.NEGATIVE_INFINITY;
+  isForwarding = false;
   term = 0;
-  isProved = false;
+  /** False for a reply without a valid MAC. */
+  isAuthentic = false;
   login: HubLogin = { name: "", cluster: "" };
 
   /** `name`: its gateway name. */
@@ -34,38 +27,43 @@ export class Peer {
 
   onHeartbeat(heartbeat: Heartbeat, now: Millis): void {
     if (heartbeat.echo === null) return;
-    // Rule 3: the echo says how old a heartbeat is. After a cut, seconds of old heartbeats arrive at once.
+    // Rule 3: after a network failure, seconds of old heartbeats arrive at once. The echo shows their age.
     const at = Math.min(heartbeat.echo, now);
-    // Two connections carry the same heartbeats, and one of them may be from before a restart.
-    if (heartbeat.key === this.heartbeat?.key ? heartbeat.time < this.heartbeat.time : at < this.heartbeatAt)
-      return;
+    // Each heartbeat arrives on two connections, and one of them may be from before a restart.
+    const isSameProcess = heartbeat.key === this.heartbeat?.key;
+    if (isSameProcess ? heartbeat.time < this.heartbeat!.time : at < this.heartbeatAt) return;
     this.heartbeat = heartbeat;
     this.isLinked = true;
     this.heartbeatAt = Math.max(this.heartbeatAt, at);
-    if (this.heartbeatAt < this.spokeAt) return;
-    this.spokeAt = this.heartbeatAt;
-    this.carries = carries(heartbeat.role);
+    if (this.heartbeatAt < this.seenAt) return;
+    this.seenAt = this.heartbeatAt;
+    this.isForwarding = forwards(heartbeat.role);
     this.term = heartbeat.term;
-    this.isProved = true;
+    this.isAuthentic = true;
     this.login = heartbeat;
   }
 
-  onAnswer({ mark, at, isProved }: MarkSign): void {
-    if (at <= this.spokeAt) return;
-    this.spokeAt = at;
-    this.carries = true;
-    this.term = isProved ? (mark.term ?? 0) : 0;
-    this.isProved = isProved;
-    this.login = mark;
+  onReply({ presence, at, isAuthentic }: PresenceEvent): void {
+    if (at <= this.seenAt) return;
+    this.seenAt = at;
+    this.isForwarding = true;
+    this.term = isAuthentic ? (presence.term ?? 0) : 0;
+    this.isAuthentic = isAuthentic;
+    this.login = presence;
   }
 
-  /** Returns its heartbeat if that is recent, and its connection is still open. */
+  /** Returns its latest heartbeat if that is recent and its connection is still open; else null. */
   heard(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
     return this.isLinked && now - this.heartbeatAt < withinMillis ? this.heartbeat : null;
   }
 
-  /** Whether it has recently said that it carries. */
+  /** Whether it has said within the failover timeout that it forwards. */
   claims(now: Millis): boolean {
-    return this.carries && now - this.spokeAt < FAILOVER_TIMEOUT_MILLIS;
+    return this.isForwarding && now - this.seenAt < FAILOVER_TIMEOUT_MILLIS;
+  }
+
+  /** Returns its recent heartbeat if that says that it does not forward; else null. */
+  idle(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
+    return this.isForwarding ? null : this.heard(now, withinMillis);
   }
 }

@@ -1,41 +1,44 @@
-// Tells people what the election decides: the lines of the log, and the status for monitoring.
+// Reports what the election decides: the lines of the log, and the status for monitoring.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { regionOf } from "../lib/region-name.ts";
 import type { Election } from "./election.ts";
-import type { Reach } from "./heartbeat.ts";
 import type { Peer } from "./peer.ts";
+import type { Reach } from "./reach.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionServer, type RegionStatus } from "./status.ts";
 
-/** What a standby can find wrong with the active server, which has this name. */
+/** `name` is that of the third server, or else of the active one. */
 const WARNINGS = {
+  third: (name: string) =>
+    `"${name}" is a third server of this region, and never takes over: a region has two servers. Stop it`,
   unlinked: (name: string) =>
     `No gateway connection to "${name}", which is active: it cannot switch over without loss. List this ` +
     "region in gateway.gateways, and open the gateway port between its servers",
   hidden: (name: string) =>
-    `The cluster does not show the presence subscriptions of "${name}": only the gateway connection tells that it is active. ` +
-    "Turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
+    `The cluster does not show the presence subscriptions of "${name}": only the gateway connection tells ` +
+    "that it is active. Turn isolate_leafnode_interest off, and check that both servers connect to the same " +
+    "cluster",
   lost: (name: string) =>
-    `The cluster seems to be cut in two: "${name}" is active, but its presence subscriptions are gone. Clients of this part ` +
-    "reach no other region. Check the routes of the cluster",
+    `The cluster seems to be cut in two: "${name}" is active, but its presence subscriptions are gone. ` +
+    "Clients of this part reach no other region. Check the routes of the cluster",
 } as const;
 
-type RegionWarning = keyof typeof WARNINGS;
+type Warning = keyof typeof WARNINGS;
 
 /** A condition must last this long for a warning. */
 const WARN_MILLIS: Millis = 3_000;
 
-export class RegionRecord {
+export class Reporter {
   /** The last server that was known to be active. */
   #active = "";
   #since: Millis;
   #cause: ChangeCause = "start";
   readonly #changes: Partial<Record<ChangeCause, number>> = {};
-  #hasSeenMarks = false;
-  #condition: RegionWarning | null = null;
+  #hasSeenPresence = false;
+  #condition: Warning | null = null;
   #conditionSince: Millis = 0;
-  #warning: RegionWarning | null = null;
+  #warning: Warning | null = null;
 
   constructor(
     private readonly election: Election,
@@ -44,33 +47,59 @@ export class RegionRecord {
     this.#since = election.since;
   }
 
+  /** Call it after each step. `showsLeader`: the cluster has a presence subscription of the leader. */
+  update(reach: Reach, showsLeader: boolean, now: Millis): void {
+    const { leader } = this.election;
+    const active = this.#activeAt(now);
+    const third = this.election.third(now);
+    const isJoining = leader?.heard(now)?.role === "joining";
+    if (active !== "" && active !== this.#active && !isJoining) this.#changed(active, now);
+    this.#hasSeenPresence ||= showsLeader;
+    const ofStandby = third === this.election.name ? null : this.#conditionOf(reach, showsLeader, now);
+    const condition = ofStandby ?? (third === "" ? null : "third");
+    if (condition !== this.#condition) this.#conditionSince = now;
+    this.#condition = condition;
+    const warning = now - this.#conditionSince >= WARN_MILLIS ? condition : null;
+    const peer = warning === "third" ? third : active;
+    if (warning !== null && warning !== this.#warning)
+      this.log.warn(WARNINGS[warning](peer), { kind: "gateway", peer });
+    this.#warning = warning;
+  }
+
+  status(reach: Reach, now: Millis): RegionStatus {
+    const { name, role, peer, damping } = this.election;
+    const states = [{ role, ...reach }, peer?.heard(now)];
+    const self: RegionServer = { name, role, link: "self", missing: missingOf(reach) };
+    const servers = peer === null ? [self] : [self, serverOf(peer, now)];
+    const causes = damping
+      .report(now)
+      .map(([cause, count]) => ({ cause, count, pauseMillis: damping.pauseMillis(cause, now) }));
+    return {
+      name: regionOf(name),
+      role,
+      active: this.#activeAt(now),
+      since: this.#since,
+      reason: CHANGE_REASONS[this.#cause],
+      servers: servers.sort((a, b) => (a.name < b.name ? -1 : 1)),
+      third: this.election.third(now),
+      standbys: states.filter((each) => each?.role === "standby" && each.accountsUp > 0).length,
+      changes: this.#changes,
+      damped: causes.filter(({ pauseMillis }) => pauseMillis > 0),
+      presence: this.#warning === "lost" || this.#warning === "hidden" ? this.#warning : "seen",
+    };
+  }
+
   /** The gateway name of the active server; "" if none is known. */
-  activeAt(now: Millis): string {
+  #activeAt(now: Millis): string {
     const { role, name, leader } = this.election;
     if (role === "active" || role === "leaving") return name;
     return leader?.claims(now) === true ? leader.name : "";
   }
 
-  /** Call it after each step. `showsLeader`: the cluster has marks of the server that we stand by for. */
-  update(reach: Reach, showsLeader: boolean, now: Millis): void {
-    const { leader } = this.election;
-    const active = this.activeAt(now);
-    const isJoining = leader?.heard(now)?.role === "joining";
-    if (active !== "" && active !== this.#active && !isJoining) this.#changed(active, now);
-    this.#hasSeenMarks ||= showsLeader;
-    const condition = this.#conditionOf(reach, showsLeader, now);
-    if (condition !== this.#condition) this.#conditionSince = now;
-    this.#condition = condition;
-    const warning = now - this.#conditionSince >= WARN_MILLIS ? condition : null;
-    if (warning !== null && warning !== this.#warning)
-      this.log.warn(WARNINGS[warning](active), { kind: "gateway", peer: active });
-    this.#warning = warning;
-  }
-
   #changed(active: string, now: Millis): void {
     const { leader, cause: own } = this.election;
     const before = this.#active;
-    // A mark does not say why its author took over.
+    // Only a heartbeat says why the peer took over.
     const said = leader === null ? own : (leader.heard(now)?.cause ?? (before === "" ? "start" : "silent"));
     const cause = said === "start" && before !== "" ? "conflict" : said;
     this.#active = active;
@@ -82,33 +111,14 @@ export class RegionRecord {
     this.log.info(`"${active}" is active${instead}${why}`, { kind: "gateway", peer: active });
   }
 
-  #conditionOf({ accountsUp }: Reach, showsLeader: boolean, now: Millis): RegionWarning | null {
+  /** What a standby finds wrong with its view of the active server. */
+  #conditionOf({ accountsUp }: Reach, showsLeader: boolean, now: Millis): Warning | null {
     const { role, leader } = this.election;
     if (role !== "standby" || leader?.claims(now) !== true) return null;
     const heartbeat = leader.heard(now);
     if (heartbeat === null) return "unlinked";
     if (showsLeader || accountsUp === 0 || heartbeat.accountsUp === 0) return null;
-    return this.#hasSeenMarks ? "lost" : "hidden";
-  }
-
-  status(reach: Reach, now: Millis): RegionStatus {
-    const { name, role, peers } = this.election;
-    const others = [...peers.values()];
-    const standings = [{ role, ...reach }, ...others.map((each) => each.heard(now))];
-    const self: RegionServer = { name, role, link: "self", missing: missingOf(reach) };
-    return {
-      name: regionOf(name),
-      role,
-      active: this.activeAt(now),
-      since: this.#since,
-      reason: CHANGE_REASONS[this.#cause],
-      servers: [self, ...others.map((each) => serverOf(each, now))].sort((a, b) =>
-        a.name < b.name ? -1 : 1,
-      ),
-      standbys: standings.filter((each) => each?.role === "standby" && each.accountsUp > 0).length,
-      changes: this.#changes,
-      marks: this.#warning === "lost" || this.#warning === "hidden" ? this.#warning : "seen",
-    };
+    return this.#hasSeenPresence ? "lost" : "hidden";
   }
 }
 

@@ -2,9 +2,11 @@
 
 import type { Millis } from "../lib/clock.ts";
 
+/** candidate: it does not know yet which server is active. leaving, joining: the two sides of a
+ *  switchover. */
 export type RegionRole = "candidate" | "standby" | "active" | "leaving" | "joining";
 
-/** Why the active server changed. "It" is the one that was active before. */
+/** Why the active server changed. "It" is the server that was active before. */
 export const CHANGE_REASONS = {
   start: "no other server was active",
   gone: "its connections have ended",
@@ -39,12 +41,24 @@ export interface RegionStatus {
   /** When and why the active server last changed. */
   readonly since: Millis;
   readonly reason: string;
-  /** This server and those that it has met since its start, by name. */
+  /** This server, and its peer once they have met, sorted by name. */
   readonly servers: readonly RegionServer[];
+  /** The gateway name of a third server, which may be this one; "" for none. */
+  readonly third: string;
   /** Number of servers that could take over now. A standby counts itself. */
   readonly standbys: number;
   readonly changes: Readonly<Partial<Record<ChangeCause, number>>>;
-  /** What a standby sees of the active server's marks while heartbeats arrive. lost: the cluster seems to be
-   *  cut in two. hidden: it has never seen one. */
-  readonly marks: "seen" | "lost" | "hidden";
+  /** The causes for which the next switchover waits, with the number of switchovers so far. */
+  readonly damped: readonly {
+    readonly cause: string;
+    readonly count: number;
+    readonly pauseMillis: Millis;
+  }[];
+  /** What a standby sees of the active server's presence subscriptions while heartbeats arrive. lost: the
+   *  cluster seems to be cut in two. hidden: it has never seen one. */
+  readonly presence: "seen" | "lost" | "hidden";
 }
+
+/** Equal JetStream names, and how long they are still remembered. Heartbeats bring them to the standby, see
+ *  src/server/clash-watch.ts. */
+export type ReportedClash = readonly [account: string, pattern: string, left: Millis, ...regions: string[]];

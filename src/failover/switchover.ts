@@ -1,16 +1,18 @@
-// An orderly switchover from the active server to its successor. It avoids a gap and duplicated messages,
-// except for the races in docs/develop/decisions/0016-one-active-server.md.
+// A switchover: the active server leaves, and its peer succeeds it. There is no gap and no duplicate, except
+// for the races in docs/develop/decisions/0016-one-active-server.md.
 //
-// For a moment both carry, as members of one queue group. So the server at which a message is published
-// chooses one of them, and names the group in the message line. Each of them carries only what names the
-// group. What one sends into the cluster does not name it, and so does not come back through the other. Each
-// account has a group of its own: a nats-server joins the groups of an exporter and its importers by name.
+// For a moment both forward, as members of one queue group. So the server at which a message is published
+// chooses one of them, and names the group in the message line. Each of them forwards only messages that name
+// the group. A message that one of them sends into the cluster does not name it, and so does not return
+// through the other. Each account has its own group: a nats-server merges those of an exporter and its
+// importers by name.
 //
 // nats-server sends a message to a leaf node once, for the first matching subscription, and drops it if that
-// one has ended since the match (2.15, client.go: addSubToRouteTargets, and isClosed in deliverMsg). Plain
-// subscriptions come first. So the leaving server keeps a plain one for each subject until it has left the
-// group: the cover. While the cover is there, the successor cannot tell the cluster's interest from the
-// regions'. So the messages of the cluster change over first, and then those of the regions.
+// subscription has ended since the match (2.15, client.go: addSubToRouteTargets, and isClosed in deliverMsg).
+// Plain subscriptions come first. So the leaving server keeps a plain subscription for each subject until it
+// has left the group: the *cover*. While the cover is there, the successor cannot distinguish the cluster's
+// interest from the regions'. So the messages from the cluster switch over first, and then the messages from
+// the regions.
 //
 // A push consumer with a deliver group pauses while the cluster has no member of that group, and its
 // `inactive_threshold` runs (consumer.go: updateDeliveryInterest). So the successor restores the regions'
@@ -18,7 +20,7 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import type { Core } from "../server/core.ts";
+import { arePeers } from "../lib/region-name.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/resumable.ts";
 import type { Session } from "../sessions/common/session.ts";
 import {
@@ -32,10 +34,12 @@ import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Situation } from "./election.ts";
 import type { Heartbeat } from "./heartbeat.ts";
+import type { FailoverHost } from "./host.ts";
+import type { Hub } from "./hub.ts";
 import { FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS, STUCK_MILLIS } from "./times.ts";
 
 /** Time in which a change of interest reaches the other servers of a cluster, after one has read it. On busy
- *  machines it is longer: twice the time in which all peers have answered. */
+ *  machines it is longer: twice the time in which all hubs and regions have answered. */
 const SPREAD_MILLIS = 150;
 const SPREAD_MILLIS_MAX = 1_000;
 
@@ -59,11 +63,21 @@ type SwitchoverStep =
   | "ends"
   | "ended";
 
-/** known: the cluster or the regions know what the step has changed. stored: the successor has all interest
- *  of the cluster. answered: no response is due that only this server can deliver. alone: the election has
- *  made this server active. urgent: the successor waits, and messages that only it can carry are being lost.
- *  The others are steps of the other server, from its heartbeat. */
-type SwitchoverEvent = "known" | "stored" | "answered" | "alone" | "urgent" | "waits" | "offers" | "serves";
+type SwitchoverEvent =
+  /** The cluster or the regions know what the step has changed. */
+  | "known"
+  /** The successor has stored all interest of the cluster. */
+  | "stored"
+  /** No response is due that only this server can deliver. */
+  | "answered"
+  /** The election has made this server active. */
+  | "alone"
+  /** The successor waits, and messages that only it can forward are being lost. */
+  | "urgent"
+  /** The peer's heartbeat shows that step. */
+  | "waits"
+  | "offers"
+  | "serves";
 
 /** A step ignores the events that its row does not list. `#enter` has what each step does. */
 const STEPS: Readonly<Record<SwitchoverStep, Partial<Record<SwitchoverEvent, SwitchoverStep>>>> = {
@@ -84,8 +98,8 @@ const STEPS: Readonly<Record<SwitchoverStep, Partial<Record<SwitchoverEvent, Swi
   waits: { offers: "reads", alone: "replaces" }, // waits until the cover is gone
   reads: { known: "announces", alone: "replaces" }, // reads the lines that remove the cover
   announces: { known: "serves", alone: "replaces" }, // sends the cluster's interest to the regions
-  serves: { alone: "replaces" }, // carries both directions until the other server has left
-  // The one that carries in the end.
+  serves: { alone: "replaces" }, // forwards both directions until the other server has left
+  // The server that is active in the end.
   replaces: { known: "ends" }, // adds its normal interest
   ends: { known: "ended" }, // leaves the group
   ended: {},
@@ -95,10 +109,10 @@ export interface SwitchoverPlan {
   readonly side: "leaving" | "joining";
   /** What the names of the queue groups begin with. */
   readonly group: string;
-  readonly hubs: readonly HubSession[];
-  /** For the marks of the successor. */
+  readonly hubs: readonly Hub[];
+  /** For the presence subscriptions of the successor. */
   readonly term: number;
-  /** The leaving server lacks a region or an account. */
+  /** The leaving server is missing a region or an account. */
   readonly isUrgent: boolean;
 }
 
@@ -112,45 +126,46 @@ export class Switchover {
   readonly #isUrgent: boolean;
   /** What the cluster has of our interest. */
   #lines: number;
-  /** The peers that must answer before the step is `known`. */
+  /** The connections that must answer a PING before the step is `known`. */
   #asks = { hubs: false, regions: false };
   #answeredAt: Millis = 0;
-  #haveBothCarried = false;
-  /** When the step began, and when its lists last made progress. */
+  #haveBothForwarded = false;
+  /** When the step began, and when its snapshots last made progress. */
   #enteredAt: Millis = 0;
   #movedAt: Millis = 0;
-  /** When we asked the peers whether they have read the change, and when all servers will know it. */
+  /** When they got that PING, and when all servers will know it. */
   #askedAt: Millis = NEVER;
   #knownAt: Millis = NEVER;
   /** Connections to regions that did not answer in time. Later steps do not wait for them. */
   readonly #late = new WeakSet<Session>();
-  /** Those that know this server as a member of the group; null while none must. */
+  /** The regions that know this server as a member of the group; null while it is none. */
   #members: WeakSet<Session> | null = null;
 
   constructor(
-    private readonly core: Core,
+    private readonly host: FailoverHost,
     { side, group, hubs, term, isUrgent }: SwitchoverPlan,
     now: Millis,
   ) {
     const joins = side === "joining";
     this.group = group;
     this.#phase = { prefix: bytesOf(group), isExclusive: joins, isSilent: joins };
-    this.#hubs = hubs;
+    this.#hubs = hubs.map(({ session }) => session);
     this.#isUrgent = isUrgent;
     this.#lines = joins ? 0 : Lines.Normal;
-    for (const { account, marks, interestSender } of hubs) {
+    for (const hub of hubs) {
+      const { account, interestSender } = hub.session;
       const shared = this.#groupOf(account);
       interestSender.share(shared.id, joins ? WEIGHT : 1, this.#lines);
-      core.switchoverGroups.set(account, shared);
-      core.stale(account);
-      if (joins) marks?.show(term);
+      host.core.switchoverGroups.set(account, shared);
+      host.core.stale(account);
+      if (joins) hub.show(term);
     }
     this.step = joins ? "learns" : "shares";
     this.#enter(now);
   }
 
   #groupOf(account: number): SwitchoverGroup {
-    const { accounts, queues } = this.core;
+    const { accounts, queues } = this.host.core;
     const name = switchoverGroupName(this.group, accounts.text(account));
     const shared = this.#groups.get(account) ?? {
       group: bytesOf(name),
@@ -165,21 +180,21 @@ export class Switchover {
   tick(other: Heartbeat | null, now: Millis): void {
     if (this.step === "ended") return;
     // A region that has connected since would not name the group.
-    for (const region of this.core.inbounds)
+    for (const region of this.host.inbounds())
       if (this.#members?.has(region) === false) this.#advertiseToRegion(region, "add");
-    const isListing = (peer: Session): boolean =>
+    const getsSnapshot = (peer: Session): boolean =>
       !peer.isSnapshotSent && this.#waitsFor(peer) && now - peer.blockedSince < HEARTBEAT_MILLIS;
     const successor = other?.role === "joining" ? other : null;
     // The heartbeat of a server in another role has a step of an earlier switchover.
     const step = successor !== null || other?.role === "leaving" ? other!.step : "";
     const isWaiting = step === "waits" || step === "serves";
-    const isSuccessorListing = successor !== null && !isWaiting && successor.accountsUp >= this.#hubs.length;
-    if (isSuccessorListing || this.#hubs.some(isListing) || this.core.inbounds.values().some(isListing))
+    const isSuccessorBusy = successor !== null && !isWaiting && successor.accountsUp >= this.#hubs.length;
+    if (isSuccessorBusy || this.#hubs.some(getsSnapshot) || this.host.inbounds().values().some(getsSnapshot))
       this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isSnapshotSent)) this.#on("stored", now);
     if (now >= this.#answeredAt) this.#on("answered", now);
-    this.#haveBothCarried ||= step !== "";
+    this.#haveBothForwarded ||= step !== "";
     if (successor !== null) this.#dropCutRegions(now);
     if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
     const isOnlyMember = this.step === "waits" && (step === "lingers" || step === "offers");
@@ -187,7 +202,8 @@ export class Switchover {
     if (isWaiting || step === "offers") this.#on(step, now);
   }
 
-  carryAlone(now: Millis): void {
+  /** The election has made this server active. */
+  continueAlone(now: Millis): void {
     this.#on("alone", now);
   }
 
@@ -199,7 +215,7 @@ export class Switchover {
     return isStuck && step !== "ended" ? "stuck" : "running";
   }
 
-  /** Whether the region has read all messages that the leaving server has carried to it. */
+  /** Whether the region has read all messages that the leaving server has forwarded to it. */
   hasDrained(outbound: Session): boolean {
     return this.step === "left" && this.#waitsFor(outbound);
   }
@@ -207,8 +223,8 @@ export class Switchover {
   /** Stops sharing, at any step. */
   end(): void {
     for (const { account } of this.#hubs) {
-      this.core.switchoverGroups.delete(account);
-      this.core.stale(account);
+      this.host.core.switchoverGroups.delete(account);
+      this.host.core.stale(account);
     }
     this.#advertiseToRegions("remove");
     this.step = "ended";
@@ -217,7 +233,7 @@ export class Switchover {
 
   /** Frees the names of the groups. Snapshots of interest need them for a while after the end. */
   release(): void {
-    for (const { id } of this.#groups.values()) this.core.queues.release(id);
+    for (const { id } of this.#groups.values()) this.host.core.queues.release(id);
   }
 
   #on(event: SwitchoverEvent, now: Millis): void {
@@ -238,18 +254,18 @@ export class Switchover {
         return this.#advertiseToHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
         this.#phase.isExclusive = true;
-        // The successor would take the regions' groups for those of the cluster, and send their jobs to no
-        // region.
+        // The successor would take the regions' groups for those of the cluster, and send their messages to
+        // no region.
         return this.#advertiseToHubs(Lines.Cover | Lines.Group);
       case "leaves":
         return this.#advertiseToHubs(Lines.Cover | Lines.Replies);
       case "lingers":
-        this.#answeredAt = this.core.forwarder.replyRouter.responsesDueUntil;
+        this.#answeredAt = this.host.responsesDueUntil();
         return this.#withholdGroups();
       case "offers":
         return this.#withholdGroups();
       case "uncovers":
-        // It still carries requests of regions, whose interest in the reply the successor may not have yet.
+        // It still forwards requests of regions, whose interest in the reply the successor may not have yet.
         return this.#advertiseToHubs(Lines.Replies);
       case "withdraws":
         return this.#advertiseToRegions("withdraw");
@@ -257,11 +273,11 @@ export class Switchover {
         this.#asks.regions = true;
         return this.#advertiseToHubs(0);
       case "learns":
-        // It draws no message yet: a job for a group that it has not stored would go to a region as well.
+        // Do not subscribe yet: a message for an unknown queue group would also be forwarded.
         for (const hub of this.#hubs) {
-          // Rule 11, for a region that connects meanwhile and gets a list.
+          // Rule 11, for a region that connects meanwhile and gets a snapshot.
           hub.withhold(Echo.Api | Echo.Names);
-          hub.carry(now);
+          hub.startForwarding(now);
         }
         return;
       case "joins":
@@ -277,8 +293,8 @@ export class Switchover {
         this.#asks.regions = true;
         return this.#advertiseToHubs(this.#lines | Lines.Normal | Lines.Group);
       case "ends":
-        // Not before: the input may still have messages that the other server has carried. So may a cut link.
-        if (this.#haveBothCarried) this.#dropCutRegions(now);
+        // Until now, the input could have messages that the peer has forwarded. A cut link still can.
+        if (this.#haveBothForwarded) this.#dropCutRegions(now);
         this.#phase.isExclusive = false;
         this.#advertiseToHubs(Lines.Normal);
         return this.#advertiseToRegions("remove");
@@ -297,14 +313,15 @@ export class Switchover {
     this.#phase.isSilent = false;
   }
 
-  /** Follows the last change: it is written, then read by all peers, and then spreads in their clusters. */
+  /** Whether the last change is known. It is written, then read by hubs and regions, and then spreads in
+   *  their clusters. */
   #isKnown(now: Millis): boolean {
     if (this.#knownAt !== NEVER) return now >= this.#knownAt;
     const drains = this.step === "drains";
     const hubs = this.#asks.hubs ? this.#hubs.filter(({ closing }) => closing === null) : [];
-    const links = this.#asks.regions ? [...(drains ? this.core.outbounds : this.core.inbounds)] : [];
+    const links = this.#asks.regions ? [...(drains ? this.host.outbounds() : this.host.inbounds())] : [];
     const regions = links.filter(
-      (each) => each.ready && this.#waitsFor(each) && !this.core.sidecar.isRegionPeer(each.gateway),
+      (each) => each.ready && this.#waitsFor(each) && !arePeers(this.host.name, each.gateway),
     );
     const hasAsked = this.#askedAt !== NEVER;
     // A PING would pass the messages that wait in lanes.
@@ -327,18 +344,18 @@ export class Switchover {
     return false;
   }
 
-  /** A silent hub makes a planned switchover fail. It must not hold up the end of that one, nor one that
-   *  would replace it: its PINGs take minutes to close it. */
+  /** A silent hub makes a planned switchover fail. But it must not delay an urgent one, or the last two
+   *  steps, which cannot be given up: the keepalive needs minutes to close it. */
   #dropSilentHubs(hubs: readonly HubSession[], now: Millis): void {
     if (!this.#isUrgent && this.step !== "replaces" && this.step !== "ends") return;
     for (const hub of hubs)
       if (now - hub.lastActivity >= FAILOVER_TIMEOUT_MILLIS) hub.close("Stale Connection", null, true);
   }
 
-  /** What waits on a cut link would arrive behind the successor's messages if the link came back. A link that
-   *  is only slow stays. */
+  /** The pending messages of a cut link would arrive behind the successor's if the link came back. A link
+   *  that is only slow stays. */
   #dropCutRegions(now: Millis): void {
-    const links = [...this.core.inbounds, ...this.core.outbounds];
+    const links = [...this.host.inbounds(), ...this.host.outbounds()];
     const isCut = (link: Session): boolean =>
       now - link.disconnectedAt >= UNREACHABLE_MILLIS ||
       (this.#late.has(link) && now - link.lastActivity >= FAILOVER_TIMEOUT_MILLIS);
@@ -359,7 +376,7 @@ export class Switchover {
   #advertiseToRegions(what: GroupChange): void {
     this.#asks.regions = true;
     this.#members = what === "add" || what === "announce" ? new WeakSet() : null;
-    for (const region of this.core.inbounds) this.#advertiseToRegion(region, what);
+    for (const region of this.host.inbounds()) this.#advertiseToRegion(region, what);
   }
 
   #advertiseToRegion(region: GatewayInbound, what: GroupChange): void {

@@ -1,39 +1,40 @@
-// The times of the election. None adapts to the machine, see
+// The durations of the election. None adapts to the machine, see
 // docs/develop/decisions/0016-one-active-server.md.
 
 import type { Millis } from "../lib/clock.ts";
 
-/** Shortest interval of heartbeats, of questions and of PINGs to the cluster. The timer rounds it up to
- *  200. */
+/** Shortest interval of heartbeats, of probes and of PINGs to the cluster. The timer rounds it up to 200. */
 export const HEARTBEAT_MILLIS: Millis = 150;
 
-/** After this silence a standby asks at the cluster, and a connection to the cluster no longer counts. */
+/** After this silence of the leader, a standby begins to probe. After this silence of the cluster, a
+ *  connection to it counts as down. */
 export const DOUBT_MILLIS: Millis = 1_000;
 
 /** Rule 7: after this silence a standby takes over. Half of it gives false alarms on a busy machine. */
 export const FAILOVER_TIMEOUT_MILLIS: Millis = 2_000;
 
-/** Questions in a row that the cluster must have read, and no server answered. They take about a second. */
-export const QUESTIONS = 5;
+/** Rule 5: the cluster must have read this many probes in a row that got no reply. They take about 1 s. */
+export const PROBES = 5;
 
-/** This many take about FAILOVER_TIMEOUT_MILLIS. */
-export const PATIENT_QUESTIONS = 11;
+/** This many probes take about FAILOVER_TIMEOUT_MILLIS. */
+export const TIMEOUT_PROBES = 11;
 
-/** After a pause, another server may have taken over. The first question that the cluster confirms may be
- *  from before the pause; the second one comes behind that server's mark. */
-export const AWAKE_QUESTIONS = 2;
+/** Probes that are needed after a pause of this process, in which the peer may have taken over. The first may
+ *  be from before the pause; the cluster confirms the second after it has sent the peer's presence. */
+export const AWAKE_PROBES = 2;
 
-/** These are enough in spite of pauses: on a slow machine, each step may be late. They take longer than
- *  FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
-export const QUESTIONS_MAX = 30;
+/** This many probes are enough in spite of pauses: on a slow machine, each step may be late. They take longer
+ *  than FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
+export const PROBES_MAX = 30;
 
-/** If more time passes between two steps, this process slept for the rest. */
+/** If more time passes between two steps, this process was stalled for the rest. */
 export const STEP_MILLIS_MAX: Millis = 300;
 
-/** After a sleep or a cut of this length, a standby may take over: the last heartbeat was not quite new. */
+/** After a stall or a network failure of this length, the standby may be taking over. It is less than the
+ *  failover timeout, because the last heartbeat was already some time old. */
 export const REPLACEABLE_MILLIS: Millis = 1_600;
 
-/** How long the active server may lack what a standby has. */
+/** How long the active server may be missing a region or an account that the standby has. */
 export const DEGRADED_MILLIS: Millis = 1_000;
 
 /** The pause after the second switchover to a better standby for one cause. It doubles with each further one,
@@ -44,14 +45,14 @@ export const DAMPING_MILLIS_MAX: Millis = 300_000;
 /** A cause is forgotten after this time without a switchover for it. */
 export const DAMPING_FORGET_MILLIS: Millis = 900_000;
 
-/** After an outage of a region for all, the active server has this time to connect too. Its resumable links
+/** After both servers had lost a region, the active one has this time to reconnect too. Its resumable links
  *  have kept the messages of the outage, which a failover would drop. */
 export const RETURN_MILLIS: Millis = 3_000;
 
-/** How long a server leaves a vacancy to a better one. */
+/** While there is no leader, a server waits this long for a better peer to take over. */
 export const DEFER_MILLIS: Millis = 3_000;
 
-/** A server that gave no sign of life for this time is not expected to take over. */
+/** A peer that was silent for this time is not expected to take over, and another server may replace it. */
 export const ABSENT_MILLIS: Millis = 8_000;
 
 /** A switchover is given up when one of its steps makes no progress for this time. */

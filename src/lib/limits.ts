@@ -215,11 +215,8 @@ export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;
  *  the connection is renewed when the hub has taken the kept part. */
 export const REFUSED_INTEREST_BYTES_MAX = 64 * MIB;
 
-/** Maximum number of other servers whose marks are stored for one hub. */
-export const MARKS_MAX = 32;
-
-/** Maximum number of other servers of our region that are remembered. */
-export const PARTNERS_MAX = 16;
+/** Maximum number of other servers whose presence subscriptions are stored for one hub. */
+export const CLAIMS_MAX = 32;
 
 /** Timeout in milliseconds for a hub's answer to the CONNECT of a fence. A failover waits for it. */
 export const FENCE_LOGIN_MILLIS = 2_000;

@@ -17,6 +17,18 @@ export function isOwnRegion(own: string, gateway: string): boolean {
   return namesServer(own) && regionOf(gateway) === regionOf(own);
 }
 
+/** Whether two gateway names belong to different servers of one region. */
+export function arePeers(one: string, other: string): boolean {
+  return one !== other && namesServer(other) && isOwnRegion(one, other);
+}
+
+/** The cluster name for logins at hubs. A hub hides leaf nodes of one cluster from each other, so `tag` must
+ *  differ even for two servers that have the same names by mistake. */
+export const loginCluster = (gateway: string, tag: string): string => `${gateway}(${tag})`;
+
+/** Returns the gateway name in such a cluster name, and any other name as it is. */
+export const gatewayOf = (cluster: string): string => cluster.replace(/\([^(]*\)$/, "");
+
 /** Returns what is configured for a gateway: under its own name, or else under that of its region. */
 export function configuredFor<T>(byName: ReadonlyMap<string, T>, gateway: string): T | undefined {
   return byName.get(gateway) ?? byName.get(regionOf(gateway));

@@ -20,6 +20,9 @@ export interface GatewayIdentity {
   readonly tlsRequired: boolean;
 }
 
+/** The field of an INFO that holds a heartbeat: src/failover/heartbeat.ts. */
+export const HEARTBEAT_FIELD = "isthmus_heartbeat";
+
 const line = (word: string, document: object): string => `${word} ${JSON.stringify(document)}\r\n`;
 
 /** Returns the first INFO, which both sides send. `urls` are those of all servers of this cluster.

@@ -329,7 +329,7 @@ export class Forwarder {
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host, now);
     this.delivery.fanOut(frame, set, views, null, false, now);
     // The request left before a switchover. The active server passes the response on to regions.
-    const session = this.host.region?.standbyHub(account);
+    const session = this.host.pair?.standbyHub(account);
     if (session?.maySend(buf, start, subjectTo) === true)
       this.delivery.toLeafs(frame, views.forServers, [plainTarget(session)], null, now);
     else if (!isServiceReply(buf, start, subjectTo))

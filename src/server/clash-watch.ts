@@ -1,8 +1,8 @@
 // The server's part in keeping equal JetStream names apart (src/routing/receivers/name-clashes.ts): it has
-// the clashes reviewed, tells the standbys of them, and lists them as problems. A standby cannot find them
+// the clashes reviewed, tells the standby of them, and lists them as problems. A standby cannot find them
 // itself: the cluster shows it the regions' interest as its own.
 
-import type { ReportedClash } from "../failover/heartbeat.ts";
+import type { ReportedClash } from "../failover/status.ts";
 import type { Millis } from "../lib/clock.ts";
 import { CLASH_MILLIS } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";

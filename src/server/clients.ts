@@ -1,7 +1,7 @@
 // The clients of the server, and the calls that their sessions make.
 
 import type { LoginAnswer } from "../accounts/login.ts";
-import type { Region } from "../failover/pair.ts";
+import type { Pair } from "../failover/failover.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Connect } from "../protocol/connect.ts";
 import type { ClientHost } from "../sessions/client/host.ts";
@@ -19,7 +19,7 @@ interface ClientsContext extends PeerContext, Pick<ClientHost, "subscriptions"> 
   readonly options: Pick<CoreOptions, "client">;
   readonly users: Pick<ConfiguredUsers, "authRequired" | "asksSignatures">;
   readonly routes: Pick<Routes, "gossip">;
-  readonly region: Pick<Region, "admit"> | null;
+  readonly pair: Pick<Pair, "admit"> | null;
 }
 
 export class Clients implements ClientHost {
@@ -43,7 +43,7 @@ export class Clients implements ClientHost {
     if (session.log.debugs) session.log.debug(`${session.name} - Client connection created`, session.fields);
     this.all.add(session);
     // A standby sends no INFO. After one, nats.js would wait for its timeout before it tries the next URL.
-    core.region?.admit(session);
+    core.pair?.admit(session);
     if (session.closing === null) session.greet();
     if (this.all.size > core.options.client.maxConnections) {
       session.close("Maximum Connections Exceeded", "maximum connections exceeded");

@@ -1,8 +1,7 @@
 // The whole server without its sockets: connects sessions, interest and forwarder. Both `net` and the
 // tests drive it.
 
-import { Sidecar } from "../failover/failover.ts";
-import { Region } from "../failover/pair.ts";
+import { Failover, type Pair } from "../failover/failover.ts";
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
 import { Arena, arenaBytes } from "../lib/arena.ts";
@@ -11,7 +10,7 @@ import { NameTable } from "../lib/intern.ts";
 import { ACCOUNT_COUNT_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
 import type { Log } from "../lib/log.ts";
 import type { Random } from "../lib/random.ts";
-import { namesServer, regionOf } from "../lib/region-name.ts";
+import { regionOf } from "../lib/region-name.ts";
 import { Frame } from "../protocol/frame.ts";
 import { S2Buffers } from "../protocol/s2/s2-buffers.ts";
 import { FastPathMemory } from "../routing/fast-path/memory.ts";
@@ -44,8 +43,10 @@ import type { OpenSocket, PeerContext } from "./common/context.ts";
 import { InterestCleanup } from "./common/interest-cleanup.ts";
 import { System } from "./common/system.ts";
 import { deadlineOfSessions, tickSessions } from "./deadlines.ts";
+import { failoverHostOf } from "./failover-host.ts";
 import { Gateways } from "./gateways/gateways.ts";
 import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
+import { Inspector } from "./leafs/inspector.ts";
 import { Leafs } from "./leafs/leafs.ts";
 import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
@@ -65,7 +66,7 @@ export class Core implements PeerContext, RoutingHost {
   readonly subscriptions: SubscriptionTable;
   readonly switchoverGroups = new Map<number, SwitchoverGroup>();
   readonly random: Random;
-  readonly replyKeys = new ReplyKeys(() => this.sidecar.key);
+  readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */
@@ -78,9 +79,10 @@ export class Core implements PeerContext, RoutingHost {
   readonly system: System;
   readonly cleanup: InterestCleanup;
   readonly gateways: Gateways | null;
-  readonly sidecar: Sidecar;
+  readonly inspector: Inspector;
+  readonly failover: Failover;
   /** null unless the gateway name has the form `region/server`. */
-  readonly region: Region | null;
+  readonly pair: Pair | null;
   leafs: Leafs | null;
   readonly routes: Routes;
   /** null: not in lame duck mode. */
@@ -134,8 +136,9 @@ export class Core implements PeerContext, RoutingHost {
     this.forwarder = new Forwarder(this, cluster, options.client.serverId, options.cacheSlots);
     this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
-    this.sidecar = new Sidecar(this);
-    this.region = this.gateways !== null && namesServer(cluster) ? new Region(this, this.gateways) : null;
+    this.inspector = new Inspector(this);
+    this.failover = new Failover(failoverHostOf(this));
+    this.pair = this.failover.pair;
     this.leafs = options.leaf === null ? null : new Leafs(this, options.leaf);
     this.routes = new Routes(this, options.route ?? null);
     this.clients = new Clients(this);
@@ -192,7 +195,7 @@ export class Core implements PeerContext, RoutingHost {
     (this.routes.bridge ?? this.remotes)?.start(now);
     this.leafs?.remotes.start(now);
     this.routes.remotes.start(now);
-    this.region?.start(now);
+    this.pair?.start(now);
     this.#dialAll(now);
   }
 
@@ -212,12 +215,12 @@ export class Core implements PeerContext, RoutingHost {
 
   /** In the order of their ticks. */
   get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
-    const { sidecar, clashWatch, region, operator, system, gateways, leafs, routes, lame } = this;
+    const { failover, inspector, clashWatch, pair, operator, system, gateways, leafs, routes, lame } = this;
     return [
-      sidecar.strangers,
-      sidecar.inspector,
+      failover,
+      inspector,
       clashWatch,
-      region,
+      pair,
       operator,
       system,
       gateways,
@@ -284,11 +287,17 @@ export class Core implements PeerContext, RoutingHost {
   /** Closes all connections; the caller then flushes them and closes their sockets. */
   stop(): void {
     this.system.events?.stopping(this.now());
-    this.region?.stop();
+    this.pair?.stop();
     this.remotes?.stop();
     this.leafs?.remotes.stop();
     this.routes.remotes.stop();
     for (const session of this.sessions.values()) session.close("Server Shutdown");
+  }
+
+  /** A region has connected or disconnected, or a reload has changed the regions that accounts reach. */
+  regionsChanged(): void {
+    this.inspector.review();
+    this.failover.regionsChanged();
   }
 
   now(): Millis {

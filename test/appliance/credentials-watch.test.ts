@@ -21,7 +21,7 @@ test("a new file among 3,000 is found long before all of them are due", async ()
   const counts: number[] = [];
   const watch = new CredentialsWatch({
     log: new Log({ write: () => {} }, { now: () => 0 }),
-    core: { region: null, leafs: null } as Core,
+    core: { pair: null, leafs: null } as Core,
     switchOver: async () => null,
     useCredentials: ({ remotes }: CredentialsSet) => void counts.push(remotes.length),
   });

@@ -11,8 +11,8 @@ describe.skipIf(whyNoCertificates() !== undefined)("a server named east/*", () =
   const dir = mkdtempSync(join(tmpdir(), "isthmus-own-server-"));
   afterAll(() => rmSync(dir, { recursive: true }));
 
-  function load(names: string | null, more: object = {}) {
-    const urls = ["nats://a.east.test:7001", "nats://b.east.test:7002", "nats://[2001:db8::3]:7003"];
+  function load(names: string | null, more: object = {}, second = "nats://b.east.test:7002") {
+    const urls = ["nats://a.east.test:7001", second];
     const tls = names === null ? undefined : new Authority(dir, "ca").tls("a.east.test", { names });
     const gateway = { name: "east/*", tls, gateways: [{ name: "east", urls }], ...more };
     const text = JSON.stringify({ gateway, leafnodes: { remotes: [{ url: "nats://hub" }] } });
@@ -22,9 +22,10 @@ describe.skipIf(whyNoCertificates() !== undefined)("a server named east/*", () =
   test.each([
     ["DNS:a.east.test", "east/1", "a.east.test", 7001],
     ["DNS:localhost,DNS:B.east.test", "east/2", "b.east.test", 7002],
-    ["IP:2001:db8::3", "east/3", "2001:db8::3", 7003],
+    ["IP:2001:db8::3", "east/2", "2001:db8::3", 7003],
   ])("with a certificate for %s is %s", (names, name, host, port) => {
-    expect(load(names)).toMatchObject({ serverName: name, gateway: { name, advertise: { host, port } } });
+    const configuration = load(names, {}, host.includes(":") ? `nats://[${host}]:${port}` : undefined);
+    expect(configuration).toMatchObject({ serverName: name, gateway: { name, advertise: { host, port } } });
   });
 
   test("keeps an advertised address that is written", () => {

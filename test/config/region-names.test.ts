@@ -23,8 +23,21 @@ test.each([
     "gateway: {name: a, gateways: [{name: b, url: nats://b}, {name: b/1, url: nats://b1}]}",
     "gateway.gateways[1].name: the entry b already includes b/1",
   ],
+  ...[
+    "{name: east, urls: [nats://a, nats://b, nats://c]}",
+    "{name: east/2, url: nats://b}, {name: east/3, url: nats://c}",
+  ].map((entries) => [
+    `gateway: {name: east/1, gateways: [${entries}]}${BESIDE}`,
+    "gateway.name: a region has at most two sidecars, but gateways lists 3 for east",
+  ]),
 ])("%j is an error", (text, message) => {
   expect(diagnostics(text)).toContainEqual(expect.stringContaining(message));
+});
+
+test("a cluster, and another region, may have any number of servers", () => {
+  const entry = (name: string) => `gateways: [{name: ${name}, urls: [nats://a, nats://b, nats://c]}]`;
+  expect(() => read(`gateway: {name: east, ${entry("east")}}\ncluster: {port: 6222}`)).not.toThrow();
+  expect(() => read(`gateway: {name: east/1, ${entry("west")}}${BESIDE}`)).not.toThrow();
 });
 
 test("server_name follows a name with a slash, unless it is set", () => {

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { causesOf, Damping } from "../../src/failover/damping.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
-import { markOf, Scene } from "./scene.ts";
+import { presenceOf, Scene } from "./scene.ts";
 
 const REGION = 'region "B"';
 const ACCOUNT = 'account "$SYS"';
@@ -75,7 +75,7 @@ test.each([
 
 test("a server that has lost the whole cluster gives up its role during a pause", () => {
   const { scene, second } = damped("many accounts");
-  scene.region.election.damping.merge(
+  scene.pair.election.damping.merge(
     [ACCOUNT, 'account "$G"'].map((cause) => [cause, 5, 0]),
     0,
     scene.server.now,
@@ -87,13 +87,13 @@ test("a server that has lost the whole cluster gives up its role during a pause"
 test.each(["yield", "stop", "reload"] as const)("a %s is neither delayed nor counted", (cause) => {
   const { scene, second } = damped(ACCOUNT);
   second.disconnect();
-  expect(scene.pass(2_000).region.yield(cause, scene.server.now)).toBeNull();
+  expect(scene.pass(2_000).pair.yield(cause, scene.server.now)).toBeNull();
   const damping = [[ACCOUNT, 2, expect.any(Number)]];
   expect(scene.pass(50).heartbeat).toMatchObject({ role: "leaving", cause, damping });
 });
 
 test("a standby lists the problem too, and replaces a silent server as soon as ever", () => {
-  const scene = Scene.standby([markOf()]);
+  const scene = Scene.standby([presenceOf()]);
   scene.says = { ...scene.says, damping: [[REGION, 9, scene.server.now + 3_600_000]] };
   expect(dampedIn(scene.pass(200))).toHaveLength(1);
   scene.says = null;

@@ -2,13 +2,13 @@
 
 import { describe, expect, test } from "bun:test";
 import { complete, leafInfoOf, start } from "../support/test-server.ts";
-import { interestIn, markOf, marksIn, Scene } from "./scene.ts";
+import { interestIn, presenceOf, presencesIn, Scene } from "./scene.ts";
 
 const FENCE = "two A/2(y)";
 const INTEREST = ["LS+ jobs q 1", "LS+ there"];
 
 describe("a server that starts", () => {
-  test("asks at the cluster for about a second before it carries alone", () => {
+  test("probes at the cluster for about a second before it forwards alone", () => {
     const scene = new Scene().pass(600);
     expect([scene.role, interestIn(scene.hub.received())]).toEqual(["candidate", []]);
     expect([scene.pass(500).role, interestIn(scene.hub.received())]).toEqual(["active", INTEREST]);
@@ -25,16 +25,16 @@ describe("a server that starts", () => {
     expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["candidate", "active"]);
   });
 
-  test("stops waiting for an invented server when it hears all configured ones", () => {
+  test("stops waiting for an invented server when it hears its peer", () => {
     const scene = new Scene();
-    scene.answers = (answers) => markOf({ cluster: "A/9(y)", answers }, "guess");
+    scene.replies = (repliesTo) => presenceOf({ cluster: "A/9(y)", repliesTo }, "guess");
     expect([scene.pass(400).role, scene.meet({}).pass(3_000).role]).toEqual(["standby", "active"]);
   });
 
   test("stands by for a server that it finds only at the cluster, and warns", () => {
     const scene = new Scene();
-    scene.answers = (answers) => markOf({ answers });
-    expect(scene.pass(10_000).region.status).toMatchObject({ role: "standby", active: "A/2" });
+    scene.replies = (repliesTo) => presenceOf({ repliesTo });
+    expect(scene.pass(10_000).pair.status).toMatchObject({ role: "standby", active: "A/2" });
     expect(scene.server.logged('No gateway connection to "A/2"')).toHaveLength(1);
   });
 });
@@ -50,42 +50,45 @@ describe("a standby", () => {
       expect(peer.received().at(-1)).toBe(`-ERR 'Standby: "A/2" is active'`);
   });
 
-  test("takes over without a login when link and mark are gone, with the interest as it is then", () => {
-    const scene = Scene.standby([markOf(), "old", "work g 2"]);
-    scene.hub.send("LS- old", "LS+ new", `LS- ${markOf()}`);
+  test("takes over without a login when link and presence subscription are gone, with the interest as it is then", () => {
+    const scene = Scene.standby([presenceOf(), "old", "work g 2"]);
+    scene.hub.send("LS- old", "LS+ new", `LS- ${presenceOf()}`);
     expect(scene.pass(500).role).toBe("standby");
     scene.link!.disconnect();
     scene.server.wait(1);
     expect([interestIn(scene.hub.received()), scene.logins()]).toEqual([INTEREST, []]);
     expect(interestIn(scene.fromRegion.received())).toEqual(["RS+ $G here", "RS+ $G new", "RS+ $G work g 1"]);
-    expect(scene.region.status.changes).toEqual({ gone: 1 });
+    expect(scene.pair.status.changes).toEqual({ gone: 1 });
   });
 
   test.each([
-    ["shows", [markOf()]],
+    ["shows", [presenceOf()]],
     ["hides", []],
-  ])("rules 1 and 7: fences after 2 s of silence, and then carries, if the hub %s marks", (_, listed) => {
-    const scene = Scene.standby(listed);
-    scene.says = null;
-    expect([scene.pass(1_750).role, scene.pass(350).role]).toEqual(["standby", "active"]);
-    expect([interestIn(scene.hub.received()), scene.logins()]).toEqual([[], [FENCE]]);
-    expect(interestIn(scene.pass(50).hub.received())).toEqual(INTEREST);
-    // If the mark stays, a client holds it.
-    expect(scene.pass(5_000).logins()).toEqual([]);
-    expect(scene.server.logged('"A/1" is active, no longer "A/2": it does not respond')).toHaveLength(1);
-  });
+  ])(
+    "rules 1 and 7: fences after 2 s of silence, and then forwards, if the hub %s presence subscriptions",
+    (_, listed) => {
+      const scene = Scene.standby(listed);
+      scene.says = null;
+      expect([scene.pass(1_750).role, scene.pass(350).role]).toEqual(["standby", "active"]);
+      expect([interestIn(scene.hub.received()), scene.logins()]).toEqual([[], [FENCE]]);
+      expect(interestIn(scene.pass(50).hub.received())).toEqual(INTEREST);
+      // If the presence subscription stays, a client holds it.
+      expect(scene.pass(5_000).logins()).toEqual([]);
+      expect(scene.server.logged('"A/1" is active, no longer "A/2": it does not respond')).toHaveLength(1);
+    },
+  );
 
   test.each([
     ["standby", undefined],
     ["active", "another key"],
-  ])("rules 2 and 8: without heartbeats, only a proved answer keeps it waiting (%s)", (role, key) => {
+  ])("rules 2 and 8: without heartbeats, only an authentic reply keeps it waiting (%s)", (role, key) => {
     const scene = Scene.standby();
     scene.link!.disconnect();
-    scene.answers = (answers) => markOf({ answers }, key);
+    scene.replies = (repliesTo) => presenceOf({ repliesTo }, key);
     expect(scene.pass(5_000).role).toBe(role);
   });
 
-  test("rule 4: has its whole patience after it slept", () => {
+  test("rule 4: waits the whole failover timeout after it was stalled", () => {
     const scene = Scene.standby();
     scene.says = null;
     scene.server.now += 5_000;
@@ -93,12 +96,12 @@ describe("a standby", () => {
   });
 
   test("rule 4: takes over in the end if each of its steps is late", () => {
-    const { server, region } = Scene.standby();
+    const { server, pair } = Scene.standby();
     for (let i = 0; i < 40; i++) {
       server.now += 400;
       server.wait(0);
     }
-    expect(region.status.role).toBe("active");
+    expect(pair.status.role).toBe("active");
   });
 
   test("takes over from a server whose resignation always arrives more than a second late", () => {
@@ -112,7 +115,7 @@ describe("a standby", () => {
     expect(scene.role).toBe("active");
   });
 
-  test("rule 5: has its whole patience after the cluster did not answer", () => {
+  test("rule 5: waits the whole failover timeout after the cluster did not answer", () => {
     const scene = Scene.standby();
     scene.says = null;
     scene.hub.readableBytes = 0;
@@ -122,20 +125,20 @@ describe("a standby", () => {
 
   test("rule 11: tells regions of other domains a second after it took over, and never of loop subjects", () => {
     const scene = Scene.standby([
-      markOf(),
+      presenceOf(),
       "$LDS.a",
       "$JS.edge.API.INFO",
       "$JS.west.API.INFO",
       "$JS.east.API.INFO",
     ]);
-    scene.forget().hub.send(`LS- ${markOf()}`);
+    scene.forget().hub.send(`LS- ${presenceOf()}`);
     scene.link!.disconnect();
     expect(scene.pass(900).fromRegion.received()).toEqual(["RS+ $G here", "RS+ $G $JS.east.API.INFO"]);
     scene.hub.send("LS- $JS.west.API.INFO");
     expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G $JS.edge.API.INFO"]);
   });
 
-  test("claims a region that the active server lacks only when that region has answered it", () => {
+  test("claims a region that the active server is missing only when that region has answered it", () => {
     const scene = Scene.standby().pass(3_000);
     scene.toRegion.readableBytes = 0;
     scene.says = { role: "active", term: 1, reaches: [], missing: ["B"] };
@@ -157,27 +160,27 @@ describe("a standby", () => {
     scene.hub.send(
       leafInfoOf("east", { import: { deny: ["there"] } }),
       leafInfoOf("east"),
-      `LS- ${markOf()}`,
+      `LS- ${presenceOf()}`,
     );
     scene.link!.disconnect();
     expect(interestIn(scene.pass(50).hub.received())).toEqual(["LS+ jobs q 1"]);
   });
 
-  test("warns if the cluster hides the marks, or has lost them", () => {
+  test("warns if the cluster hides the presence subscriptions, or has lost them", () => {
     const [hidden, lost] = [Scene.standby([]), Scene.standby()];
-    lost.hub.send(`LS- ${markOf()}`);
-    expect(hidden.pass(4_000).region.status).toMatchObject({ role: "standby", marks: "hidden" });
-    expect(lost.pass(4_000).region.status).toMatchObject({ role: "standby", marks: "lost" });
+    lost.hub.send(`LS- ${presenceOf()}`);
+    expect(hidden.pass(4_000).pair.status).toMatchObject({ role: "standby", presence: "hidden" });
+    expect(lost.pass(4_000).pair.status).toMatchObject({ role: "standby", presence: "lost" });
     expect(hidden.server.logged("warn", "isolate_leafnode_interest")).toHaveLength(1);
   });
 });
 
 describe("the active server", () => {
-  test("answers a question before it removes its earlier mark", () => {
+  test("answers a probe before it removes its earlier presence subscription", () => {
     const { hub } = Scene.active().forget();
-    hub.send(`LS+ ${markOf({ term: null, nonce: "asked" })}`);
+    hub.send(`LS+ ${presenceOf({ term: null, nonce: "asked" })}`);
     const lines = hub.received();
-    expect([lines.map((line) => line.slice(0, 3)), marksIn(lines)[0]?.answers]).toEqual([
+    expect([lines.map((line) => line.slice(0, 3)), presencesIn(lines)[0]?.repliesTo]).toEqual([
       ["LS+", "LS-"],
       "asked",
     ]);
@@ -196,7 +199,7 @@ describe("the active server", () => {
     expect(scene.logins()).toEqual(["one A/1(x)"]);
   });
 
-  test("stops carrying when it wakes, unless it is alone", () => {
+  test("stops forwarding when it wakes, unless it is alone", () => {
     const scenes = [Scene.active(), new Scene().pass(1_200)];
     for (const { server } of scenes) {
       server.now += 1_700;
@@ -205,7 +208,7 @@ describe("the active server", () => {
     expect(scenes.map(({ hub }) => hub.ended)).toEqual(["Standby", null]);
   });
 
-  test("stops carrying without a network before its standby loses patience", () => {
+  test("stops forwarding without a network before its standby takes over", () => {
     const scene = Scene.active();
     scene.says = null;
     scene.hub.readableBytes = 0;
@@ -244,32 +247,32 @@ describe("the active server", () => {
     [0, true],
     [1_200, false],
     [9_000, true],
-  ])("rule 6: after %d ms without a heartbeat, a new connection carries at once: %p", (millis, carries) => {
+  ])("rule 6: after %d ms without a heartbeat, a new connection forwards at once: %p", (millis, forwards) => {
     const scene = Scene.active();
     scene.says = null;
     scene.pass(millis).hub.disconnect();
     const { session } = scene.pass(150).accept();
     scene.pass(100);
-    expect(session.ready).toBe(carries);
+    expect(session.ready).toBe(forwards);
   });
 
-  test("rule 8: fences the author of an answer without a proof, and stays", () => {
+  test("rule 8: fences the author of a reply without a MAC, and stays", () => {
     const scene = new Scene().pass(1_200).forget();
-    scene.answers = (answers) => markOf({ term: 9, answers });
-    scene.hub.send(`LS+ ${markOf({ term: 9 })}`);
+    scene.replies = (repliesTo) => presenceOf({ term: 9, repliesTo });
+    scene.hub.send(`LS+ ${presenceOf({ term: 9 })}`);
     expect([scene.pass(100).role, scene.logins()]).toEqual(["active", [FENCE]]);
   });
 
-  test("keeps few of the marks that a client invents, and does not fence its standby for them", () => {
+  test("keeps few of the presence subscriptions that a client invents, and does not fence its standby for them", () => {
     const scene = Scene.active().forget();
-    for (let i = 0; i < 200; i++) scene.hub.send(`LS+ ${markOf({ term: 9, nonce: `n${i}` }, "guess")}`);
+    for (let i = 0; i < 200; i++) scene.hub.send(`LS+ ${presenceOf({ term: 9, nonce: `n${i}` }, "guess")}`);
     expect([scene.pass(3_000).role, scene.logins(), scene.fromRegion.received()]).toEqual(["active", [], []]);
-    expect([...scene.server.core.sidecar.sessions][0]!.marks!.claims).toHaveLength(32);
+    expect([...scene.server.core.failover.hubs.values()][0]!.claims).toHaveLength(32);
   });
 
-  test("does not log in with the names in marks that never answer", () => {
+  test("does not log in with the names in presence subscriptions that never answer", () => {
     const scene = Scene.active();
-    for (let i = 0; i < 20; i++) scene.hub.send(`LS+ ${markOf({ cluster: `A/x${i}(y)` }, "guess")}`);
+    for (let i = 0; i < 20; i++) scene.hub.send(`LS+ ${presenceOf({ cluster: `A/x${i}(y)` }, "guess")}`);
     expect(scene.pass(3_000).logins()).toEqual([]);
     expect(scene.forget().pass(3_000).hub.received().length).toBeLessThanOrEqual(6);
   });
@@ -290,7 +293,7 @@ describe("the active server", () => {
     ]);
   });
 
-  test("lacks a region of which it reaches only a standby", () => {
+  test("is missing a region of which it reaches only a standby", () => {
     const scene = Scene.active();
     scene.server.inbound("B/2");
     const other = scene.server.outbound("B/2");

@@ -1,25 +1,22 @@
 // One server beside a cluster, in virtual time. The test plays the hub, the region B and the server A/2.
 
-import {
-  HEARTBEAT_FIELD,
-  type Heartbeat,
-  heartbeatLine,
-  type Standing,
-} from "../../src/failover/heartbeat.ts";
-import { loginCluster, type Mark, presenceSubject, readPresence } from "../../src/failover/presence.ts";
+import { type Heartbeat, heartbeatLine, type ServerState } from "../../src/failover/heartbeat.ts";
+import { type Presence, presenceSubject, readPresence } from "../../src/failover/presence.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { hash6 } from "../../src/lib/digest.ts";
+import { loginCluster } from "../../src/lib/region-name.ts";
+import { HEARTBEAT_FIELD } from "../../src/protocol/gateway-writer.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, leafInfoOf, SERVER_ID, start, TestServer, url } from "../support/test-server.ts";
 
-const STANDBY: Standing = {
+const STANDBY: ServerState = {
   role: "standby",
   term: 0,
   cause: "start",
-  successor: "",
+  peer: "",
   group: "",
   step: "",
   reaches: ["B"],
@@ -31,24 +28,24 @@ const STANDBY: Standing = {
   key: "key of two",
 };
 
-export const MARK: Mark = {
+export const PRESENCE: Presence = {
   name: "two",
   cluster: "A/2(y)",
   hub: "Neast",
   term: 1,
   regions: [hash6("A"), hash6("B")],
   nonce: "n",
-  answers: "",
+  repliesTo: "",
 };
 
-export const markOf = (more: Partial<Mark> = {}, key = STANDBY.key): string =>
-  presenceSubject({ ...MARK, ...more }, key);
+export const presenceOf = (more: Partial<Presence> = {}, key = STANDBY.key): string =>
+  presenceSubject({ ...PRESENCE, ...more }, key);
 
 /** Interest without that of servers. */
 export const interestIn = (lines: readonly string[]): string[] =>
   lines.filter((line) => /^[LR]S[+-] /.test(line) && !/\$LDS|_GR_|\$GR/.test(line)).sort();
 
-export const marksIn = (lines: readonly string[]): Mark[] =>
+export const presencesIn = (lines: readonly string[]): Presence[] =>
   lines.flatMap((line) => (line.startsWith("LS+ ") ? (readPresence(line.slice(4)) ?? []) : []));
 
 const STEP_MILLIS = 50;
@@ -62,11 +59,11 @@ export class Scene {
   link: Peer<GatewayInbound> | null = null;
   /** What the heartbeats of A/2 say; null: it is silent. */
   says: Partial<Heartbeat> | null = null;
-  /** Makes the mark that answers a question at the cluster; null: none does. */
-  answers: ((nonce: string) => string) | null = null;
+  /** Makes the presence subscription that answers a probe at the cluster; null: none does. */
+  replies: ((nonce: string) => string) | null = null;
   /** The last heartbeat of the server, and the last answer that it got. */
   heartbeat: Heartbeat | null = null;
-  answer: string | null = null;
+  reply: string | null = null;
 
   /** `listed`: more interest in the hub's list. The login of a second account waits for accept(). */
   constructor(gateway = "A/1", listed: readonly string[] = [], accounts: readonly string[] = ["$G"]) {
@@ -105,7 +102,7 @@ export class Scene {
   }
 
   /** A/2 is active. */
-  static standby(listed: readonly string[] = [markOf()]): Scene {
+  static standby(listed: readonly string[] = [presenceOf()]): Scene {
     return new Scene("A/1", listed).meet({ role: "active", term: 1 });
   }
 
@@ -115,12 +112,12 @@ export class Scene {
     return this.pass(300);
   }
 
-  get region() {
-    return this.server.core.region!;
+  get pair() {
+    return this.server.core.pair!;
   }
 
   get role(): string {
-    return this.region.status.role;
+    return this.pair.status.role;
   }
 
   /** Accepts the next login at the hub. */
@@ -149,7 +146,7 @@ export class Scene {
 
   pass(millis: Millis): this {
     for (let passed = 0; passed < millis; passed += STEP_MILLIS) {
-      if (this.answers !== null) this.#answer(this.answers);
+      if (this.replies !== null) this.#reply(this.replies);
       this.server.wait(STEP_MILLIS);
       this.#heartbeat();
     }
@@ -165,11 +162,11 @@ export class Scene {
     if (says !== null) link?.sendRaw(heartbeatLine({ ...STANDBY, ...times, ...says }));
   }
 
-  #answer(make: (nonce: string) => string): void {
-    for (const { nonce } of marksIn(this.hub.received()).filter(({ term }) => term === null)) {
-      const before = this.answer;
-      this.answer = make(nonce);
-      this.hub.send(`LS+ ${this.answer}`, ...(before === null ? [] : [`LS- ${before}`]));
+  #reply(make: (nonce: string) => string): void {
+    for (const { nonce } of presencesIn(this.hub.received()).filter(({ term }) => term === null)) {
+      const before = this.reply;
+      this.reply = make(nonce);
+      this.hub.send(`LS+ ${this.reply}`, ...(before === null ? [] : [`LS- ${before}`]));
     }
   }
 }

@@ -3,14 +3,14 @@
 import { expect, test } from "bun:test";
 import { hash6 } from "../../src/lib/digest.ts";
 import { switchoverGroupName } from "../../src/sessions/common/switchover-group.ts";
-import { interestIn, markOf, Scene } from "./scene.ts";
+import { interestIn, presenceOf, Scene } from "./scene.ts";
 
 /** The group of a switchover whose heartbeats name "G". */
 const G = switchoverGroupName("G", "$G");
 
 /** A server that waits for its successor to join. */
 function leaving(scene = Scene.active()) {
-  expect(scene.forget().region.yield("yield", scene.server.now)).toBeNull();
+  expect(scene.forget().pair.yield("yield", scene.server.now)).toBeNull();
   return { scene, group: switchoverGroupName(scene.pass(500).heartbeat!.group, "$G") };
 }
 
@@ -21,7 +21,7 @@ function takeOver(scene: Scene, millis = 500): Scene {
   return scene.pass(millis);
 }
 
-test("the leaving server carries only what names the group, and leaves the cluster before the regions", () => {
+test("the leaving server forwards only what names the group, and leaves the cluster before the regions", () => {
   const { scene, group } = leaving();
   const { hub, fromRegion, toRegion } = scene;
   const shared = ["LS+ jobs", `LS+ jobs ${group} 1`, `LS+ there ${group} 1`];
@@ -41,15 +41,12 @@ test("the leaving server carries only what names the group, and leaves the clust
   scene.says = { role: "joining", term: 1, step: "serves" };
   expect(interestIn(scene.pass(100).fromRegion.received())).toEqual([`RS- $G here ${group}`]);
   expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", "Standby", null]);
-  expect([scene.server.core.switchoverGroups.size, scene.region.isSwitchingOver]).toEqual([0, true]);
+  expect([scene.server.core.switchoverGroups.size, scene.pair.isSwitchingOver]).toEqual([0, true]);
   scene.says = { role: "active", term: 2, cause: "yield" };
-  expect([scene.pass(100).region.isSwitchingOver, scene.region.status.changes]).toEqual([
-    false,
-    { yield: 1 },
-  ]);
+  expect([scene.pass(100).pair.isSwitchingOver, scene.pair.status.changes]).toEqual([false, { yield: 1 }]);
 });
 
-test("a job that a region names only to this server is carried, unless subscribers would get it twice", () => {
+test("a job that a region names only to this server is forwarded, unless subscribers would get it twice", () => {
   const scene = Scene.active();
   scene.hub.send("LS+ work w 1", "LS+ here w 1");
   leaving(scene).scene.forget().fromRegion.send("RMSG $G work | w 1", "a", "RMSG $G here | w 1", "b");
@@ -63,10 +60,10 @@ test("a region that connects during the switchover gets the lines of the group",
   expect(interestIn(late.received())).toContain(`RS+ $G here ${group} 1`);
 });
 
-test("the successor joins the group, and carries everything when the other server has left", () => {
-  const scene = Scene.standby([markOf(), "there", `there ${G} 1`]).forget();
+test("the successor joins the group, and forwards everything when the other server has left", () => {
+  const scene = Scene.standby([presenceOf(), "there", `there ${G} 1`]).forget();
   const { hub, fromRegion } = scene;
-  const leaver = { role: "leaving", term: 1, cause: "stop", successor: "A/1" } as const;
+  const leaver = { role: "leaving", term: 1, cause: "stop", peer: "A/1" } as const;
   scene.says = { ...leaver, step: "opens", group: "G" };
   expect(scene.pass(400).heartbeat).toMatchObject({ role: "joining", step: "waits" });
   expect(interestIn(hub.received())).toEqual([
@@ -81,7 +78,7 @@ test("the successor joins the group, and carries everything when the other serve
   expect(scene.pass(400).heartbeat?.step).toBe("serves");
   expect(interestIn(fromRegion.received())).toEqual(["RS+ $G here", `RS+ $G here ${G} 1`]);
   scene.says = { role: "standby", term: 1, cause: "stop" };
-  hub.send(`LS- ${markOf()}`);
+  hub.send(`LS- ${presenceOf()}`);
   expect(scene.pass(600).heartbeat).toMatchObject({ role: "active", term: 2, cause: "stop" });
   expect(interestIn(hub.received())).toEqual(expect.arrayContaining(["LS+ there", `LS- there ${G}`]));
   expect([scene.server.core.switchoverGroups.size, scene.logins()]).toEqual([0, []]);
@@ -93,9 +90,9 @@ test("the successor joins the group, and carries everything when the other serve
 });
 
 test("the successor restores the regions' queue groups while the other server waits for responses", () => {
-  const scene = Scene.standby([markOf(), "both q 1"]);
+  const scene = Scene.standby([presenceOf(), "both q 1"]);
   scene.toRegion.send("RS+ $G both q 1");
-  const leaver = { role: "leaving", term: 1, cause: "stop", successor: "A/1" } as const;
+  const leaver = { role: "leaving", term: 1, cause: "stop", peer: "A/1" } as const;
   scene.says = { ...leaver, step: "opens", group: "G" };
   scene.pass(400).forget().says = { ...leaver, step: "leaves" };
   expect(interestIn(scene.pass(400).hub.received())).toEqual([]);
@@ -121,7 +118,7 @@ test("the leaving server does not send those groups back to the regions, unless 
 
 test("a successor whose peer fails before the regions were offered tells them all interest", () => {
   const scene = Scene.standby().forget();
-  scene.says = { role: "leaving", term: 1, cause: "stop", successor: "A/1", step: "opens", group: "G" };
+  scene.says = { role: "leaving", term: 1, cause: "stop", peer: "A/1", step: "opens", group: "G" };
   scene.pass(400).says = null;
   expect(scene.pass(4_000).role).toBe("active");
   expect(interestIn(scene.fromRegion.received())).toEqual([
@@ -131,7 +128,7 @@ test("a successor whose peer fails before the regions were offered tells them al
   ]);
 });
 
-test("the leaving server wants the replies of the regions' requests until it has carried the last one", () => {
+test("the leaving server wants the replies of the regions' requests until it has forwarded the last one", () => {
   const { scene, group } = leaving();
   scene.says = { role: "joining", term: 1, step: "waits" };
   scene
@@ -142,9 +139,9 @@ test("the leaving server wants the replies of the regions' requests until it has
   expect(interestIn(takeOver(scene).hub.received())).toEqual([`LS- reply ${group}`]);
 });
 
-test("the successor does not carry what the other server has carried, although it reads that after the last heartbeat", () => {
-  const scene = Scene.standby([markOf(), `there ${G} 1`]);
-  scene.says = { role: "leaving", term: 1, cause: "yield", successor: "A/1", group: "G", step: "offers" };
+test("the successor does not forward what the other server has forwarded, although it reads that after the last heartbeat", () => {
+  const scene = Scene.standby([presenceOf(), `there ${G} 1`]);
+  scene.says = { role: "leaving", term: 1, cause: "yield", peer: "A/1", group: "G", step: "offers" };
   scene.pass(600).says = { role: "standby", term: 1, cause: "yield" };
   expect(scene.pass(50).forget().role).toBe("active");
   scene.fromRegion.send("RMSG $G here 1", "a", `RMSG $G here | ${G} 1`, "b");
@@ -170,7 +167,7 @@ test("a region that reads a long list slowly gets all of it before the next step
   const scene = Scene.active();
   scene.hub.send(...Array.from({ length: 4_000 }, (_, i) => `LS+ ${"long".repeat(30)}.${i}`));
   scene.forget().fromRegion.readableBytes = 0;
-  scene.region.yield("yield", scene.server.now);
+  scene.pair.yield("yield", scene.server.now);
   for (let i = 0; i < 8; i++) scene.pass(1_000).fromRegion.resumeReading(1_000);
   expect(scene.heartbeat).toMatchObject({ role: "leaving", group: "" });
   scene.fromRegion.resumeReading();
@@ -194,7 +191,7 @@ test("a hub that was still reading its first list has all of it after a switchov
   const scene = new Scene().pass(200);
   scene.toRegion.send(...LONG_SUBJECTS.map((subject) => `RS+ $G ${subject}`));
   scene.hub.readableBytes = 0;
-  expect(scene.meet({}).region.yield("yield", scene.server.now)).toBeNull();
+  expect(scene.meet({}).pair.yield("yield", scene.server.now)).toBeNull();
   scene.hub.resumeReading();
   expect(scene.pass(7_000).role).toBe("active");
   expect(stateAfter(scene.hub.received()).length).toBe(LONG_SUBJECTS.length);
@@ -203,7 +200,7 @@ test("a hub that was still reading its first list has all of it after a switchov
 test("a switchover that fails in the middle of a list leaves nothing behind at the hub", () => {
   const scene = Scene.active();
   scene.toRegion.send(...LONG_SUBJECTS.map((subject) => `RS+ $G ${subject} q 1`));
-  scene.region.yield("yield", scene.server.now);
+  scene.pair.yield("yield", scene.server.now);
   scene.pass(500).says = { role: "joining", term: 1, step: "waits" };
   scene.pass(100).hub.readableBytes = 0;
   expect(scene.pass(200).heartbeat?.step).toBe("uncovers");
@@ -220,7 +217,7 @@ test("a region that stalls from one failed switchover into the next keeps nothin
   scene.hub.send(...LONG_SUBJECTS.map((subject) => `LS+ ${subject}`));
   scene.forget().fromRegion.readableBytes = 0;
   expect(leaving(scene).scene.pass(8_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
-  scene.region.yield("yield", scene.server.now);
+  scene.pair.yield("yield", scene.server.now);
   scene.fromRegion.resumeReading();
   expect(scene.pass(7_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
   expect(stateAfter(scene.fromRegion.received()).length).toBe(0);
@@ -233,7 +230,7 @@ test.each([
   const scene = new Scene("A/1", [], ["$G", "$SYS", "$SYS"]);
   const [frozen, lost] = [scene.accept(), scene.accept()];
   scene.meet({ accountsUp: 3 });
-  if (cause === "yield") scene.region.yield("yield", scene.server.now);
+  if (cause === "yield") scene.pair.yield("yield", scene.server.now);
   else {
     lost.disconnect();
     scene.pass(700);
@@ -265,7 +262,7 @@ test("the leaving server waits for responses, and a later one still reaches the 
 
 test("a server that switches over in order to stop does not dial the cluster again", () => {
   const scene = Scene.active();
-  scene.region.yield("stop", scene.server.now);
+  scene.pair.yield("stop", scene.server.now);
   expect([takeOver(scene.pass(500)).role, scene.logins()]).toEqual(["standby", []]);
 });
 
@@ -275,7 +272,7 @@ test("a server says why it cannot yield", () => {
     new Scene().pass(1_200),
     new Scene().meet({ reaches: [], missing: ["B"] }),
   ];
-  expect(scenes.map(({ region, server }) => region.yield("yield", server.now))).toEqual([
+  expect(scenes.map(({ pair, server }) => pair.yield("yield", server.now))).toEqual([
     'this server is not active but a standby; "A/2" is active',
     "there is no standby that is connected to this server and to the cluster",
     'the standby "A/2" does not reach "B"',

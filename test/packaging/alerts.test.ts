@@ -60,7 +60,7 @@ const FAILURES: [string, Situation, string[]][] = [
     ["warning IsthmusStandbyMissing east"],
   ],
   [
-    "one of two standbys stopped",
+    "a third server stopped",
     { servers: [...SERVERS, "east/3"], stopped: ["east/3"] },
     ["warning IsthmusServerDown east/3"],
   ],

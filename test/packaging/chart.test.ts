@@ -226,6 +226,10 @@ describe.skipIf(helm === undefined)("the chart", () => {
     expect(refusal("--set-json", "config.leafnodes.remotes=[]", "-f", EXAMPLE)).toContain(
       "config.leafnodes.remotes: several servers need a NATS cluster beside them",
     );
+    const three = '[{"name":"east","urls":["nats://a:7222","nats://b:7222","nats://c:7222"]}]';
+    expect(refusal("--set-json", `config.gateway.gateways=${three}`, "-f", EXAMPLE)).toContain(
+      "config.gateway.gateways: a region has at most two sidecars, but the entry east has 3 urls",
+    );
     expect(refusal("--set", "config.gatway.name=east")).toContain("'gatway' not allowed");
   });
 });

@@ -7,7 +7,7 @@ import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS } from "../../src/lib/limits.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { switchoverGroupName } from "../../src/sessions/common/switchover-group.ts";
-import { markOf, Scene } from "../failover/scene.ts";
+import { presenceOf, Scene } from "../failover/scene.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
@@ -168,12 +168,12 @@ describe("in a pair", () => {
     scene.toRegion.send(`RS+ $G ${WORKER}`);
     scene.says = { ...scene.says, clashes: [["$G", WORKER, CLASH_MILLIS, "A", "B"]] };
     scene.pass(500).says = { role: "standby", term: 1 };
-    scene.hub.send(`LS- ${markOf()}`);
+    scene.hub.send(`LS- ${presenceOf()}`);
     expect([scene.pass(3_000).role, ackLeaves(scene)]).toEqual(["active", false]);
   });
 
   test("a region's consumer that the cluster still has from the failed server is no clash", () => {
-    const scene = Scene.standby([markOf(), WORKER]);
+    const scene = Scene.standby([presenceOf(), WORKER]);
     scene.toRegion.send(`RS+ $G ${WORKER}`);
     scene.says = null;
     scene.pass(3_000).logins();
@@ -182,8 +182,8 @@ describe("in a pair", () => {
   });
 
   test("nor is one that the successor hears of from the cluster first", () => {
-    const scene = Scene.standby([markOf(), WORKER]);
-    scene.says = { role: "leaving", term: 1, cause: "stop", successor: "A/1", step: "opens", group: "G" };
+    const scene = Scene.standby([presenceOf(), WORKER]);
+    scene.says = { role: "leaving", term: 1, cause: "stop", peer: "A/1", step: "opens", group: "G" };
     scene.pass(400).toRegion.send(`RS+ $G ${WORKER}`);
     expect(ackLeaves(scene, ` | ${switchoverGroupName("G", "$G")}`)).toBe(true);
   });

@@ -55,7 +55,7 @@ export class Deployment extends World {
 
   /** Starts servers and clients. All ports are open at once; a pause makes their timers differ. */
   start(): void {
-    for (const server of this.servers) {
+    for (const server of this.servers.filter(({ plan }) => !plan.isUnlisted)) {
       server.start();
       server.process.freeze(100 + this.below(100));
     }

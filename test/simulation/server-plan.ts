@@ -31,6 +31,8 @@ export interface ServerPlan {
    *  login, which is another one at each region. */
   readonly allowed?: string;
   readonly hasFastPath?: boolean;
+  /** No file lists it, and the test starts it. */
+  readonly isUnlisted?: boolean;
 }
 
 export function settingsOf(plan: ServerPlan, all: readonly ServerPlan[]): object {
@@ -61,7 +63,8 @@ function gatewaySettings(
   { host, region, gateway, isPlain, compresses, omits }: ServerPlan,
   all: readonly ServerPlan[],
 ) {
-  const regions = Map.groupBy(all, (other) => regionOf(other.gateway ?? ""));
+  const listed = all.filter(({ isUnlisted }) => !isUnlisted);
+  const regions = Map.groupBy(listed, (other) => regionOf(other.gateway ?? ""));
   const hasLogins = all.some(({ allowed }) => allowed !== undefined);
   const entry = (name: string, servers: readonly ServerPlan[]) => {
     const login = hasLogins ? `${region}:${passwordOf(region, name)}@` : "";

@@ -1,7 +1,7 @@
 // The `gateway` block: the name of this cluster, and its listener for other clusters.
 
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
-import { namesServer, regionOf } from "../../lib/region-name.ts";
+import { arePeers, namesServer, regionOf } from "../../lib/region-name.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
@@ -122,7 +122,7 @@ const REGION_AND_SERVER = /^[\w-]+\/[\w-]+$/;
 /** A name `region/server` asks for one active server among those beside a cluster. */
 function checkServerName(
   { cluster, leafnodes }: Settings,
-  { name }: GatewaySettings,
+  { name, gateways = [] }: GatewaySettings,
   locations: Locations,
 ): void {
   if (name === undefined || !namesServer(name)) return;
@@ -138,6 +138,18 @@ function checkServerName(
       "a name with a slash cannot be combined with hub: true in leafnodes.remotes, because a standby would " +
         "forward there too; remove hub, or let that server connect to this one",
     );
+  const count = countOwnServers(name, gateways);
+  if (count > 2)
+    refuse(
+      `a region has at most two sidecars, but gateways lists ${count} for ${regionOf(name)}; remove the others`,
+    );
+}
+
+/** A region is listed as one entry with a URL for each server, or as one entry for each server. */
+function countOwnServers(own: string, gateways: NonNullable<GatewaySettings["gateways"]>): number {
+  const named = gateways.map(({ name = "" }) => name).filter((name) => arePeers(own, name));
+  const entry = gateways.findLast(({ name }) => name === regionOf(own));
+  return entry === undefined ? new Set(named).size + 1 : urlsOf(entry).length;
 }
 
 function checkAuthorization(gateway: GatewaySettings, locations: Locations): void {

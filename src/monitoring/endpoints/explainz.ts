@@ -112,7 +112,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
     ...omitEmpty({ leaf: sender?.remoteName, standby_of: standbyOf(core, name) }),
     ...omitEmpty({
       problems: problemsOfAccount(core, name),
-      kept_by: core.sidecar.inspector.keeping(name, bytesOf(subject)),
+      kept_by: core.inspector.keeping(name, bytesOf(subject)),
     }),
     ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped, tagged) }),
     ...found,

@@ -31,7 +31,7 @@ export const HEALTHZ_OPTIONS = declared(
 
 export function healthz(source: MonitorSource, { details }: { readonly details: boolean }): Health {
   const notReady = source.notReady();
-  const error = notReady ?? source.core.sidecar.strangers.problem;
+  const error = notReady ?? source.core.failover.conflicts.problem;
   const more = details && notReady === null ? detailsOf(source) : {};
   if (error === null) return { status: 200, body: { status: "ok", ...more } };
   // As nats-server 2.15 answers in lame duck mode.
@@ -50,9 +50,9 @@ function detailsOf(source: MonitorSource): JsonObject {
 }
 
 /** Empty if the gateway name has no slash. */
-function roleFields({ core: { region } }: MonitorSource): JsonObject {
-  if (region === null) return {};
-  const { name, role, active } = region.status;
+function roleFields({ core: { pair } }: MonitorSource): JsonObject {
+  if (pair === null) return {};
+  const { name, role, active } = pair.status;
   return { region: { name, role, active } };
 }
 

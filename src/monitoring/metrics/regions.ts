@@ -17,13 +17,13 @@ export function scrapeRegions(scrape: MetricsWriter, core: Core): void {
     const labels = labelsOf({ region, own_region: regionOf(gateway) });
     if (configured) scrape.add("isthmus_region_up", labels, state === "up" ? 1 : 0);
   }
-  if (core.region !== null) scrapeOwnRegion(scrape, core.region.status);
+  if (core.pair !== null) scrapeOwnRegion(scrape, core.pair.status);
 }
 
 function scrapeOwnRegion(scrape: MetricsWriter, status: RegionStatus): void {
   const own = labelsOf({ region: status.name });
   scrape.add("isthmus_region_standbys", own, status.standbys);
-  scrape.add("isthmus_region_cluster_split", own, status.marks === "lost" ? 1 : 0);
+  scrape.add("isthmus_region_cluster_split", own, status.presence === "lost" ? 1 : 0);
   // Each series starts at 0, or Prometheus would not see the first change as an increase.
   for (const reason of Object.keys(CHANGE_REASONS) as ChangeCause[]) {
     const count = status.changes[reason] ?? 0;

@@ -15,7 +15,7 @@ const SEARCHED_ROWS_MAX = 2_000;
 export const CLUSTER_CHECKS = [importsUnknown, accountSettings, equalNames, leafNodesNotPreferred];
 
 function* importsUnknown(core: Core): Iterable<Found> {
-  const { remote, isConnected, accounts } = core.sidecar.inspector;
+  const { remote, isConnected, accounts } = core.inspector;
   if (remote === null) return;
   if (!isConnected) return yield { kind: "imports unknown", ...outageOf(core, remote) };
   for (const { name: account, error, session } of accounts) {
@@ -24,8 +24,8 @@ function* importsUnknown(core: Core): Iterable<Found> {
   }
 }
 
-function* accountSettings({ sidecar }: Core): Iterable<Found> {
-  for (const { name: account, details, session } of sidecar.inspector.accounts) {
+function* accountSettings({ inspector }: Core): Iterable<Found> {
+  for (const { name: account, details, session } of inspector.accounts) {
     if (details === null || session === null) continue;
     const { repeatedMapping, trackedService } = details;
     const all = session.rule.imports.find(({ subject }) => /^(?:\*\.)*>$/.test(subject));
@@ -62,7 +62,7 @@ function* equalNames({ clashWatch }: Core): Iterable<Found> {
 
 /** A nats-server prefers its own clients in a queue group, but treats all its leaf nodes alike. */
 function* leafNodesNotPreferred(core: Core): Iterable<Found> {
-  for (const session of core.sidecar.sessions) {
+  for (const session of core.failover.hubs.keys()) {
     if (!session.ready || !session.hasOtherLeafs || core.switchoverGroups.size > 0) continue;
     const about = groupInOtherRegion(core, session);
     if (about === null) continue;

@@ -6,6 +6,7 @@ export const REMEDIES = {
   "name conflict":
     "name the servers beside one cluster region/1 and region/2; if the other server is beside another " +
     "cluster, remove the leaf node connections that join the two clusters",
+  "third server": "stop it: a region has two sidecars",
   "no active server": "check that a server of this region reaches the cluster",
   "no standby": "start the other server of this region, or read its problems",
   "cluster partitioned": "check the routes between the nats-servers",

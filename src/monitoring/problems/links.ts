@@ -14,6 +14,7 @@ import type { Found } from "./kinds.ts";
 export const LINK_CHECKS = [
   nameConflict,
   ownRegion,
+  thirdServer,
   switchoversDamped,
   gatewaysDown,
   accountsDown,
@@ -23,34 +24,39 @@ export const LINK_CHECKS = [
   tooSlow,
 ];
 
-function* nameConflict({ sidecar }: Core): Iterable<Found> {
-  const reason = sidecar.strangers.problem;
+function* nameConflict({ failover }: Core): Iterable<Found> {
+  const reason = failover.conflicts.problem;
   if (reason !== null) return yield { kind: "name conflict", reason };
-  for (const [{ options }, reason] of sidecar.strangers.conflicts())
-    yield { kind: "name conflict", account: options.account, reason };
+  for (const found of failover.conflicts.problems()) yield { kind: "name conflict", ...found };
 }
 
 /** Only the worst problem of our own region. */
-function* ownRegion({ region }: Core): Iterable<Found> {
-  if (region === null) return;
-  const { name: about, active, marks, standbys, servers } = region.status;
+function* ownRegion({ pair }: Core): Iterable<Found> {
+  if (pair === null) return;
+  const { name: about, active, presence, standbys, servers } = pair.status;
   if (active === "") yield { kind: "no active server", about, reason: "no server is active" };
-  else if (marks === "lost")
+  else if (presence === "lost")
     yield { kind: "cluster partitioned", about, reason: "the cluster seems to be cut in two" };
-  else if (marks === "hidden") {
+  else if (presence === "hidden") {
     const reason = "the standby does not see the active server at the cluster";
     yield { kind: "standby hidden", about, reason };
   } else if (standbys === 0 && servers.length > 1)
     yield { kind: "no standby", about, reason: "there is no standby" };
 }
 
-function* switchoversDamped(core: Core): Iterable<Found> {
-  if (core.region === null) return;
-  const { damping } = core.region.election;
-  const now = core.now();
-  for (const [about, count] of damping.report(now)) {
-    const seconds = Math.ceil(damping.pauseMillis(about, now) / 1_000);
-    if (seconds === 0) continue;
+function* thirdServer({ pair }: Core): Iterable<Found> {
+  const about = pair?.status.third ?? "";
+  if (about === "") return;
+  yield {
+    kind: "third server",
+    about,
+    reason: `"${about}" is a third server of this region, and never takes over`,
+  };
+}
+
+function* switchoversDamped({ pair }: Core): Iterable<Found> {
+  for (const { cause: about, count, pauseMillis } of pair?.status.damped ?? []) {
+    const seconds = Math.ceil(pauseMillis / 1_000);
     const reason = `${count} switchovers began because the active server lost ${about}; the next waits ${seconds} s`;
     yield { kind: "switchovers damped", about, reason };
   }
@@ -84,9 +90,9 @@ function credentials({ options, world }: Core): Iterable<Found> {
 }
 
 function* loops(core: Core): Iterable<Found> {
-  for (const [{ options }, about] of core.sidecar.strangers.unfenced(core.now())) {
+  for (const { account, gateway: about } of core.failover.conflicts.unfenced(core.now())) {
     const reason = `leaf nodes also join this cluster to that of "${about}", so messages circle`;
-    yield { kind: "loop", account: options.account, about, reason };
+    yield { kind: "loop", account, about, reason };
   }
 }
 

@@ -18,6 +18,9 @@ const DOLLAR = 0x24;
 export const ROUTING_PREFIX_BYTES = 19;
 const OLD_ROUTING_PREFIX_BYTES = 9;
 
+/** Where the active sidecar shows itself in its cluster: src/failover/presence.ts. */
+export const PRESENCE_PREFIX = "$LDS.REGION.";
+
 function startsWith(buf: Uint8Array, from: number, to: number, prefix: Uint8Array): boolean {
   if (to - from < prefix.length) return false;
   for (let i = 0; i < prefix.length; i++) if (buf[from + i] !== prefix[i]) return false;

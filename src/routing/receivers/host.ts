@@ -29,7 +29,7 @@ export interface RoutingHost extends SessionCore {
   leafsFor(account: number, holder: number): ReadonlySet<LeafSession>;
   /** Any leaf node connection that still has rows. */
   leaf(id: number): LeafSession | undefined;
-  readonly region: {
+  readonly pair: {
     /** On a standby, its connection to the cluster in this account. */
     standbyHub(account: number): LeafSession | undefined;
   } | null;

@@ -81,10 +81,10 @@ export class ReplyRouter {
 
   /** Reports whether responses are due that interest would not deliver: in and just after a switchover. */
   needsPrefix(account: number, now: Millis): boolean {
-    const { switchoverGroups, region } = this.host;
+    const { switchoverGroups, pair } = this.host;
     return (
       now < this.responsesDueUntil &&
-      (switchoverGroups.has(account) || region?.standbyHub(account) !== undefined)
+      (switchoverGroups.has(account) || pair?.standbyHub(account) !== undefined)
     );
   }
 

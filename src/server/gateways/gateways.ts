@@ -1,8 +1,6 @@
 // The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
 
-import type { Sidecar } from "../../failover/failover.ts";
-import type { Region } from "../../failover/pair.ts";
-import { carries } from "../../failover/roles.ts";
+import type { Pair } from "../../failover/failover.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
@@ -51,8 +49,8 @@ interface GatewaysContext extends PeerContext {
     accountsInUse(): number[];
     gatewayJoined(cluster: string): void;
   } | null;
-  readonly sidecar: Pick<Sidecar, "regionsChanged">;
-  readonly region: Region | null;
+  regionsChanged(): void;
+  readonly pair: Pair | null;
 }
 
 export class Gateways implements GatewayHost {
@@ -119,7 +117,7 @@ export class Gateways implements GatewayHost {
     const before = this.options;
     this.options = options;
     reviewGateways(this.core, this, before, now);
-    this.core.sidecar.regionsChanged();
+    this.core.regionsChanged();
   }
 
   /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
@@ -205,7 +203,7 @@ export class Gateways implements GatewayHost {
   }
 
   heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void {
-    this.core.region?.onHeartbeat(session, heartbeat, now);
+    this.core.pair?.onHeartbeat(session, heartbeat, now);
   }
 
   get systemAccount(): string {
@@ -213,12 +211,11 @@ export class Gateways implements GatewayHost {
   }
 
   takesResponses(account: number): boolean {
-    const { region } = this.core;
-    return region === null || carries(region.election.role) || this.core.isSystem(account);
+    return this.core.pair?.isForwarding !== false || this.core.isSystem(account);
   }
 
   get mayBeReplaced(): boolean {
-    return this.core.region?.mayBeReplaced ?? false;
+    return this.core.pair?.mayBeReplaced ?? false;
   }
 
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
@@ -232,7 +229,7 @@ export class Gateways implements GatewayHost {
 
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
     closeOlderInbounds(session, this.inbounds);
-    this.core.region?.linked(session);
+    this.core.pair?.linked(session);
     this.remotes.learn(info.gateway, info.urls, now, "region");
     this.remotes.prompted(info.gateway, now);
     this.regions.changed();
@@ -277,7 +274,7 @@ export class Gateways implements GatewayHost {
 
   outboundConfirmed(session: GatewayOutbound, now: Millis): void {
     session.confirmed = true;
-    this.core.region?.linked(session);
+    this.core.pair?.linked(session);
     this.remotes.ready(session, now);
     this.core.world.log.info(
       `${session.name} - Outbound gateway connection to "${session.gateway}" (${session.serverId}) registered`,
@@ -314,8 +311,8 @@ export class Gateways implements GatewayHost {
   }
 
   inboundPinged(session: GatewayInbound, now: Millis): void {
-    const { region, world } = this.core;
-    const delay = region?.pongDelayOf(session, now) ?? 0;
+    const { pair, world } = this.core;
+    const delay = pair?.pongDelayOf(session, now) ?? 0;
     if (delay === 0) return session.egress.text("PONG\r\n");
     session.keepalive.answerAt(now + delay);
     world.wakeIn?.(delay);
@@ -352,10 +349,10 @@ export class Gateways implements GatewayHost {
       `${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`,
       fields,
     );
-    this.core.region?.unlinked(session);
+    this.core.pair?.unlinked(session);
     this.usage.count(session);
     this.core.ended(session, reason, now);
-    if (session.ready) this.core.sidecar.regionsChanged();
+    if (session.ready) this.core.regionsChanged();
     // Cache entries still refer to the session for a while.
     session.accounts.clear();
   }

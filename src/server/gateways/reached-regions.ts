@@ -1,12 +1,8 @@
 // Which regions exchange messages with this cluster, and through which of their servers. A server of another
 // region opens one connection to this cluster, at any of its servers, so those share their lists.
 
-import type { Reach } from "../../failover/heartbeat.ts";
-import { RETURN_MILLIS } from "../../failover/times.ts";
-import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
-import { UNREACHABLE_MILLIS } from "../../sessions/common/resumable.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -16,8 +12,8 @@ import type { RouteSession } from "../../sessions/route/session.ts";
 import type { PeerContext } from "../common/context.ts";
 import type { Routes } from "../routes/routes.ts";
 
-/** A mark must fit into a protocol line. */
-const MARKED_REGIONS_MAX = 128;
+/** A presence subscription must fit into a protocol line. */
+const HASHES_MAX = 128;
 
 /** The gateway connections, as their owner has them now. */
 export interface GatewayState {
@@ -27,16 +23,13 @@ export interface GatewayState {
   readonly outbounds: readonly GatewayOutbound[];
 }
 
-interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "system" | "now"> {
+interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "system"> {
   readonly routes: Pick<Routes, "servers" | "bridge">;
 }
 
 export class ReachedRegions {
-  #doubted: readonly string[] = [];
-  /** The regions that this server has lacked within RETURN_MILLIS, and when. */
-  readonly #lackedAt = new Map<string, Millis>();
   /** The servers of other regions that wanted messages at the last tick. */
-  #carrying: readonly GatewayOutbound[] = [];
+  #forwarding: readonly GatewayOutbound[] = [];
 
   constructor(
     private readonly core: ReachContext,
@@ -57,8 +50,8 @@ export class ReachedRegions {
     return this.#accepted.includes(cluster);
   }
 
-  /** For marks: our region, and those that may exchange messages of the account with it, configured or
-   *  connected. Empty if there are none, and this server is alone in its region. */
+  /** For presence subscriptions: our region, and those that may exchange messages of the account with it,
+   *  configured or connected. Empty if there are none, and this server is alone in its region. */
   hashesOf(account: number): readonly string[] {
     const { options } = this.gateways;
     const own = options.identity.gateway;
@@ -68,67 +61,25 @@ export class ReachedRegions {
       return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
     });
     if (open.length === 0 && !namesServer(own)) return [];
-    return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, MARKED_REGIONS_MAX).map(hash6);
+    return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, HASHES_MAX).map(hash6);
   }
 
-  /** Call it at each step. `doubted`: for a standby, the regions that the active server lacks. A link without
-   *  traffic looks whole although it is cut, so the standby must get an answer before it claims one. */
-  review(doubted: readonly string[], now: Millis): void {
-    for (const [region, at] of this.#lackedAt) if (now - at >= RETURN_MILLIS) this.#lackedAt.delete(region);
-    for (const region of this.configured.missing) this.#lackedAt.set(region, now);
-    const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
-    for (const one of this.gateways.outbounds) if (isNew(regionOf(one.gateway))) one.sync();
-    this.#doubted = doubted;
-  }
-
-  /** Call it at each tick. A server of another region that begins to carry may have replaced a silent one,
+  /** Call it at each tick. A server of another region that begins to forward may have replaced a silent one,
    *  which a link without traffic does not show. That one must answer before it gets queue groups again. */
   doubtReplaced(): void {
-    const before = this.#carrying;
-    this.#carrying = this.gateways.outbounds.filter(
-      (one) => namesServer(one.gateway) && this.#wantsMessages(one),
+    const before = this.#forwarding;
+    this.#forwarding = this.gateways.outbounds.filter(
+      (one) => namesServer(one.gateway) && this.wantsMessages(one),
     );
-    const changed = this.#carrying.filter((one) => !before.includes(one)).map((one) => regionOf(one.gateway));
-    for (const one of this.#carrying)
+    const changed = this.#forwarding
+      .filter((one) => !before.includes(one))
+      .map((one) => regionOf(one.gateway));
+    for (const one of this.#forwarding)
       if (changed.includes(regionOf(one.gateway)) && before.includes(one)) one.doubt();
   }
 
-  /** The other configured regions. A connected one that the active server lacks is in neither list until it
-   *  has answered, and has been back for RETURN_MILLIS. */
-  get configured(): Pick<Reach, "reaches" | "missing"> {
-    const { options, outbounds, inbounds } = this.gateways;
-    const since = this.core.now() - UNREACHABLE_MILLIS;
-    const accepted = [...inbounds].filter(({ ready, disconnectedAt }) => ready && disconnectedAt > since);
-    const connected = outbounds.filter(
-      (one) => one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway),
-    );
-    const reached = this.#reachedBy(connected);
-    const answered =
-      this.#doubted.length === 0 ? [] : this.#reachedBy(connected.filter((one) => one.isSynced));
-    const isSure = (name: string): boolean =>
-      !this.#doubted.includes(name) || (answered.includes(name) && !this.#lackedAt.has(name));
-    const regions = new Set(options.remotes.map(({ name }) => regionOf(name)));
-    regions.delete(regionOf(options.identity.gateway));
-    return {
-      reaches: [...regions].filter((name) => reached.includes(name) && isSure(name)),
-      missing: [...regions].filter((name) => !reached.includes(name)),
-    };
-  }
-
-  /** A region is reached if all its gateways are connected, or at least one that wants messages: a connection
-   *  to its standby is not enough. */
-  #reachedBy(connected: readonly GatewayOutbound[]): readonly string[] {
-    const names = [...this.gateways.remotes.all.keys()];
-    const incomplete = new Set(
-      names.filter((name) => connected.every((one) => one.gateway !== name)).map(regionOf),
-    );
-    return connected
-      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.#wantsMessages(one))
-      .map(({ gateway }) => regionOf(gateway));
-  }
-
   /** A standby of that region has sent interest only in the system account. */
-  #wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
+  wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
     const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.system.account) ?? {};
     return interestCount > plainRows + queueRows;
   }

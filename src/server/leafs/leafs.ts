@@ -4,12 +4,11 @@ import { isDeepStrictEqual } from "node:util";
 import { readClaims } from "../../accounts/jwt/claims.ts";
 import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import type { LoginAnswer } from "../../accounts/login.ts";
-import type { Sidecar } from "../../failover/failover.ts";
-import type { Region } from "../../failover/pair.ts";
-import { gatewayOf } from "../../failover/presence.ts";
+import type { Failover, Pair } from "../../failover/failover.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { base62 } from "../../lib/random.ts";
+import { gatewayOf } from "../../lib/region-name.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { RoutingHost } from "../../routing/receivers/host.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -30,6 +29,7 @@ import type { Gateways } from "../gateways/gateways.ts";
 import type { Routes } from "../routes/routes.ts";
 import { AccountLeafs } from "./account-leafs.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
+import type { Inspector } from "./inspector.ts";
 
 /** Characters after `$LDS.`. */
 const LOOP_CHARACTERS = 22;
@@ -41,14 +41,17 @@ interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
   readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
   readonly routes: Pick<Routes, "ready">;
   readonly gateways: Pick<Gateways, "regions" | "outbounds" | "leafJoined"> | null;
-  readonly sidecar: Sidecar;
-  readonly region: Pick<Region, "admit"> | null;
+  readonly failover: Failover;
+  readonly inspector: Inspector;
+  readonly pair: Pick<Pair, "admit"> | null;
+  regionsChanged(): void;
 }
 
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
   readonly remotes: LeafRemotes;
-  readonly sidecar: Sidecar;
+  readonly failover: Failover;
+  readonly inspector: Inspector;
   readonly duplicates: DuplicateLinks;
   /** Connections by id, until their last interest row is removed. */
   readonly #byId = new Map<number, LeafSession>();
@@ -62,8 +65,9 @@ export class Leafs implements LeafHost {
     private readonly core: LeafsContext,
     public options: LeafOptions,
   ) {
-    this.remotes = new LeafRemotes(core.world, options.remotes, core.region !== null);
-    this.sidecar = core.sidecar;
+    this.remotes = new LeafRemotes(core.world, options.remotes, core.pair !== null);
+    this.failover = core.failover;
+    this.inspector = core.inspector;
     this.duplicates = new DuplicateLinks(core, this.remotes, core.options.client.serverId);
   }
 
@@ -87,7 +91,7 @@ export class Leafs implements LeafHost {
     const session = this.#open(
       new LeafAccepted(connection, { core, host: this, identity, limits }, this.#listen!),
     );
-    core.region?.admit(session);
+    core.pair?.admit(session);
     return session;
   }
 
@@ -231,14 +235,14 @@ export class Leafs implements LeafHost {
     const { payload } = boundsOf(core.options.accounts, core.accounts.text(session.account));
     const user = readClaims(session.options.credentials?.jwt ?? "", "user");
     const ofUser = isRefusal(user) ? -1 : user.claims.rights.payload;
-    const ofCluster = this.sidecar.inspector.detailsOf(session)?.payloadMax ?? -1;
+    const ofCluster = this.inspector.detailsOf(session)?.payloadMax ?? -1;
     if (session.payload.configure(payload, ofUser, ofCluster)) core.stale(session.account);
   }
 
   /** A leaf node whose cluster is also reached by a gateway closes a loop: `$LDS` interest does not cross
    *  gateways. */
   gatewayJoined(cluster: string): void {
-    this.sidecar.regionsChanged();
+    this.core.regionsChanged();
     for (const link of this.all) {
       const isRing =
         link.ready &&

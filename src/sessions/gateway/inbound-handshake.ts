@@ -1,11 +1,11 @@
 // The handshake of an inbound gateway connection: our INFO, then the peer's CONNECT and INFO. Source:
 // gateway.md §1.2, §1.4.
 
-import { HEARTBEAT_FIELD } from "../../failover/heartbeat.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
+import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import type { ResumableOptions } from "../common/resumable.ts";
 import { ownerOf } from "./admission.ts";

@@ -2,13 +2,12 @@
 // that each later INFO is from the right cluster. Source: gateway.md §1.
 
 import { loginFor } from "../../accounts/passwords.ts";
-import { HEARTBEAT_FIELD } from "../../failover/heartbeat.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
-import { connectLine } from "../../protocol/gateway-writer.ts";
+import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import { urlKey } from "./options.ts";

@@ -2,7 +2,16 @@
 // closes that server's connection, so nothing arrives twice, even after a false alarm. Source: leafnode.md
 // §7.
 
-import type { HubSeat } from "../../failover/presence.ts";
+/** The names with which a server logs in at the cluster. */
+export interface HubLogin {
+  readonly name: string;
+  readonly cluster: string;
+}
+
+/** A login at one server of the cluster, by its id. */
+export interface HubSeat extends HubLogin {
+  readonly hub: string;
+}
 
 export interface FenceOrder {
   /** `hub` is "" to log in at all hubs. */

@@ -1,7 +1,6 @@
 // What leaf node sessions use of the server besides its core, and what they report to it.
 
 import type { LoginAnswer } from "../../accounts/login.ts";
-import type { MarksContext } from "../../failover/hub-presence.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { CloseReason } from "../common/close.ts";
@@ -23,7 +22,8 @@ export interface LeafContext {
 
 export interface LeafHost {
   readonly remotes: LeafRemotes;
-  readonly sidecar: SidecarHost;
+  readonly failover: HubEvents;
+  readonly inspector: InspectorEvents;
   /** How resumable links are used now. */
   readonly resumableOptions: ResumableOptions;
   /** Whether a leaf node that connects now may use a resumable link. */
@@ -48,14 +48,20 @@ export interface LeafHost {
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
 }
 
-/** Decides when a connection to a hub carries, on a server with gateways. */
-export interface SidecarHost extends MarksContext {
+/** Decides when a connection to a hub forwards, on a server with gateways. */
+export interface HubEvents {
   loggedIn(session: HubSession, now: Millis): void;
-  /** The remote with `inspect` has logged in. */
-  inspectorConnected(now: Millis): void;
-  /** The hub has answered the session's probe. */
-  probed(session: HubSession, now: Millis): void;
-  /** The hub has added or removed interest that looks like a mark. */
-  onMark(session: HubSession, subject: string, isThere: boolean): void;
+  /** The hub has answered the PING of check(). */
+  checked(session: HubSession, now: Millis): void;
+  /** The hub has added or removed interest below PRESENCE_PREFIX. */
+  onPresence(session: HubSession, subject: string, isThere: boolean): void;
   closing(session: HubSession): void;
+}
+
+/** Reads the imports of the accounts of such connections. */
+export interface InspectorEvents {
+  add(session: HubSession, now: Millis): void;
+  remove(session: HubSession): void;
+  /** The remote with `inspect` has logged in. */
+  connected(now: Millis): void;
 }

@@ -1,18 +1,21 @@
 // A connection to a hub, from the end of its handshake on. On a server with gateways it begins as a standby:
-// it sends no interest, keeps that of the hub aside, and reads marks. The server then calls carry(), or does
-// not. There is no way back: a connection that must stop carrying is closed.
+// it sends no interest, keeps that of the hub aside, and reads presence subscriptions. src/failover may then
+// call startForwarding(). There is no way back: a connection that must stop forwarding is closed.
 
-import { HubMarks } from "../../failover/hub-presence.ts";
-import { OLD_MARK_PREFIX } from "../../failover/old-mark.ts";
-import { PRESENCE_PREFIX } from "../../failover/presence.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { namesServer } from "../../lib/region-name.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
-import { isLoopSubject, isOtherDomainApi, isServersOwn } from "../../protocol/subject/reserved.ts";
+import {
+  isLoopSubject,
+  isOtherDomainApi,
+  isServersOwn,
+  PRESENCE_PREFIX,
+} from "../../protocol/subject/reserved.ts";
 import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
+import type { HubSeat } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { ImportRule } from "./import-rule.ts";
 import { KeptInterest } from "./kept-interest.ts";
@@ -38,18 +41,18 @@ export abstract class HubSession extends LeafSession {
   readonly entry: LeafRemote;
   readonly options: LeafRemoteOptions;
   readonly url: LeafUrl;
-  /** null before the login, without gateways, and if we are the hub. */
-  marks: HubMarks | null = null;
+  /** It has logged in as a standby. Never without gateways, or if we are the hub. */
+  #isJoined = false;
   /** The hub restricts our login. */
   hasPermissions = false;
-  /** When the hub answered the first probe, behind its snapshot of interest. */
+  /** When the hub answered the first check, behind its snapshot of interest. */
   snapshotAt: Millis = NEVER;
-  /** The number of the PING that probes; 0 when it is answered. */
-  #probe = 0;
+  /** The number of the PING of check(); 0 when it is answered. */
+  #check = 0;
   readonly #kept = new KeptInterest();
   /** What the imports of the cluster keep off this connection. follow() changes it. */
   rule = ImportRule.NONE;
-  /** Interest that is not stored although the connection carries. */
+  /** Interest that is not stored although the connection forwards. */
   readonly #withheld = new KeptInterest();
   #echoes = 0;
   /** The subjects for loop detection in the hub's interest: its own, and one for each other leaf node. */
@@ -68,6 +71,10 @@ export abstract class HubSession extends LeafSession {
     return this.identity.loginCluster ?? this.identity.cluster;
   }
 
+  get seat(): HubSeat {
+    return { name: this.identity.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
+  }
+
   get #isSidecar(): boolean {
     return !this.isHub && this.core.hasGateways;
   }
@@ -84,18 +91,21 @@ export abstract class HubSession extends LeafSession {
   /** The handshake is done. */
   joined(now: Millis): void {
     if (!this.#isSidecar) return this.handshakeDone(now);
-    const seat = { name: this.identity.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
-    this.marks = new HubMarks(this.host.sidecar, seat, (text, isThere) => {
-      const subject = bytesOf(text);
-      this.interestSender.write(subject, 0, subject.length, 0, isThere ? 1 : 0);
-    });
+    this.#isJoined = true;
     this.reader.messageFault = null;
     this.startPings(now, this.limits.pingMillis);
-    this.host.sidecar.loggedIn(this, now);
+    this.host.inspector.add(this, now);
+    this.host.failover.loggedIn(this, now);
+  }
+
+  /** Adds or removes a presence subscription at the hub. */
+  writePresence(text: string, isThere: boolean): void {
+    const subject = bytesOf(text);
+    this.interestSender.write(subject, 0, subject.length, 0, isThere ? 1 : 0);
   }
 
   /** Sends our interest, and passes that of the hub on. */
-  carry(now: Millis): void {
+  startForwarding(now: Millis): void {
     this.handshakeDone(now);
     this.#storeKept();
   }
@@ -145,7 +155,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   override takesInterest(line: LeafInterestLine, isThere: boolean): boolean {
-    if (this.#takesMark(line, isThere)) return true;
+    if (this.#takesPresence(line, isThere)) return true;
     if (!this.#isSidecar) return false;
     if (isLoopSubject(line.buf, line.subjectFrom, line.subjectTo)) this.#loopSubjects += isThere ? 1 : -1;
     if (this.#isForeignLoopSubject(line)) return true;
@@ -154,12 +164,13 @@ export abstract class HubSession extends LeafSession {
     return isThere && this.#keeps(line);
   }
 
-  /** Marks are never stored: regions would get them, and could return them to the cluster. */
-  #takesMark({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: LeafInterestLine, isThere: boolean) {
+  /** Presence subscriptions are never stored: regions would get them, and could return them to the
+   *  cluster. */
+  #takesPresence({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: LeafInterestLine, isThere: boolean) {
     if (this.isHub || !isLoopSubject(buf, subjectFrom, subjectTo)) return false;
     const subject = textOf(buf, subjectFrom, subjectTo);
-    if (!subject.startsWith(PRESENCE_PREFIX) && !subject.startsWith(OLD_MARK_PREFIX)) return false;
-    if (this.marks !== null && queuesTo === queuesFrom) this.host.sidecar.onMark(this, subject, isThere);
+    if (!subject.startsWith(PRESENCE_PREFIX)) return false;
+    if (this.#isJoined && queuesTo === queuesFrom) this.host.failover.onPresence(this, subject, isThere);
     return true;
   }
 
@@ -192,22 +203,22 @@ export abstract class HubSession extends LeafSession {
     return isCandidate && store.count(this.account, buf, from, to, queue, COLUMNS.region) > 0;
   }
 
-  /** Sends a PING, whose answer the host learns by probed(). */
-  probe(): void {
+  /** Sends a PING, whose answer the host learns by checked(). */
+  check(): void {
     this.ping();
-    this.#probe = this.keepalive.pings;
+    this.#check = this.keepalive.pings;
   }
 
-  get isProbing(): boolean {
-    return this.#probe !== 0;
+  get isChecking(): boolean {
+    return this.#check !== 0;
   }
 
   protected override pong(now: Millis): void {
     super.pong(now);
-    if (this.#probe === 0 || this.keepalive.pongs < this.#probe) return;
-    this.#probe = 0;
+    if (this.#check === 0 || this.keepalive.pongs < this.#check) return;
+    this.#check = 0;
     this.snapshotAt = Math.min(this.snapshotAt, now);
-    this.host.sidecar.probed(this, now);
+    this.host.failover.checked(this, now);
   }
 
   protected get handshakeDeadline(): Millis {
@@ -218,6 +229,8 @@ export abstract class HubSession extends LeafSession {
     this.#kept.clear();
     this.#withheld.clear();
     super.onClosing();
-    if (this.marks !== null) this.host.sidecar.closing(this);
+    if (!this.#isJoined) return;
+    this.host.inspector.remove(this);
+    this.host.failover.closing(this);
   }
 }

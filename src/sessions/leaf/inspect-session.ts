@@ -27,7 +27,7 @@ export class InspectSession extends LeafSolicited {
   readonly #inbox = `${INBOX}.${base62(this.core.random, INBOX_CHARACTERS)}.`;
   /** By the last token of their reply, which is the caller's key. */
   readonly #pending = new Map<string, Inspection>();
-  #probedAt: Millis = 0;
+  #checkedAt: Millis = 0;
 
   override joined(now: Millis): void {
     this.host.remotes.ready(this, now);
@@ -36,7 +36,7 @@ export class InspectSession extends LeafSolicited {
     this.startPings(now, this.limits.pingMillis);
     const inbox = bytesOf(`${this.#inbox}*`);
     this.interestSender.write(inbox, 0, inbox.length, 0, 1);
-    this.host.sidecar.inspectorConnected(now);
+    this.host.inspector.connected(now);
   }
 
   /** Sends the request. It replaces an earlier one with the same key, which is a token of a subject. */
@@ -58,10 +58,10 @@ export class InspectSession extends LeafSolicited {
 
   /** Call it with each round of requests. PINGs alone would take minutes to notice a frozen hub. */
   checkLiveness(now: Millis): void {
-    if (!this.isProbing) {
-      this.#probedAt = now;
-      this.probe();
-    } else if (now - this.#probedAt >= SILENT_MILLIS) this.close("Stale Connection", null, true);
+    if (!this.isChecking) {
+      this.#checkedAt = now;
+      this.check();
+    } else if (now - this.#checkedAt >= SILENT_MILLIS) this.close("Stale Connection", null, true);
   }
 
   protected override onMessage(): void {

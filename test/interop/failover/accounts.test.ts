@@ -27,7 +27,7 @@ describeWith("a pair with many accounts beside three nats-servers", ["2.15"], ()
     };
     const before = await opened();
     freeze(active);
-    await until("the standby carries all accounts", carriesAll, 30_000);
+    await until("the standby forwards all accounts", carriesAll, 30_000);
     expect((await opened()) - before).toBeWithin(accounts.length, 2 * accounts.length);
   });
 });

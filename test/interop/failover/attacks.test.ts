@@ -1,13 +1,12 @@
-// Clients and leaf nodes of the cluster can read marks, or write them. They must learn no secret, move no
-// role, and keep no server from taking over.
+// Clients and leaf nodes of the cluster can read presence subscriptions, or write them. They must learn no
+// secret, move no role, and keep no server from taking over.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Subscription } from "@nats-io/transport-node";
-import { HEARTBEAT_FIELD, type Heartbeat } from "../../../src/failover/heartbeat.ts";
-import { OLD_MARK_PREFIX } from "../../../src/failover/old-mark.ts";
-import { isProved, type Mark, presenceSubject, readPresence } from "../../../src/failover/presence.ts";
+import type { Heartbeat } from "../../../src/failover/heartbeat.ts";
+import { hasValidMac, type Presence, presenceSubject, readPresence } from "../../../src/failover/presence.ts";
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { digest } from "../../../src/lib/digest.ts";
+import { HEARTBEAT_FIELD } from "../../../src/protocol/gateway-writer.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { documentOf } from "../../lab/raw/gateway-frames.ts";
@@ -18,8 +17,8 @@ import type { Pair } from "../../lab/scenarios/pair/pair.ts";
 import {
   FREEZE,
   inTurn,
-  KILL_WITH_COPIED_MARKS,
-  marksIn,
+  KILL_WITH_COPIED_PRESENCE,
+  presencesIn,
   STOP,
   UNNOTICED,
   YIELD,
@@ -47,7 +46,7 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
     return { user, pass: user };
   };
 
-  test("a leaf node without rights reads marks, but they are made with a new random key at each start", async () => {
+  test("a leaf node without rights reads presence subscriptions, but they are made with a new random key at each start", async () => {
     const spy = await leaf(await addUser("spy", { publish: NOTHING, subscribe: NOTHING }));
     await inTurn(pair(), (server) => server.restart());
     const heartbeats = direct(pair())
@@ -57,11 +56,10 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
       ...new Set(heartbeats.map((frame) => (documentOf(frame)[HEARTBEAT_FIELD] as Heartbeat).key)),
     ];
     expect(keys).toHaveLength(4);
-    const marks = marksOn(spy);
-    expect(marks).not.toEqual([]);
-    for (const subject of marks) expect(keys.filter((key) => isProved(subject, key))).toHaveLength(1);
-    for (const secret of [...keys, loginOf("APP").pass, OLD_MARK_PREFIX])
-      expect(spy.text).not.toContain(secret);
+    const presences = presencesOn(spy);
+    expect(presences).not.toEqual([]);
+    for (const subject of presences) expect(keys.filter((key) => hasValidMac(subject, key))).toHaveLength(1);
+    for (const secret of [...keys, loginOf("APP").pass]) expect(spy.text).not.toContain(secret);
     spy.close();
   });
 
@@ -78,14 +76,14 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
     await thief.close();
   });
 
-  test("a leaf node that answers all questions with forged marks does not keep the standby waiting", async () => {
-    const [forger, real] = [await leaf(), await markIn(pair())];
+  test("a leaf node that answers all probes with forged presence subscriptions does not keep the standby waiting", async () => {
+    const [forger, real] = [await leaf(), await presenceIn(pair())];
     const answered = new Set<string>();
     const timer = setInterval(() => {
-      for (const { term, nonce } of marksOn(forger).map((subject) => readPresence(subject)!)) {
+      for (const { term, nonce } of presencesOn(forger).map((subject) => readPresence(subject)!)) {
         if (term !== null || answered.has(nonce)) continue;
         answered.add(nonce);
-        forger.send(`LS+ ${presenceSubject({ ...real, term: 1_000, answers: nonce }, "guessed")}\r\n`);
+        forger.send(`LS+ ${presenceSubject({ ...real, term: 1_000, repliesTo: nonce }, "guessed")}\r\n`);
       }
     }, 20);
     try {
@@ -98,7 +96,7 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
   });
 
   test("a leaf node that logs in with the names of the active server interrupts it only for a moment", async () => {
-    const { name, cluster } = await markIn(pair());
+    const { name, cluster } = await presenceIn(pair());
     // The hub closes the older of two connections with these names: first the server's, then this one.
     await expectKept(pair(), {
       act: async () => (await leaf({ name, cluster, remote_account: "APP" })).gone(),
@@ -108,21 +106,20 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
 
 describeWith("a pair that logs in to its cluster without a password", ["2.15"], () => {
   const pair = usePair({ accounts: [] });
-  let oldMark: Subscription;
 
-  test("keeps its roles when a client copies a mark and removes it while the direct link works", async () => {
+  test("keeps its roles when a client copies a presence subscription and removes it while the direct link works", async () => {
     const client = await pair().world.client("EAST");
-    const [mark] = await marksIn(pair());
-    const act = async () => (await collect(client, mark!.subject)).unsubscribe();
+    const [presence] = await presencesIn(pair());
+    const act = async () => (await collect(client, presence!.subject)).unsubscribe();
     await expectKept(pair(), { ...UNNOTICED, act });
   });
 
   test("keeps its roles when a client invents active servers", async () => {
     const { world, servers } = pair();
     const client = await world.client("EAST");
-    const first = await markIn(pair());
+    const first = await presenceIn(pair());
     await expectKept(pair(), YIELD);
-    const real = [first, await markIn(pair())];
+    const real = [first, await presenceIn(pair())];
     const names = Array.from({ length: GHOSTS }, (_, i) => (i % 2 === 0 ? `east/0${i}` : `ghost-${i}`));
     const ghosts = [...names, ...servers.map(({ name }) => name)].map((name) => ({
       ...first,
@@ -132,39 +129,28 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
     await expectKept(pair(), {
       ...UNNOTICED,
       async act() {
-        for (const mark of [...ghosts, ...real])
-          client.subscribe(presenceSubject({ ...mark, term: 1_000, nonce: "a" }, ""));
-        oldMark = client.subscribe(
-          OLD_MARK_PREFIX + Array(8).fill(Buffer.from("WEST").toString("base64url")).join("."),
-        );
+        for (const presence of [...ghosts, ...real])
+          client.subscribe(presenceSubject({ ...presence, term: 1_000, nonce: "a" }, ""));
         await Bun.sleep(FAILOVER_TIMEOUT_MILLIS);
       },
     });
   });
 
-  // The invented marks stay.
-  testSteps(pair, [YIELD, KILL_WITH_COPIED_MARKS, STOP]);
+  // The invented presence subscriptions stay.
+  testSteps(pair, [YIELD, KILL_WITH_COPIED_PRESENCE, STOP]);
 
-  test("a server that starts alone waits only for an invented mark of version 0.3", async () => {
-    await expectKept(pair(), {
-      changes: 1,
-      async act({ active }) {
-        await active.restart();
-        // Without a password and without a peer, nothing tells this mark from a real one.
-        await active.process.logged(/"WEST" of version 0.3 carries/);
-        oldMark.unsubscribe();
-      },
-    });
+  test("a server that starts alone becomes active in spite of them", async () => {
+    await expectKept(pair(), { changes: 1, act: async ({ active }) => void (await active.restart()) });
   });
 });
 
-/** The subjects of the marks and questions that a leaf node has got. */
-function marksOn({ frames }: RawLink): string[] {
+/** The subjects of the presence subscriptions and probes that a leaf node has got. */
+function presencesOn({ frames }: RawLink): string[] {
   return frames.flatMap(({ verb, args: [subject = ""] }) =>
     verb === "LS+" && readPresence(subject) ? [subject] : [],
   );
 }
 
-async function markIn(pair: Pair): Promise<Mark> {
-  return readPresence((await marksIn(pair))[0]!.subject)!;
+async function presenceIn(pair: Pair): Promise<Presence> {
+  return readPresence((await presencesIn(pair))[0]!.subject)!;
 }

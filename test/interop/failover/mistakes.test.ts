@@ -25,7 +25,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
   test.each([
     ["two names for their region", "orient/2"],
     ["the same name", "east/1"],
-  ])("with %s: the later one carries nothing, and says what to write", async (_, name) => {
+  ])("with %s: the later one forwards nothing, and says what to write", async (_, name) => {
     await using pair = await Pair.start({ except: SECOND_STOPPED });
     const { standby: later } = pair;
     const advice = /so this server forwards none: write gateway.name/;
@@ -42,7 +42,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     expect(await (await fetch(`${later.monitorUrl}/healthz?details=1`)).text()).toMatch(advice);
   });
 
-  test("that share no region both carry", async () => {
+  test("that share no region both forward", async () => {
     await using pair = await Pair.start({
       east: ["to-west", "to-north"],
       except: {
@@ -77,7 +77,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     await expectKeptUnsettled(pair, FREEZE);
   });
 
-  test("that hides their marks rely on the direct link and the fence, and warn", async () => {
+  test("that hides their presence subscriptions rely on the direct link and the fence, and warn", async () => {
     await using pair = await Pair.start({
       except: { EAST: { leafnodes: { isolate_leafnode_interest: true } } },
     });

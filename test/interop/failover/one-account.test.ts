@@ -1,14 +1,15 @@
 // A leaf node of one account attacks the election. The other account goes on.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { type Mark, PRESENCE_PREFIX, presenceSubject, readPresence } from "../../../src/failover/presence.ts";
+import { type Presence, presenceSubject, readPresence } from "../../../src/failover/presence.ts";
 import { DEGRADED_MILLIS } from "../../../src/failover/times.ts";
 import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
+import { PRESENCE_PREFIX } from "../../../src/protocol/subject/reserved.ts";
 import type { Member } from "../../lab/member.ts";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { dialAsSpoke, dialLeafPort, leafConnect } from "../../lab/raw/raw-leaf.ts";
-import { marksIn, YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { presencesIn, YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { expectKept, usePair } from "../../lab/scenarios/pair/suite.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { withUsers } from "../../lab/topology/sidecars.ts";
@@ -23,22 +24,22 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
   const pair = usePair({ accounts: ["APP", "BILLING"] });
   const leaf = (login: object = {}) =>
     dialAsSpoke(pair().world.member("EAST").ports.leaf!, { ...loginOf("APP"), ...login });
-  const activeMark = async (): Promise<Mark> =>
-    readPresence((await marksIn(pair())).find(({ account }) => account === "APP")!.subject)!;
+  const activePresence = async (): Promise<Presence> =>
+    readPresence((await presencesIn(pair())).find(({ account }) => account === "APP")!.subject)!;
   const otherAccountFlows = async (): Promise<void> => {
     const client = (cluster: string) => pair().world.client(cluster, { account: "BILLING" });
     await allReach(await client("EAST"), await client("WEST"));
   };
 
-  /** Answers all questions in APP with this mark, without its key. */
-  async function forge(mark: Mark): Promise<Disposable> {
+  /** Answers all probes in APP with this presence subscription, without its key. */
+  async function forge(presence: Presence): Promise<Disposable> {
     const forger = await leaf();
     let read = 0;
     const timer = setInterval(() => {
       for (const { verb, args } of forger.frames.slice(read)) {
-        const question = verb === "LS+" ? readPresence(args[0]!) : null;
-        if (question?.term === null)
-          forger.send(`LS+ ${presenceSubject({ ...mark, answers: question.nonce }, "guessed")}\r\n`);
+        const probe = verb === "LS+" ? readPresence(args[0]!) : null;
+        if (probe?.term === null)
+          forger.send(`LS+ ${presenceSubject({ ...presence, repliesTo: probe.nonce }, "guessed")}\r\n`);
       }
       read = forger.frames.length;
     }, 5);
@@ -74,7 +75,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
   test("closing the account at whichever server is active causes two switchovers, and then a pause", async () => {
     /** Logs in with the names of the active server until `isOver`. */
     const closeActive = async (what: string, isOver: () => boolean): Promise<void> => {
-      const { name, cluster } = await activeMark();
+      const { name, cluster } = await activePresence();
       await until(what, async () => {
         (await leaf({ name, cluster, remote_account: "APP" })).close();
         return isOver();
@@ -97,9 +98,9 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     await expectKept(pair(), YIELD);
   });
 
-  test("forged answers of its peer do not keep a server that starts alone from forwarding", async () => {
+  test("forged replies of its peer do not keep a server that starts alone from forwarding", async () => {
     const { active, standby } = pair();
-    using _ = await forge({ ...(await activeMark()), name: "forged", nonce: "forged" });
+    using _ = await forge({ ...(await activePresence()), name: "forged", nonce: "forged" });
     await Promise.all([active.kill(), standby.kill()]);
     await standby.start();
     await pair().settled();
@@ -108,8 +109,8 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
 
   test("posing as a conflicting server stops that account alone, and /healthz passes", async () => {
     const { active } = pair();
-    using _ = await forge({ ...(await activeMark()), name: "other", cluster: "other/1(x)" });
-    const { name, cluster } = await activeMark();
+    using _ = await forge({ ...(await activePresence()), name: "other", cluster: "other/1(x)" });
+    const { name, cluster } = await activePresence();
     // Only a new connection waits.
     const conflict = async () => {
       const found = await problemsOfKind(active, "name conflict");

@@ -8,7 +8,6 @@ import { guardProcesses } from "../../lab/process.ts";
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";
 import {
   inTurn,
-  KILL,
   NEW_RULE,
   RETURN,
   STOP,
@@ -73,8 +72,8 @@ describeWith("a pair whose servers get a new configuration one after the other",
   });
 });
 
-describeWith("three servers of one region", ["2.15"], () => {
-  const pair = usePair({ east: ["east/1", "east/2", "east/3"], accounts: ["APP", "BILLING"] });
+describeWith("a pair with two accounts", ["2.15"], () => {
+  const pair = usePair({ accounts: ["APP", "BILLING"] });
 
   test("a standby cannot yield, and the active server cannot yield a single account", async () => {
     const { active, standby } = pair();
@@ -93,7 +92,7 @@ describeWith("three servers of one region", ["2.15"], () => {
     await client.close();
   });
 
-  test("after a yield, all say which one is active since when and why, and are healthy", async () => {
+  test("after a yield, both say which one is active since when and why, and are healthy", async () => {
     const { servers, active, standby } = pair();
     const before = Date.now();
     const act = async () => expect(await pair().yield()).toEqual({ active: standby.name });
@@ -107,7 +106,7 @@ describeWith("three servers of one region", ["2.15"], () => {
     }
   });
 
-  testSteps(pair, [KILL, STOP]);
+  testSteps(pair, [STOP]);
 
   test("the last one reports that it has no standby", async () => {
     const metrics = await metricsAt(pair().active);

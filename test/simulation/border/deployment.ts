@@ -124,13 +124,13 @@ export class BorderDeployment extends Deployment {
   }
 
   #yield(): void {
-    const active = this.gateways.find(({ core }) => core.region?.status.role === "active");
+    const active = this.gateways.find(({ core }) => core.pair?.status.role === "active");
     this.trace.add(`yield ${active?.host}`);
-    active?.command(() => active.core.region!.yield("yield", active.core.now()));
+    active?.command(() => active.core.pair!.yield("yield", active.core.now()));
   }
 
   #watchSwitchovers(): void {
-    const isSwitching = this.gateways.some(({ core }) => core.region?.election.role === "leaving");
+    const isSwitching = this.gateways.some(({ core }) => core.pair?.election.role === "leaving");
     if (isSwitching) this.#switchingAt.push(this.clock.now());
     this.clock.after(TRANSIT_MILLIS / 3, () => this.#watchSwitchovers());
   }

@@ -1,7 +1,7 @@
 // A deployment that watches the election in east: who is active, whether a change had a cause, and whether
 // all is well in the end.
 
-import { carries } from "../../../src/failover/roles.ts";
+import { forwards } from "../../../src/failover/roles.ts";
 import type { RegionRole } from "../../../src/failover/status.ts";
 import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
@@ -9,8 +9,8 @@ import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 
 export const PAUSE_MILLIS_MAX = 1_000;
-/** A server notices a sleep of this length. */
-export const SLEEP_MILLIS = 1_700;
+/** A server notices a stall of this length. */
+export const STALL_MILLIS = 1_700;
 /** A fault explains a change for this time after its end: connections must come back first. */
 const AFTERMATH_MILLIS = 4_000;
 /** Less than the 30 seconds for which a leaf node stays disconnected after a loop. */
@@ -21,7 +21,7 @@ const TRANSIT_MILLIS = 100;
 const FOREVER_MILLIS = 1e9;
 
 export class RegionDeployment extends Deployment {
-  readonly east = this.servers.filter(({ plan }) => plan.hub === "nats-east");
+  readonly east = this.servers.filter(({ plan }) => plan.hub === "nats-east" && !plan.isUnlisted);
   readonly west = this.servers.filter(({ plan }) => plan.hub === "nats-west");
   readonly hubs = this.servers.filter(({ plan }) => plan.cluster === "nats-east");
   /** The gateways of the other regions. */
@@ -57,9 +57,13 @@ export class RegionDeployment extends Deployment {
     this.onStart = (server) => this.#watch(server);
   }
 
+  get standby(): DeployedServer {
+    return this.east.find((server) => server !== this.active)!;
+  }
+
   /** A server can take several roles while it reads one chunk of heartbeats, so each step is observed. */
   #watch(server: DeployedServer): void {
-    const election = server.core.region?.election;
+    const election = server.core.pair?.election;
     if (election === undefined) return;
     const observe = (): void => {
       this.hasSwitchedOver ||= election.role === "joining";
@@ -114,7 +118,7 @@ export class RegionDeployment extends Deployment {
       this.#harmedUntil.set(server, Math.max(until, this.#harmedUntil.get(server) ?? 0));
   }
 
-  /** Waits until one server is active, the others stand by, and each message arrives once. */
+  /** Waits until one server is active, the other stands by, and each message arrives once. */
   settle(): void {
     const until = this.clock.now() + RECOVERY_MILLIS_MAX;
     do this.pass(SERVED_MILLIS / 2);
@@ -126,7 +130,7 @@ export class RegionDeployment extends Deployment {
   #problem(): string | undefined {
     for (const server of this.east) {
       if (!server.isUp) return `${server.host} is down`;
-      const { role, active, servers } = server.core.region!.status;
+      const { role, active, servers } = server.core.pair!.status;
       if (role !== (server === this.active ? "active" : "standby")) return `${server.host} is ${role}`;
       if (active !== this.active.plan.gateway) return `${server.host} takes "${active}" for active`;
       const whole = servers.filter(({ link, missing }) => link !== "down" && missing.length === 0);
@@ -138,7 +142,7 @@ export class RegionDeployment extends Deployment {
   }
 
   #observe(server: DeployedServer): void {
-    const { role, term, cause } = server.core.region!.election;
+    const { role, term, cause } = server.core.pair!.election;
     if (this.#roles.get(server) === "leaving") this.#leftAt = this.clock.now();
     this.#roles.set(server, role);
     const isInvited =
@@ -159,12 +163,12 @@ export class RegionDeployment extends Deployment {
     // Two servers that pause in turn, or do not hear each other, can both fill one vacancy.
     const isRace = this.clock.now() - this.#changedAt <= PAUSE_MILLIS_MAX && term <= this.#term;
     this.#changedAt = this.clock.now();
-    this.#term = active.core.region!.election.term;
-    // Rule 8: after a restart without a direct link, the answers of a server look forged.
-    const key = server.core.sidecar.keyOf(this.active.plan.gateway!);
-    const isUnproved = key !== null && key !== this.active.core.sidecar.key;
+    this.#term = active.core.pair!.election.term;
+    // Rule 8: after a restart without a direct link, the replies of a server look forged.
+    const key = server.core.failover.keyOf(this.active.plan.gateway!);
+    const looksForged = key !== null && key !== this.active.core.failover.key;
     // The end of a conflict is no new mistake.
-    if (active === server && !isRace && !isUnproved && !this.#hasResigned && !this.#isHarmed(this.active)) {
+    if (active === server && !isRace && !looksForged && !this.#hasResigned && !this.#isHarmed(this.active)) {
       this.falseChanges++;
       this.trace.add(`false change from ${this.active.host}`);
     }
@@ -178,16 +182,16 @@ export class RegionDeployment extends Deployment {
 
   #observeConflict(server: DeployedServer, role: RegionRole): void {
     const now = this.clock.now();
-    const carrying = this.east.filter((each) => each.isUp && carries(each.core.region!.election.role));
+    const forwarding = this.east.filter((each) => each.isUp && forwards(each.core.pair!.election.role));
     if (role === "active") {
-      for (const other of carrying)
+      for (const other of forwarding)
         if (other !== server && !this.#replacedAt.has(other)) this.#replacedAt.set(other, now);
     }
-    if (carrying.length > 1) return;
+    if (forwarding.length > 1) return;
     for (const [{ process, host }, since] of this.#replacedAt) {
-      // A process that has slept for so long must give up its role before it forwards anything.
+      // A process that was stalled for so long must give up its role before it forwards anything.
       const { frozenSince, frozenUntil } = process;
-      if (frozenSince <= since && frozenUntil > since && frozenUntil - frozenSince >= SLEEP_MILLIS) continue;
+      if (frozenSince <= since && frozenUntil > since && frozenUntil - frozenSince >= STALL_MILLIS) continue;
       this.conflictMillis = (this.conflictMillis ?? 0) + now - since;
       this.trace.add(`conflict of ${(now - since).toFixed()} ms with ${host}`);
     }

@@ -53,14 +53,14 @@ test.each([0, 300, 700, 3_000])(
     const world = new RegionDeployment(apart + 1, { ...PAIR, west: 2 }, 25);
     world.start();
     const from = world.clock.now();
-    const before = world.servers.filter(({ core }) => core.region?.status.role === "active");
+    const before = world.servers.filter(({ core }) => core.pair?.status.role === "active");
     for (const { core, driver } of before) {
-      expect(core.region!.yield("yield", core.now())).toBeNull();
+      expect(core.pair!.yield("yield", core.now())).toBeNull();
       driver.planTurn();
       world.pass(apart);
     }
     world.pass(2_500);
-    expect(before.map(({ core }) => core.region!.status.role)).toEqual(["standby", "standby"]);
+    expect(before.map(({ core }) => core.pair!.status.role)).toEqual(["standby", "standby"]);
     expect([...world.violations, ...world.probes.strayed(from, world.clock.now() - 100)]).toEqual([]);
   },
 );

@@ -79,15 +79,15 @@ export const REGION_FAULTS = {
     begin: (world, server, millis) => world.sever(hubOf(world, server), world.hubs, millis),
   },
   "sites cut": { harms: "all", begin: cutSites },
-  "marks copied": {
+  "presence copied": {
     harms: "none",
-    begin: (world, server, millis) => holdMarks(world, server, millis, "copied"),
+    begin: (world, server, millis) => holdPresence(world, server, millis, "copied"),
   },
-  "marks invented": {
+  "presence invented": {
     harms: "none",
-    begin: (world, server, millis) => holdMarks(world, server, millis, "invented"),
+    begin: (world, server, millis) => holdPresence(world, server, millis, "invented"),
   },
-  "answers forged": { harms: "none", begin: forgeAnswers },
+  "replies forged": { harms: "none", begin: forgeReplies },
   "machine stalls": { harms: "none", begin: stallMachine },
   "link cut, yield": { harms: "it", leastMillis: 4_000, begin: yieldBehindCutLink },
   "link cut, cluster reset": { harms: "it", isInstant: true, begin: resetBehindCutLink },
@@ -99,11 +99,11 @@ export const REGION_FAULTS = {
 function stop(server: DeployedServer, millis: Millis): void {
   const { core, process } = server;
   const end = (): void => {
-    if (core.region!.isSwitchingOver) process.after(10, end);
+    if (core.pair!.isSwitchingOver) process.after(10, end);
     else server.restart(millis, true);
   };
   server.command(() => {
-    core.region!.yield("stop", core.now());
+    core.pair!.yield("stop", core.now());
     end();
   });
 }
@@ -129,8 +129,9 @@ function cutSites(world: RegionDeployment, server: DeployedServer, millis: Milli
   for (const one of site) world.stall(one, rest, millis);
 }
 
-/** A client of the cluster subscribes to the marks of the server, or to such with a later term. */
-function holdMarks(
+/** A client of the cluster subscribes to the presence subscriptions of the server, or to such with a later
+ *  term. */
+function holdPresence(
   world: RegionDeployment,
   server: DeployedServer,
   millis: Millis,
@@ -138,14 +139,14 @@ function holdMarks(
 ): void {
   const { host } = world.pick(world.hubs);
   for (const { core } of how === "copied" ? world.east : [server]) {
-    for (const { marks, account } of core.sidecar.sessions) {
-      const claims = marks!.claims.filter(({ gateway }) => gateway === server.plan.gateway);
+    for (const [{ account, seat }, hub] of core.failover.hubs) {
+      const claims = hub.claims.filter(({ gateway }) => gateway === server.plan.gateway);
       const invented = {
-        ...marks!.seat,
+        ...seat,
         term: FORGED_TERM,
-        regions: marks!.regions,
+        regions: hub.regions,
         nonce: "x",
-        answers: "",
+        repliesTo: "",
       };
       const subjects =
         how === "copied"
@@ -157,14 +158,15 @@ function holdMarks(
   }
 }
 
-/** A leaf node of the cluster poses as the server, with a later term. Unlike a client, it sees questions. */
-function forgeAnswers(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
-  const [session] = server.core.sidecar.sessions;
-  if (session === undefined) return;
-  const { seat, regions } = session.marks!;
+/** A leaf node of the cluster poses as the server, with a later term. Unlike a client, it sees probes. */
+function forgeReplies(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
+  const [hub] = server.core.failover.hubs.values();
+  if (hub === undefined) return;
+  const { session, regions } = hub;
+  const { seat } = session;
   const account = server.core.accounts.text(session.account);
-  const markLine = (answers: string): string =>
-    `LS+ ${presenceSubject({ ...seat, term: FORGED_TERM, regions, nonce: "x", answers }, "a guess")}\r\n`;
+  const presenceLine = (repliesTo: string): string =>
+    `LS+ ${presenceSubject({ ...seat, term: FORGED_TERM, regions, nonce: "x", repliesTo }, "a guess")}\r\n`;
   const opened = (end: End): void => {
     const outlet = new Outlet(world.clock, end);
     let rest = "";
@@ -172,25 +174,24 @@ function forgeAnswers(world: RegionDeployment, server: DeployedServer, millis: M
       const lines = (rest + textOf(chunk)).split("\r\n");
       rest = lines.pop()!;
       for (const line of lines) {
-        const mark = line.startsWith("LS+ ") ? readPresence(line.slice("LS+ ".length)) : null;
-        if (mark?.term === null) outlet.put(markLine(mark.nonce));
+        const presence = line.startsWith("LS+ ") ? readPresence(line.slice("LS+ ".length)) : null;
+        if (presence?.term === null) outlet.put(presenceLine(presence.nonce));
       }
     };
     end.events = { data, drain: () => outlet.flush(), gone: () => {} };
     const login = { user: account, pass: account, name: `forger ${world.random.uint32()}` };
-    outlet.put(`CONNECT ${JSON.stringify(login)}\r\n${markLine("")}`);
+    outlet.put(`CONNECT ${JSON.stringify(login)}\r\n${presenceLine("")}`);
     world.clock.after(millis, () => end.terminate());
   };
   const { host } = world.pick(world.hubs);
   world.network.dial({ from: host, to: host, port: LEAF_PORT, opened, failed: () => {} });
 }
 
-/** The standbys freeze. When they wake, they take the processor from the active server for a second. */
+/** The standby freezes. When it wakes, it takes the processor from the active server for a second. */
 function stallMachine(world: RegionDeployment, _: DeployedServer, millis: Millis): void {
-  const { active, east } = world;
-  const standbys = east.filter((other) => other !== active);
-  world.harm(standbys, millis);
-  for (const { process } of standbys) process.freeze(millis);
+  const { active, standby } = world;
+  world.harm([standby], millis);
+  standby.process.freeze(millis);
   world.clock.after(millis, () => {
     // A second pause would make it a freeze.
     if (world.layout.isBusy) world.harm([active], 0);
@@ -214,7 +215,7 @@ function yieldBehindCutLink(world: RegionDeployment, server: DeployedServer, mil
 }
 
 function yieldRole(server: DeployedServer): void {
-  server.command(() => server.core.region!.yield("yield", server.core.now()));
+  server.command(() => server.core.pair!.yield("yield", server.core.now()));
 }
 
 /** By up to an hour, in either direction. */

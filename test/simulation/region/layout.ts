@@ -3,9 +3,10 @@
 import type { ServerPlan } from "../server-plan.ts";
 
 export interface RegionLayout {
-  /** Number of servers of east, and of west. */
-  readonly east: number;
+  /** Number of servers of west. East has two. */
   readonly west: number;
+  /** A test can start east/0 beside them. */
+  readonly hasThird: boolean;
   /** There is a third region, whose connections are like those of a nats-server. */
   readonly hasNorth: boolean;
   /** The processes of east pause again and again, for up to a second. */
@@ -13,29 +14,31 @@ export interface RegionLayout {
   /** The servers of east never reach each other. */
   readonly hasFirewall: boolean;
   /** The cluster has isolate_leafnode_interest. */
-  readonly hidesMarks: boolean;
+  readonly hidesPresence: boolean;
   /** The resumable links between regions are compressed. */
   readonly compresses: boolean;
 }
 
 export const PAIR: RegionLayout = {
-  east: 2,
   west: 1,
+  hasThird: false,
   hasNorth: false,
   isBusy: false,
   hasFirewall: false,
-  hidesMarks: false,
+  hidesPresence: false,
   compresses: false,
 };
 
-export function plansOf({ east, west, hasNorth, hidesMarks, compresses }: RegionLayout): ServerPlan[] {
+export function plansOf({ west, hasThird, hasNorth, hidesPresence, compresses }: RegionLayout): ServerPlan[] {
   const north = { host: "north", region: "north", gateway: "north", hasClients: true, isPlain: true };
+  const third = { host: "gw0.east", region: "east", gateway: "east/0", hub: "nats-east", isUnlisted: true };
   return [
-    ...cluster("east", 3).map((plan) => ({ ...plan, isolates: hidesMarks })),
-    ...sidecars("east", east, compresses),
+    ...cluster("east", 3).map((plan) => ({ ...plan, isolates: hidesPresence })),
+    ...sidecars("east", 2, compresses),
     ...cluster("west", west),
     ...sidecars("west", west, compresses),
     ...(hasNorth ? [north] : []),
+    ...(hasThird ? [third] : []),
   ];
 }
 

@@ -1,7 +1,7 @@
 // Random trials with one to six faults at once, and what must hold in each of them.
 
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { PAUSE_MILLIS_MAX, SLEEP_MILLIS } from "./deployment.ts";
+import { PAUSE_MILLIS_MAX, STALL_MILLIS } from "./deployment.ts";
 import { REGION_FAULTS, type RegionFault, type RegionFaultName } from "./faults.ts";
 import { PAIR } from "./layout.ts";
 import type { Trial, TrialFault, TrialOutcome } from "./trial.ts";
@@ -9,7 +9,7 @@ import type { Trial, TrialFault, TrialOutcome } from "./trial.ts";
 const NAMES = Object.keys(REGION_FAULTS) as RegionFaultName[];
 const FAULTS_MAX = 6;
 const PERIOD_MILLIS = 250;
-/** While two servers carry, a fault can delay one of them until the election notices it. */
+/** While two servers forward, a fault can delay one of them until the election notices it. */
 const SHARED_DELAY_MILLIS = 2_000;
 
 export function trialOf(seed: number): Trial {
@@ -24,9 +24,9 @@ export function trialOf(seed: number): Trial {
   };
   const faults = Array.from({ length: 1 + below(random, FAULTS_MAX) }, fault).sort((a, b) => a.at - b.at);
   const hasNorth = oneIn(4) || faults.some(({ name }) => name === "old configuration");
-  const sizes = { east: oneIn(3) ? 3 : 2, west: oneIn(6) ? 2 : 1 };
+  const west = oneIn(6) ? 2 : 1;
   const traits = { hasNorth, isBusy: oneIn(4), hasFirewall: oneIn(10), compresses: oneIn(16) };
-  const layout = { ...PAIR, ...sizes, ...traits };
+  const layout = { ...PAIR, west, ...traits };
   // A firewall that restarts resets all connections in one moment.
   const reset = faults.findIndex(({ name }) => name === "cluster reset");
   if (reset >= 0 && faults.length < FAULTS_MAX && oneIn(2))
@@ -52,7 +52,7 @@ const has = ({ faults }: Trial, ...names: RegionFaultName[]): boolean =>
 /** Each part of the cluster may then get its own copy, and the routes deliver what they hold later. */
 export const holdsRoutes = (trial: Trial): boolean => has(trial, "routes cut", "sites cut");
 
-/** Messages arrive twice or late only while two servers carry, or if the network holds them. */
+/** Messages arrive twice or late only while two servers forward, or if the network holds them. */
 function allowanceOf(trial: Trial, { hasSwitchedOver, hasWestChanged, conflictMillis }: TrialOutcome) {
   const { faults, layout, periodMillis } = trial;
   const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
@@ -68,7 +68,7 @@ function allowanceOf(trial: Trial, { hasSwitchedOver, hasWestChanged, conflictMi
   if (isHeld && conflictMillis !== null) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
   if (isHeld || isBehind) return { twiceMillis, lateMillis: wholeMillis };
   const isDisturbed = hasSwitchedOver && (layout.isBusy || faults.length > 1);
-  const lateMillis = conflictMillis === null ? 0 : conflictMillis + SLEEP_MILLIS;
+  const lateMillis = conflictMillis === null ? 0 : conflictMillis + STALL_MILLIS;
   // A paused server holds its messages that much longer, and then reads its connections in any order.
   const pauseMillis = layout.isBusy && (hasSwitchedOver || hasWestChanged) ? PAUSE_MILLIS_MAX : 0;
   return {
@@ -80,7 +80,7 @@ function allowanceOf(trial: Trial, { hasSwitchedOver, hasWestChanged, conflictMi
 /** Whether each message must arrive: no fault gives a reason to change the role, or there are only yields. */
 function losesNothing(trial: Trial): boolean {
   const { faults } = trial;
-  if (has(trial, "old configuration", "answers forged", "machine stalls")) return false;
+  if (has(trial, "old configuration", "replies forged", "machine stalls")) return false;
   return (
     faults.every(({ name }) => REGION_FAULTS[name].harms === "none" || name === "region slow for all") ||
     faults.every(({ name }) => name === "yield")
@@ -90,20 +90,20 @@ function losesNothing(trial: Trial): boolean {
 export function describeTrial({ seed, layout, faults }: Trial): string {
   const traits = Object.entries(layout).flatMap(([trait, value]) => (value === true ? trait : []));
   const texts = faults.map(({ name, hits, at, millis }) => `${name} (${hits}) ${at}+${millis}`);
-  return `seed ${seed}, ${[`${layout.east} and ${layout.west} servers`, ...traits].join(", ")}: ${texts.join("; ")}`;
+  return `seed ${seed}, ${[`${layout.west} in west`, ...traits].join(", ")}: ${texts.join("; ")}`;
 }
 
 /** The reverse of describeTrial(). Throws if the text has another form. */
 export function readTrial(text: string): Trial {
-  const head = /^seed (\d+), (\d) and (\d) servers((?:, \w+)*): (.+)$/.exec(text);
+  const head = /^seed (\d+), (\d) in west((?:, \w+)*): (.+)$/.exec(text);
   if (head === null) throw new Error(`expected a line like "${describeTrial(trialOf(1))}"`);
-  const [seed, east, west] = head.slice(1, 4).map(Number) as [number, number, number];
-  const traits = Object.fromEntries((head[4]!.match(/\w+/g) ?? []).map((trait) => [trait, true]));
-  const faults = head[5]!.split("; ").map((each): TrialFault => {
+  const [seed, west] = head.slice(1, 3).map(Number) as [number, number];
+  const traits = Object.fromEntries((head[3]!.match(/\w+/g) ?? []).map((trait) => [trait, true]));
+  const faults = head[4]!.split("; ").map((each): TrialFault => {
     const [, name = "", hits, at, millis] = /^(.+) \((active|standby)\) (\d+)\+(\d+)$/.exec(each) ?? [];
     if (!Object.hasOwn(REGION_FAULTS, name))
       throw new Error(`"${each}" is no fault; there are: ${NAMES.join("; ")}`);
     return { name, hits, at: Number(at), millis: Number(millis) } as TrialFault;
   });
-  return { seed, layout: { ...PAIR, east, west, ...traits }, faults, periodMillis: PERIOD_MILLIS };
+  return { seed, layout: { ...PAIR, west, ...traits }, faults, periodMillis: PERIOD_MILLIS };
 }

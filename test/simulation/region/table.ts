@@ -44,7 +44,12 @@ const NORTH = { hasNorth: true };
 export const FAILURE_TABLE: readonly FailureRow[] = [
   row("the active server is killed", [KILL], 200, 1),
   row("the same, and it is back after 0.1 s", [active("kill", 100)], 200, 1),
-  row("the same, and a client keeps its marks", [active("marks copied", 3_000), KILL], 2_400, 1),
+  row(
+    "the same, and a client keeps its presence subscriptions",
+    [active("presence copied", 3_000), KILL],
+    2_400,
+    1,
+  ),
   row("it yields", [active("yield", 1_000)], 0, 1),
   row("it stops", [active("stop", 1_000)], 0, 1),
   row("it freezes for 5 s", [FREEZE], 2_400, 1),
@@ -68,8 +73,8 @@ export const FAILURE_TABLE: readonly FailureRow[] = [
   row("the direct link is blocked for 20 s", [active("link blocked", 20_000)], 0, 0),
   row("the standby freezes for 5 s", [standby("freeze", 5_000)], 0, 0),
   row("the standby has no network for 5 s", [standby("no network", 5_000)], 0, 0),
-  row("a client invents marks of the standby", [standby("marks invented", 3_000)], 0, 0),
-  row("a leaf node answers in the name of the standby", [standby("answers forged", 3_000)], 0, 0),
+  row("a client invents presence subscriptions of the standby", [standby("presence invented", 3_000)], 0, 0),
+  row("a leaf node answers in the name of the standby", [standby("replies forged", 3_000)], 0, 0),
   row("the standby wakes, and the active server pauses for 1 s", [active("machine stalls", 3_000)], 0, 0),
   row(
     "the direct link is cut, and then the cluster's are reset",
@@ -82,8 +87,8 @@ export const FAILURE_TABLE: readonly FailureRow[] = [
   row("the cluster is cut in two for 5 s", [active("routes blocked", 5_000)], 7_500, 0),
   row("never a direct link: killed", [KILL], 2_400, 1, { hasFirewall: true }),
   row("never a direct link: frozen", [FREEZE], 2_400, 1, { hasFirewall: true }),
-  row("the cluster hides marks: killed", [KILL], 2_400, 1, { hidesMarks: true }),
-  row("the cluster hides marks: frozen", [FREEZE], 2_400, 1, { hidesMarks: true }),
+  row("the cluster hides presence subscriptions: killed", [KILL], 2_400, 1, { hidesPresence: true }),
+  row("the cluster hides presence subscriptions: frozen", [FREEZE], 2_400, 1, { hidesPresence: true }),
 ];
 
 export function trialOfRow({ faults, layout }: FailureRow, seed: number, periodMillis: Millis): Trial {

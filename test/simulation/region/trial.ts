@@ -71,8 +71,8 @@ export function runTrial({ seed, layout, faults, periodMillis }: Trial): TrialOu
 }
 
 function begin(world: RegionDeployment, { name, hits, millis }: TrialFault): void {
-  const { active, east } = world;
-  const server = hits === "active" ? active : world.pick(east.filter((other) => other !== active));
+  const { active, standby, east } = world;
+  const server = hits === "active" ? active : standby;
   const fault: RegionFault = REGION_FAULTS[name];
   world.trace.add(`fault "${name}" of ${server.host} for ${millis}`);
   world.harm({ it: [server], all: east, none: [] }[fault.harms], fault.isInstant ? 0 : millis);

@@ -47,6 +47,9 @@ labels:
 {{- if and (not $isSidecar) (gt (len $urls) 1) }}
 {{- fail "config.leafnodes.remotes: several servers need a NATS cluster beside them; write its urls and account" }}
 {{- end }}
+{{- if gt (len $urls) 2 }}
+{{- fail (printf "config.gateway.gateways: a region has at most two sidecars, but the entry %s has %d urls" $region (len $urls)) }}
+{{- end }}
 {{- $servers := list }}
 {{- range $at, $url := $urls }}
 {{- $address := (urlParse $url).host }}

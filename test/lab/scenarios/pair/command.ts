@@ -30,7 +30,7 @@ const FAILURES: readonly Scene[] = [
       steps.CRASH,
       steps.STANDBY_FREEZES,
       steps.HUB_KILLED,
-      steps.KILL_WITH_COPIED_MARKS,
+      steps.KILL_WITH_COPIED_PRESENCE,
       steps.STOP,
     ],
   },

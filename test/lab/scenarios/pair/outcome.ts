@@ -19,7 +19,7 @@ export interface Outcome extends Delivery {
 
 export interface Promises {
   readonly isLossless?: boolean;
-  /** Two servers may carry until they notice each other. */
+  /** Two servers may forward until they notice each other. */
   readonly mayDuplicate?: boolean;
   /** So many messages may be reordered by any time. */
   readonly lateCountMax?: number;

@@ -1,6 +1,6 @@
 // What an operator does to the servers of a region, and what can happen to their processes.
 
-import { PRESENCE_PREFIX } from "../../../../src/failover/presence.ts";
+import { PRESENCE_PREFIX } from "../../../../src/protocol/subject/reserved.ts";
 import { during, freeze, kill } from "../../faults/faults.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
@@ -57,11 +57,11 @@ export const CRASH: Step = {
   act: ({ active }) => active.kill().then(() => active.start()),
 };
 
-export const KILL_WITH_COPIED_MARKS: Step = {
-  name: "the active server is killed, and a client keeps its marks alive",
+export const KILL_WITH_COPIED_PRESENCE: Step = {
+  name: "the active server is killed, and a client keeps its presence subscriptions alive",
   changes: 1,
   async act(pair) {
-    for (const { subject, account } of await marksIn(pair)) {
+    for (const { subject, account } of await presencesIn(pair)) {
       const client = await pair.world.client("EAST", account === "$G" ? {} : { account });
       client.subscribe(subject);
       await client.flush();
@@ -97,18 +97,18 @@ export function outage(pair: Pair): Promise<unknown> {
   return Bun.sleep(OUTAGE_MILLIS).then(() => pair.takenOver());
 }
 
-/** The marks that leaf nodes hold in the cluster. Throws if there is none. */
-export async function marksIn({ world }: Pair): Promise<{ subject: string; account: string }[]> {
+/** The presence subscriptions that leaf nodes hold in the cluster. Throws if there is none. */
+export async function presencesIn({ world }: Pair): Promise<{ subject: string; account: string }[]> {
   type Leafz = { leafs: { account: string; subscriptions_list?: string[] }[] | null };
   const pages = await Promise.all(world.members("EAST").map((hub) => monitor<Leafz>(hub, "leafz?subs=1")));
-  const marks = pages
+  const presences = pages
     .flatMap(({ leafs }) => leafs ?? [])
     .flatMap(({ account, subscriptions_list = [] }) =>
       subscriptions_list.map((subject) => ({ subject, account })),
     )
     .filter(({ subject }) => subject.startsWith(PRESENCE_PREFIX));
-  if (marks.length === 0) throw new Error("the cluster has no mark");
-  return marks;
+  if (presences.length === 0) throw new Error("the cluster has no presence subscription");
+  return presences;
 }
 
 /** Does something to the standby, and when that is ready again, to the active server. */

@@ -1,0 +1,183 @@
+// The cluster as the witness of the election, over all our connections to it. PINGs check that it responds,
+// and probes ask it which server is active.
+
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { CLAIMS_MAX } from "../lib/limits.ts";
+import type { HubSession } from "../sessions/leaf/hub-session.ts";
+import type { Election } from "./election.ts";
+import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
+import { DOUBT_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+
+/** Probes go out in this many accounts. */
+const WITNESSES = 4;
+/** While messages arrive, a PONG may be this late: it waits behind them. */
+const BUSY_MILLIS: Millis = 3_000;
+/** After this time without a PONG, a standby tries another server of the cluster. */
+const ABANDON_MILLIS: Millis = 5_000;
+
+interface Check {
+  readonly hub: Hub;
+  readonly session: HubSession;
+  /** When the last PING was sent. */
+  sentAt: Millis;
+  /** How long this process has been awake since then: without the PONG, and without any input. */
+  waitedMillis: Millis;
+  quietMillis: Millis;
+  /** `session.blockedSince` at the previous step. It advances when the hub reads. */
+  blockedSince: Millis;
+  /** The round of probes that the PING follows; 0 for none. */
+  round: number;
+  /** Monitoring shows the connection as a standby. */
+  standsBy: boolean;
+}
+
+export class Cluster {
+  readonly #checks = new Map<Hub, Check>();
+  /** The same as a list; null after a change. */
+  #list: readonly Check[] | null = null;
+  /** The round of probes that the cluster has not confirmed yet. */
+  #round = 1;
+  #probedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** For each server: the account of its latest probe, and of its latest reply without a valid MAC. */
+  readonly #lastAccounts = new Map<string, number>();
+
+  /** `changed` is called when the number of responding connections may have changed. */
+  constructor(
+    private readonly election: Election,
+    private readonly changed: () => void,
+  ) {}
+
+  /** Adds a connection that no conflicting server keeps out. */
+  add(hub: Hub, now: Millis): void {
+    const times = { sentAt: now, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
+    this.#checks.set(hub, { hub, session: hub.session, ...times, round: 0, standsBy: false });
+    this.#list = null;
+    this.changed();
+  }
+
+  remove(hub: Hub): void {
+    if (!this.#checks.delete(hub)) return;
+    this.#list = null;
+    this.changed();
+  }
+
+  get count(): number {
+    return this.#checks.size;
+  }
+
+  get hubs(): Hub[] {
+    return [...this.#checks.keys()];
+  }
+
+  /** The connections on which the cluster responds. */
+  get responding(): Hub[] {
+    return this.#all.filter(responds).map(({ hub }) => hub);
+  }
+
+  /** Whether any account has an authentic presence subscription of this server. */
+  shows(gateway: string): boolean {
+    return this.#all.some(({ hub }) => hub.shows(gateway));
+  }
+
+  /** Unlike shows(), it ignores the MAC. */
+  hasPresence(isAuthor: (gateway: string) => boolean): boolean {
+    return this.#all.some(({ hub }) => hub.claims.some(({ gateway }) => isAuthor(gateway)));
+  }
+
+  /** The removal must have been seen: a hub need not send existing subscriptions to a new connection. */
+  isPresenceGone(gateway: string): boolean {
+    return !this.shows(gateway) && this.#all.some(({ hub }) => hub.removed.has(gateway));
+  }
+
+  /** Rule 8: whether a probe or reply may count in the election. A leaf node can forge replies and repeat
+   *  probes in its own account, but a real server appears in several. So the previous one must be from
+   *  another account, unless we have no other. */
+  confirms({ gateway, presence, isAuthentic }: PresenceEvent, account: number): boolean {
+    if (isAuthentic && presence.term !== null) return true;
+    const accounts = this.#lastAccounts;
+    const key = `${presence.term === null ? "probe" : "reply"} ${gateway}`;
+    const before = accounts.get(key) ?? account;
+    accounts.set(key, account);
+    // An account that invents names displaces its own entries.
+    if (accounts.size > CLAIMS_MAX) {
+      const own = accounts.keys().find((each) => each !== key && accounts.get(each) === account);
+      accounts.delete(own ?? accounts.keys().next().value!);
+    }
+    return (
+      before !== account || !this.#all.some((each) => each.session.account !== account && responds(each))
+    );
+  }
+
+  /** Advances the timers of the PINGs that have no PONG yet. */
+  advanceTimers(awakeMillis: Millis, now: Millis): void {
+    for (const check of this.#all) {
+      const { session } = check;
+      if (!session.isChecking) continue;
+      // The PING may wait behind other output, of which the hub has just read a part.
+      const isRead = session.blockedSince > check.blockedSince && session.blockedSince !== NEVER;
+      check.blockedSince = session.blockedSince;
+      if (isRead) check.waitedMillis = check.quietMillis = 0;
+      check.waitedMillis += awakeMillis;
+      check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - session.lastActivity);
+      if (!session.ready && check.waitedMillis >= ABANDON_MILLIS)
+        session.close("Stale Connection", null, true);
+    }
+  }
+
+  /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING with
+   *  each heartbeat. The others share 100 PINGs a second, or 1,000 while any of them does not respond. */
+  send(now: Millis): void {
+    const idle = this.#all.filter(({ session }) => !session.isChecking);
+    const witnesses = this.#witnesses(idle, now);
+    const othersMillis = Math.max(HEARTBEAT_MILLIS, this.count * (this.#all.every(responds) ? 10 : 1));
+    const watched = new Set<string>();
+    for (const check of idle) {
+      const { hub, session } = check;
+      const isWitness = witnesses.includes(check);
+      const millis = watched.has(session.remoteServerId) ? othersMillis : HEARTBEAT_MILLIS;
+      watched.add(session.remoteServerId);
+      if (!isWitness && now - check.sentAt < millis) continue;
+      if (isWitness) hub.probe(now);
+      check.round = isWitness ? this.#round : 0;
+      check.sentAt = now;
+      session.check();
+    }
+  }
+
+  /** The connections for the next round of probes. Prefers accounts that have a credible claim. */
+  #witnesses(idle: readonly Check[], now: Millis): readonly Check[] {
+    if (idle.length === 0 || now - this.#probedAt < HEARTBEAT_MILLIS) return [];
+    if (!this.election.needsProbes(now)) return [];
+    this.#probedAt = now;
+    const claimed = idle.filter(({ hub }) => hub.claims.some(isCredible));
+    return [...new Set([...claimed, ...idle])].slice(0, WITNESSES);
+  }
+
+  /** The PONG also shows that the cluster has read the probe before the PING. */
+  onPong(hub: Hub): void {
+    const check = this.#checks.get(hub);
+    if (check === undefined) return;
+    if (!responds(check)) this.changed();
+    check.waitedMillis = check.quietMillis = 0;
+    if (check.round !== this.#round) return;
+    this.#round++;
+    this.election.onProbeRead();
+  }
+
+  /** Lets monitoring show each connection as a standby. */
+  standBy(now: Millis): void {
+    for (const check of this.#all) {
+      if (!check.standsBy) check.session.host.remotes.standsBy(check.session, "", now);
+      check.standsBy = true;
+    }
+  }
+
+  get #all(): readonly Check[] {
+    this.#list ??= [...this.#checks.values()];
+    return this.#list;
+  }
+}
+
+function responds({ waitedMillis, quietMillis }: Check): boolean {
+  return quietMillis < DOUBT_MILLIS && waitedMillis < BUSY_MILLIS;
+}

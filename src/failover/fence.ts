@@ -1,0 +1,135 @@
+// How the active server becomes the only one that forwards an account. It logs in at the cluster with the
+// names of each *rival*, which makes the cluster close the rival's connection (src/sessions/leaf/fence.ts).
+// A rival is the peer or a conflicting server, if it claims the account.
+
+import { assert } from "../lib/assert.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { Echo } from "../sessions/leaf/hub-session.ts";
+import type { Election } from "./election.ts";
+import type { FailoverHost } from "./host.ts";
+import { type Claim, type Hub, isCredible } from "./hub.ts";
+import { forwards } from "./roles.ts";
+import { DOUBT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+
+/** Rivals that one connection fences at a time. */
+const RIVALS_MAX = 4;
+
+/** A connection to close. */
+interface Target extends Pick<Claim, "gateway" | "isFenced"> {
+  readonly presence: Pick<Claim["presence"], "name" | "cluster" | "hub">;
+}
+
+export class Fencing {
+  /** `done` is called when the fence of a connection has ended. */
+  constructor(
+    private readonly host: FailoverHost,
+    private readonly election: Election,
+    private readonly done: () => void,
+  ) {}
+
+  /** Fences the rivals, and then lets the connection forward. Call it at each step of the active server. */
+  activate(hub: Hub, now: Millis): void {
+    const { role, term, replaced } = this.election;
+    assert(role === "active" && hub.isAdmitted, "only an admitted connection of the active server fences");
+    const { session, fence } = hub;
+    const rivals = this.#rivalsAt(hub, now);
+    fence.rivalSince = rivals.length === 0 ? NEVER : Math.min(fence.rivalSince, now);
+    if (fence.term !== term) this.#fenceFirst(hub, rivals, now);
+    else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
+    if (!session.ready && (fence.term !== term || fence.latest.running > 0)) return;
+    if (!session.ready && this.host.awaitsImports(session, now)) return;
+    const takesOver = !session.ready && (replaced !== null || hub.wasClaimed);
+    this.#withhold(
+      hub,
+      takesOver || rivals.some(isCredible) ? now + FORGET_MILLIS : fence.withholdsUntil,
+      now,
+    );
+    if (hub.term !== term) hub.show(term);
+    if (!session.ready) session.startForwarding(now);
+  }
+
+  /** The interest of a rival arrives right behind its presence subscription, before the next step. */
+  onPresence(hub: Hub, now: Millis): void {
+    if (!hub.isAdmitted || this.election.role !== "active") return;
+    if (this.#rivalsAt(hub, now).some(isCredible)) this.#withhold(hub, now + FORGET_MILLIS, now);
+  }
+
+  /** Rule 11: keeps interest from the regions that the cluster may have from them, by way of a rival. */
+  #withhold(hub: Hub, until: Millis, now: Millis): void {
+    const { session, fence } = hub;
+    fence.withholdsUntil = until;
+    if (hub.claims.some((claim) => isCredible(claim) && this.election.mayBePeer(claim.gateway, now)))
+      fence.peerClaimedAt = now;
+    if (now < until) session.withhold(Echo.Api | Echo.Names);
+    else session.withhold(now < fence.peerClaimedAt + FORGET_MILLIS ? Echo.Names : 0);
+  }
+
+  /** Rule 1: fences each rival, and the replaced server even if the cluster does not show it. */
+  #fenceFirst(hub: Hub, rivals: readonly Claim[], now: Millis): void {
+    const { replaced, term } = this.election;
+    // A peer that says that it has left needs no fence, if its claim ends in a moment.
+    const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
+    if (haveLeft && now - hub.fence.rivalSince < HEARTBEAT_MILLIS) return;
+    hub.fence.term = term;
+    const targets: Target[] = [...rivals];
+    if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {
+      const target = { gateway: replaced.name, presence: { ...replaced.login, hub: "" }, isFenced: false };
+      if (!this.#isOut(hub, target, now)) targets.push(target);
+    }
+    // A claim that any client can have invented gets one attempt.
+    for (const claim of rivals) claim.isFenced = !isCredible(claim);
+    if (targets.length > 0) this.#fence(hub, targets, now);
+  }
+
+  /** Rules 1 and 8: fences each second while a rival stays. If the two have each other's key, the election
+   *  ends the conflict sooner. If not, the smaller name fences at once, so that they do not fence each other.
+   *  The fenced server reconnects, and stays out because the other one replies to its probes. */
+  #fenceAgain(hub: Hub, rivals: readonly Claim[], now: Millis): void {
+    const { rivalSince, latest } = hub.fence;
+    const goesFirst = ({ hasReplied, isAuthentic, presence }: Claim): boolean =>
+      hasReplied && !isAuthentic && hub.session.loginCluster < presence.cluster;
+    const isDue = now - rivalSince >= DOUBT_MILLIS || rivals.some(goesFirst);
+    if (!isDue || latest.running > 0 || now - latest.at < DOUBT_MILLIS) return;
+    // Clients can invent claims without end, so a claim without a valid MAC must reply to a probe first.
+    const credible = rivals.filter(isCredible);
+    if (credible.length > 0) this.#fence(hub, credible, now);
+    else if (now - hub.probedAt >= DOUBT_MILLIS) hub.probe(now);
+  }
+
+  #fence(hub: Hub, targets: readonly Target[], now: Millis): void {
+    const { host, entry } = hub.session;
+    const latest = { at: now, running: targets.length };
+    hub.fence.latest = latest;
+    for (const target of targets) {
+      // A login that has waited in the queue must not close a later connection of that server.
+      const isNeeded = (): boolean =>
+        forwards(this.election.role) && !this.#isOut(hub, target, this.host.core.now());
+      host.remotes.fence(entry, { seat: target.presence, isNeeded }, (hasLoggedIn) => {
+        target.isFenced ||= hasLoggedIn;
+        if (--latest.running === 0) this.done();
+      });
+    }
+  }
+
+  /** The claims that need a fence, credible ones first. */
+  #rivalsAt(hub: Hub, now: Millis): Claim[] {
+    const isRival = (claim: Claim): boolean =>
+      this.election.mayBePeer(claim.gateway, now)
+        ? claim.isAuthentic || !this.#hasLeft(claim.gateway, now)
+        : isCredible(claim) && hub.sharesRegion(claim.presence);
+    return hub.claims
+      .filter((claim) => !claim.isFenced && isRival(claim))
+      .sort((a, b) => Number(isCredible(b)) - Number(isCredible(a)))
+      .slice(0, RIVALS_MAX);
+  }
+
+  /** Whether both the peer and the cluster say that it no longer forwards the account. */
+  #isOut(hub: Hub, { gateway }: Target, now: Millis): boolean {
+    return this.#hasLeft(gateway, now) && hub.removed.has(gateway) && !hub.shows(gateway);
+  }
+
+  #hasLeft(gateway: string, now: Millis): boolean {
+    const { peer } = this.election;
+    return peer?.name === gateway && peer.idle(now) !== null;
+  }
+}
