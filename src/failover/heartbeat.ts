@@ -10,7 +10,7 @@ import { ROLES } from "./roles.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
 
 /** What a server says of itself. */
-export interface ServerState extends Reach, HubLogin {
+export interface HeartbeatState extends Reach, HubLogin {
   readonly role: RegionRole;
   /** Grows each time that a server becomes active. */
   readonly term: number;
@@ -30,7 +30,7 @@ export interface ServerState extends Reach, HubLogin {
   readonly damping?: readonly DampedCause[];
 }
 
-export interface Heartbeat extends ServerState {
+export interface Heartbeat extends HeartbeatState {
   /** The author's clock. It grows with each heartbeat. */
   readonly time: Millis;
   /** The last `time` that the author has read on this connection; null before the first. */

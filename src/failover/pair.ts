@@ -13,10 +13,10 @@ import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import { Cluster } from "./cluster.ts";
 import type { Election, Situation } from "./election.ts";
 import type { Fencing } from "./fence.ts";
-import { readHeartbeat, type ServerState } from "./heartbeat.ts";
+import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
-import { type GatewaySession, PeerLinks } from "./peer-links.ts";
+import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { OwnReach, type Reach } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
 import { forwards, type RegionEvent } from "./roles.ts";
@@ -236,7 +236,7 @@ export class Pair {
     };
   }
 
-  #state(reach: Reach, now: Millis): ServerState {
+  #state(reach: Reach, now: Millis): HeartbeatState {
     const { election, host } = this;
     const { role, term, cause } = election;
     const switchover = this.#switchover;
@@ -255,13 +255,13 @@ export class Pair {
   // ---- the peer ----
 
   /** Call it for each gateway connection whose handshake is done. */
-  linked(session: GatewaySession): void {
+  linked(session: PeerSession): void {
     if (!arePeers(this.election.name, session.gateway)) return;
     this.#links.add(session);
     this.stepSoon();
   }
 
-  unlinked(session: GatewaySession): void {
+  unlinked(session: PeerSession): void {
     const { peer } = this.election;
     if (!this.#links.remove(session) || peer?.name !== session.gateway) return;
     peer.isLinked &&= this.#links.has(peer.heartbeat?.key);
@@ -269,7 +269,7 @@ export class Pair {
   }
 
   /** `value`: the heartbeat as parsed JSON, not yet validated. */
-  onHeartbeat(session: GatewaySession, value: unknown, now: Millis): void {
+  onHeartbeat(session: PeerSession, value: unknown, now: Millis): void {
     const { election, host, owner } = this;
     const { gateway } = session;
     const heartbeat = readHeartbeat(value);

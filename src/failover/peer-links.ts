@@ -3,10 +3,10 @@
 import type { Millis } from "../lib/clock.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import { type Heartbeat, heartbeatLine, type ServerState } from "./heartbeat.ts";
+import { type Heartbeat, type HeartbeatState, heartbeatLine } from "./heartbeat.ts";
 import { HEARTBEAT_MILLIS } from "./times.ts";
 
-export type GatewaySession = GatewayInbound | GatewayOutbound;
+export type PeerSession = GatewayInbound | GatewayOutbound;
 
 /** Room for the heartbeats of one turn. If more is pending, the peer does not read, and none is added. */
 const PENDING_BYTES_MAX = 4_096;
@@ -23,15 +23,15 @@ interface PeerLink {
 }
 
 export class PeerLinks {
-  readonly #links = new Map<GatewaySession, PeerLink>();
+  readonly #links = new Map<PeerSession, PeerLink>();
   #time: Millis = 0;
 
-  add(session: GatewaySession): void {
+  add(session: PeerSession): void {
     this.#links.set(session, { received: null, sent: "", sentAt: 0 });
   }
 
   /** Returns false if the connection leads to another region. */
-  remove(session: GatewaySession): boolean {
+  remove(session: PeerSession): boolean {
     return this.#links.delete(session);
   }
 
@@ -41,7 +41,7 @@ export class PeerLinks {
   }
 
   /** Returns false if the connection leads to another region. */
-  onHeartbeat(session: GatewaySession, heartbeat: Heartbeat): boolean {
+  onHeartbeat(session: PeerSession, heartbeat: Heartbeat): boolean {
     const link = this.#links.get(session);
     if (link === undefined) return false;
     // After a change of its role, the peer waits for a fresh echo.
@@ -51,7 +51,7 @@ export class PeerLinks {
   }
 
   /** Sends a heartbeat on each connection where one is due, or where the state has changed. */
-  send(state: ServerState, now: Millis): void {
+  send(state: HeartbeatState, now: Millis): void {
     const text = JSON.stringify(state);
     this.#time = Math.max(now, this.#time + TIME_STEP);
     for (const [{ egress, closing }, link] of this.#links) {

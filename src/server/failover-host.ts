@@ -1,10 +1,28 @@
 // Gives src/failover what it needs of the server.
 
 import type { FailoverHost } from "../failover/failover.ts";
-import type { Core } from "./core.ts";
+import type { Forwarder } from "../routing/forward.ts";
+import type { ClashWatch } from "./clash-watch.ts";
+import type { Clients } from "./clients.ts";
+import type { Gateways } from "./gateways/gateways.ts";
+import type { Inspector } from "./leafs/inspector.ts";
+import type { Leafs } from "./leafs/leafs.ts";
+import type { CoreOptions, Environment } from "./options.ts";
 
-/** The parts of the core are looked up at each call: a reload replaces options, and may add leaf nodes. */
-export function failoverHostOf(core: Core): FailoverHost {
+interface Parts {
+  readonly options: CoreOptions;
+  readonly world: Environment;
+  readonly forwarder: Forwarder;
+  readonly clashWatch: ClashWatch;
+  readonly inspector: Inspector;
+  readonly clients: Clients;
+  /** Without gateways, only the key of the failover is used. */
+  readonly gateways: Gateways | null;
+  readonly leafs: Leafs | null;
+}
+
+/** The parts are looked up at each call: a reload replaces options, and may add leaf nodes. */
+export function failoverHostOf(core: Parts & FailoverHost["core"]): FailoverHost {
   return {
     core,
     log: core.world.log,
@@ -22,8 +40,8 @@ export function failoverHostOf(core: Core): FailoverHost {
     },
     hubRemotes: () => core.leafs?.remotes ?? null,
     awaitsImports: (session, now) => core.inspector.isAwaited(session, now),
-    inbounds: () => core.inbounds,
-    outbounds: () => core.outbounds,
+    inbounds: () => core.gateways!.inbounds,
+    outbounds: () => core.gateways!.outbounds,
     configuredGateways: () => core.gateways!.options.remotes.map(({ name }) => name),
     dialedGateways: () => [...core.gateways!.remotes.all.keys()],
     wantsMessages: (outbound) => core.gateways!.regions.wantsMessages(outbound),

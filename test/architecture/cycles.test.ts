@@ -10,7 +10,7 @@ const imports = sourcesOf("src").flatMap(({ path, imports }) =>
 
 test("no folders import each other, not even types; a subfolder counts apart from its parent", () => {
   const folders = imports.map(({ path, file }) => [dirname(path), dirname(file)] as const);
-  expect(cyclesOf(folders.filter(([from, to]) => from !== to && from !== "src/failover"))).toEqual([]);
+  expect(cyclesOf(folders.filter(([from, to]) => from !== to))).toEqual([]);
 });
 
 test("no files import each other, except for types", () => {

@@ -45,13 +45,22 @@ test("a file imports from its own folder and from lower layers only", () => {
   const upward: string[] = [];
   for (const { path, imports } of sources) {
     for (const { file, from } of imports) {
-      if (file === "" || [path, file].some((each) => folderOf(each) === "failover")) continue;
+      if (file === "") continue;
       const [mine, theirs] = [folderOf(path), folderOf(file)];
       const allowed = file.startsWith("src/") && (mine === theirs || layerOf(mine) < layerOf(theirs));
       if (!allowed) upward.push(`${path} imports ${from}`);
     }
   }
   expect(upward).toEqual([]);
+});
+
+test("the rest of src imports two files of failover", () => {
+  const outside = sources.filter(({ path }) => folderOf(path) !== "failover");
+  const used = outside.flatMap(({ imports }) => imports.map(({ file }) => file));
+  expect([...new Set(used.filter((file) => folderOf(file) === "failover"))].sort()).toEqual([
+    "src/failover/failover.ts",
+    "src/failover/status.ts",
+  ]);
 });
 
 test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {

@@ -1,6 +1,6 @@
 // One server beside a cluster, in virtual time. The test plays the hub, the region B and the server A/2.
 
-import { type Heartbeat, heartbeatLine, type ServerState } from "../../src/failover/heartbeat.ts";
+import { type Heartbeat, type HeartbeatState, heartbeatLine } from "../../src/failover/heartbeat.ts";
 import { type Presence, presenceSubject, readPresence } from "../../src/failover/presence.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { hash6 } from "../../src/lib/digest.ts";
@@ -12,7 +12,7 @@ import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, leafInfoOf, SERVER_ID, start, TestServer, url } from "../support/test-server.ts";
 
-const STANDBY: ServerState = {
+const STANDBY: HeartbeatState = {
   role: "standby",
   term: 0,
   cause: "start",
