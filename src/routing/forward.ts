@@ -125,14 +125,14 @@ export class Forwarder {
       return this.routeByPrefix(entered, Source.Gateway, null, now);
     // A response that has lost its tag or prefix names no queue groups: the region has not looked for any.
     const listed = entered.subjectTo - entered.subjectFrom === frame.subjectTo - frame.subjectFrom;
-    if (this.#isForPartner(entered)) this.#deliverRest(from, Source.Gateway, entered, now);
+    if (this.#isForPeer(entered)) this.#deliverRest(from, Source.Gateway, entered, now);
     else this.#forward(from, Source.Gateway, entered, listed, now);
   }
 
   /** @hot Source: leafnode.md §18. */
   fromLeaf(from: LeafSession, now: Millis): void {
     const { frame } = this.host;
-    if (!from.isHub && this.#isForPartner(frame)) return this.#deliverRest(from, Source.Local, frame, now);
+    if (!from.isHub && this.#isForPeer(frame)) return this.#deliverRest(from, Source.Local, frame, now);
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
     const mapped = this.#mapper.apply(frame);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
@@ -219,7 +219,7 @@ export class Forwarder {
   }
 
   /** During a switchover both servers get each message. Returns true if the other one forwards it. */
-  #isForPartner(frame: Frame): boolean {
+  #isForPeer(frame: Frame): boolean {
     const { switchoverGroups } = this.host;
     return (
       switchoverGroups.size > 0 &&

@@ -15,7 +15,7 @@ function leaving(scene = Scene.active()) {
 }
 
 /** Plays the successor until the server has left. */
-function takeOver(scene: Scene, millis = 500): Scene {
+function becomeActive(scene: Scene, millis = 500): Scene {
   scene.says = { role: "joining", term: 1, step: "waits" };
   scene.pass(500).says = { role: "joining", term: 1, step: "serves" };
   return scene.pass(millis);
@@ -136,7 +136,7 @@ test("the leaving server wants the replies of the regions' requests until it has
     .forget()
     .fromRegion.send(`RMSG $G here + _GR_.${hash6("B")}.abcdef.reply ${group} 1`, "?");
   expect(interestIn(scene.hub.received())).toEqual([`LS+ reply ${group} 1`]);
-  expect(interestIn(takeOver(scene).hub.received())).toEqual([`LS- reply ${group}`]);
+  expect(interestIn(becomeActive(scene).hub.received())).toEqual([`LS- reply ${group}`]);
 });
 
 test("the successor does not forward what the other server has forwarded, although it reads that after the last heartbeat", () => {
@@ -243,7 +243,7 @@ test("what a region has not read at the end is dropped", () => {
   const { scene, group } = leaving();
   scene.toRegion.readableBytes = 0;
   scene.hub.send(`LMSG there | ${group} 1`, "e");
-  expect([takeOver(scene, 3_000).role, scene.toRegion.ended, scene.server.dropped]).toEqual([
+  expect([becomeActive(scene, 3_000).role, scene.toRegion.ended, scene.server.dropped]).toEqual([
     "standby",
     "Standby",
     1,
@@ -254,7 +254,7 @@ test("the leaving server waits for responses, and a later one still reaches the 
   const scene = Scene.active().forget();
   scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
   const reply = scene.toRegion.received()[0]!.split(" ")[3]!;
-  expect(takeOver(leaving(scene).scene, 2_500).heartbeat?.step).toBe("lingers");
+  expect(becomeActive(leaving(scene).scene, 2_500).heartbeat?.step).toBe("lingers");
   scene.hub = scene.pass(1_100).accept();
   scene.forget().fromRegion.send(`RMSG $G ${reply} 1`, "!");
   expect([scene.role, scene.hub.received()]).toEqual(["standby", ["LMSG _INBOX.1 1", "!"]]);
@@ -263,7 +263,7 @@ test("the leaving server waits for responses, and a later one still reaches the 
 test("a server that switches over in order to stop does not dial the cluster again", () => {
   const scene = Scene.active();
   scene.pair.yield("stop", scene.server.now);
-  expect([takeOver(scene.pass(500)).role, scene.logins()]).toEqual(["standby", []]);
+  expect([becomeActive(scene.pass(500)).role, scene.logins()]).toEqual(["standby", []]);
 });
 
 test("a server says why it cannot yield", () => {

@@ -51,7 +51,7 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
     finding: /north keeps \d+ bytes of each connection/,
   },
   {
-    what: "late: a standby has patience for 6 seconds instead of 2",
+    what: "late: the failover timeout is 6 seconds instead of 2",
     file: "src/failover/times.ts",
     from: "FAILOVER_TIMEOUT_MILLIS: Millis = 2_000",
     to: "FAILOVER_TIMEOUT_MILLIS: Millis = 6_000",

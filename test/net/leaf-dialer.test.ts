@@ -207,7 +207,7 @@ describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.tri
     },
   );
 
-  test("after the handshake, Bun hands over no copies of the ciphertext", async () => {
+  test("after the handshake, Bun delivers no copies of the ciphertext", async () => {
     newRig(own);
     rig.driver.dialLeaf(dialOf("nats", await startHub({ tls: hub })));
     await (await rig.core.session()).hears("PONG\r\n");

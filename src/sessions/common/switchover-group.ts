@@ -11,7 +11,7 @@ export function switchoverGroupName(prefix: string, account: string): string {
   return `${prefix}_${hash6(account)}`;
 }
 
-/** Which messages between regions and a cluster this server carries while another one takes over from it,
+/** Which messages between regions and a cluster this server forwards while another one takes over from it,
  *  or it from the other one. */
 export interface SwitchoverGroup {
   /** The name of a queue group, and its id. A message that names it was given to this server. */

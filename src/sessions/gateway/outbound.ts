@@ -44,7 +44,7 @@ export class GatewayOutbound extends ProtocolSession {
   isUnreachable = false;
   /** The peer has not acknowledged the resumable link's messages for seconds. */
   isOverdue = false;
-  /** Another server of its region has begun to carry, and this one has not answered since. */
+  /** Another server of its region has become active, and this one has not answered since. */
   isDoubted = false;
   /** It leads to another server of our region, and carries only heartbeats. */
   readonly isRegionPeer: boolean;

@@ -123,7 +123,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.connected(remote, now, leafUrlKey(remote.urls.current!));
   }
 
-  /** The connection is open, and carries nothing. `why`: "" if the election of our region decides it. */
+  /** The connection is open, and forwards nothing. `why`: "" if the election of our region decides it. */
   standsBy(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;

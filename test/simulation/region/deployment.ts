@@ -150,7 +150,7 @@ export class RegionDeployment extends Deployment {
       this.clock.now() - this.#leftAt <= FAILOVER_TIMEOUT_MILLIS;
     if (role === "joining" && !isInvited)
       this.fail(`late join: ${server.host} joins a switchover that is over`);
-    // A switchover or a vacancy can outlast its reason.
+    // A switchover or an election can outlast its reason.
     if (server === this.active)
       this.#hasResigned = role !== "active" && (this.#hasResigned || this.#isHarmed(server));
     this.#observeConflict(server, role);
@@ -160,7 +160,7 @@ export class RegionDeployment extends Deployment {
     );
     if (active === undefined || active === this.active) return;
     this.changes++;
-    // Two servers that pause in turn, or do not hear each other, can both fill one vacancy.
+    // Two servers that pause in turn, or do not hear each other, can both become active.
     const isRace = this.clock.now() - this.#changedAt <= PAUSE_MILLIS_MAX && term <= this.#term;
     this.#changedAt = this.clock.now();
     this.#term = active.core.pair!.election.term;

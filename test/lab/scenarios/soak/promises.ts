@@ -63,7 +63,7 @@ export interface Circumstances {
   /** When the round began. */
   readonly begunAt: number;
   readonly events: readonly Event[];
-  /** The regions in which a server has begun to carry: as a new active one, or on a new connection. */
+  /** The regions in which a server has begun to forward: as a new active one, or on a new connection. */
   readonly changed: readonly Part[];
   /** What the machine may have added to each time. */
   readonly machineMillis: number;

@@ -56,8 +56,8 @@ export async function runRound(
   const [recoveryMillis, stuck] = await recover(topology, traffic, Math.max(...events.map(({ to }) => to)));
   const machineMillis = delay.millis;
   const log = logs.flatMap(({ name, read }) => read().replace(/^(?=.)/gm, `${name} `)).join("");
-  const changed = PAIRS.filter((region) => carriesIn(region, log) > 0);
-  const shaken = PAIRS.filter((region) => carriesIn(region, log) > disturbing(region, events).length);
+  const changed = PAIRS.filter((region) => activationsIn(region, log) > 0);
+  const shaken = PAIRS.filter((region) => activationsIn(region, log) > disturbing(region, events).length);
   const isBusy = machineMillis >= DOUBT_MILLIS;
   const verdicts = traffic.flows.map(([path, flow]) => {
     const { fates, strays } = flow.take();
@@ -110,8 +110,8 @@ function bulkOf(events: readonly Acted[]): BulkOutcome | undefined {
   return events.map(({ result }) => result).find((result) => result instanceof BulkOutcome);
 }
 
-/** How often a server of the region has begun to carry the flows. Each fault explains one time. */
-function carriesIn(region: string, log: string): number {
+/** How often a server of the region has begun to forward the flows. Each fault explains one time. */
+function activationsIn(region: string, log: string): number {
   const line = RegExp(`^${region}/.*Leafnode connection created for account "${ACCOUNTS[0]}"`, "gm");
   return log.match(line)?.length ?? 0;
 }
