@@ -13,16 +13,12 @@ const LOG_BYTES_MAX = 8 << 20;
 /** The running processes, so that a test file can check that it leaves none. */
 const alive = new Set<ServerProcess>();
 
-// If the test run is interrupted, no `afterAll` runs, so the signal handler kills the processes.
-for (const [signal, code] of [
-  ["SIGINT", 130],
-  ["SIGTERM", 143],
-] as const) {
-  process.once(signal, () => {
-    for (const left of alive) left.killNow();
-    process.exit(code);
-  });
-}
+// If a run is interrupted or fails, no `afterAll` or `finally` runs.
+process.once("exit", () => {
+  for (const left of alive) left.killNow();
+});
+for (const [signal, code] of Object.entries({ SIGHUP: 129, SIGINT: 130, SIGTERM: 143 }))
+  process.once(signal, () => process.exit(code));
 
 export interface Launch {
   /** The name of this process in errors and logs. */

@@ -28,6 +28,12 @@ export type Keys = Readonly<Record<string, Json | undefined>>;
 /** A function gets the world's folder, for example to create certificates there. */
 type Described = Description | ((dir: string) => Description);
 
+/** The folders of worlds that are not closed. An interrupted run leaves none behind. */
+const dirs = new Set<string>();
+process.once("exit", () => {
+  for (const dir of dirs) rmSync(dir, { recursive: true, force: true });
+});
+
 export class World {
   /** The folder for the servers' files; `close` removes it. */
   readonly dir = mkdtempSync(join(tmpdir(), "isthmus-"));
@@ -52,6 +58,7 @@ export class World {
 
   /** Starts nothing. */
   constructor(description: Described = { clusters: [] }) {
+    dirs.add(this.dir);
     this.#description = typeof description === "function" ? description(this.dir) : description;
     this.wiring = new Wiring(this.#description, this.dir);
     for (const spec of this.#description.clusters) {
@@ -190,6 +197,7 @@ export class World {
     this.wiring.close();
     await this.#stopAll();
     rmSync(this.dir, { recursive: true, force: true });
+    dirs.delete(this.dir);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
