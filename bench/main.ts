@@ -1,87 +1,92 @@
 // `bun run bench`: runs the chosen suites with the given options, and prints and writes their reports.
 
-import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { writeBaseline } from "./compare/baseline.ts";
-import { failuresOf, type SuiteOptions, type WholeReport } from "./lib/report.ts";
-import { writeDocs } from "./report/docs.ts";
-import { outFiles } from "./report/out.ts";
-import { wholeText } from "./report/text.ts";
-import { runSuites } from "./run.ts";
+import { REPO_ROOT, whyMissing } from "../test/lab/tools/nats-server.ts";
+import { failuresOf, type WholeReport } from "./lib/report.ts";
+import { NATS_LINE } from "./lib/systems.ts";
+import { writeFiles } from "./report/out.ts";
+import { footer, heading, summaryText } from "./report/summary.ts";
 import { SIDECAR_HELP } from "./sidecar/selection.ts";
-import { SUITES, suitesNamed } from "./suites.ts";
+import { FIRST_SUITES, runSuites, SUITES } from "./suites.ts";
 
 const HELP = `bun run bench [SUITE ...] [options]
+bun run bench --from URL --to URL [options of isthmus bench]
 
-Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it runs all
-suites that are not marked "only if named", in about 25 minutes (--quick: three). Prints tables, and writes
-bench/out/report.html with plots; with SUITE, bench/out/SUITE.html.
+Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it takes
+three minutes, prints one screen and writes bench/out/report.html. With SUITE it prints all figures, and
+writes bench/out/SUITE.html. With --from it starts no servers, but loads yours: docs/guide/load-test.md.
 
 suites
 ${Object.entries(SUITES)
-  .map(([name, { summary }]) => `  ${name.padEnd(12)}  ${summary}`)
+  .map(([name, [, summary]]) => `  ${name.padEnd(16)}  ${summary}`)
   .join("\n")}
 
 options
-  --quick           fewer cases, shorter rounds
-  --json            prints the report as JSON instead of tables
+  --quick           fewer cases and shorter rounds, as without SUITE
   --only TEXT       only cases whose name contains TEXT; -> stands for →. If none does, it lists them
-  --self            compares nats-server with itself: the difference from 1 is the error of the method
-  --minutes N       duration of "subjects --only flood" (default 5)
-  --from FILE       uses a saved report (a .json file in bench/out) instead of a run
-  --write-docs      writes docs/develop/benchmarks.md and its plots; with SUITE benchmarks-SUITE.md;
-                    with capacity the table in docs/operate/capacity.md
-  --write-baseline  writes bench/baseline.json, which bun bench/compare/main.ts uses
-  --help            prints this text
+  --markdown        prints the tables as Markdown
+  --json            prints the report as JSON
+  --isthmus PATH    another source tree or executable, for ${FIRST_SUITES.join(", ")}
+  --env NAME=VALUE  for its processes there, such as BUN_OPTIONS='--cpu-prof --cpu-prof-dir=/tmp/p'
 
 ${SIDECAR_HELP}
 
-Progress goes to stderr. The exit code is 1 if a message was lost, duplicated or changed, or a case failed.`;
+Progress goes to stderr. The exit code is 1 if Isthmus lost, duplicated or changed a message, or a case failed.`;
 
-async function main(args: readonly string[]): Promise<number> {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    allowPositionals: true,
-    options: {
-      quick: { type: "boolean", default: false },
-      json: { type: "boolean", default: false },
-      self: { type: "boolean", default: false },
-      only: { type: "string", default: "" },
-      minutes: { type: "string", default: "5" },
-      isthmus: { type: "string", multiple: true, default: [] },
-      env: { type: "string", multiple: true, default: [] },
-      mix: { type: "string" },
-      variant: { type: "string" },
-      system: { type: "string" },
-      rounds: { type: "string" },
-      seconds: { type: "string" },
-      rate: { type: "string" },
-      set: { type: "string" },
-      markdown: { type: "boolean", default: false },
-      from: { type: "string" },
-      "write-docs": { type: "boolean", default: false },
-      "write-baseline": { type: "boolean", default: false },
-      help: { type: "boolean", default: false },
-    },
-  });
+const FLAG = { type: "boolean", default: false } as const;
+const TEXT = { type: "string" } as const;
+const TEXTS = { type: "string", multiple: true } as const;
+const OPTIONS = {
+  quick: FLAG,
+  only: TEXT,
+  markdown: FLAG,
+  json: FLAG,
+  isthmus: TEXTS,
+  env: TEXTS,
+  mix: TEXT,
+  variant: TEXT,
+  system: TEXT,
+  rounds: TEXT,
+  seconds: TEXT,
+  rate: TEXT,
+  set: TEXT,
+  help: FLAG,
+} as const;
+
+async function main(args: string[]): Promise<number> {
+  if (args.some((arg) => /^--(from|to)(=|$)/.test(arg)))
+    return await script("src/main.ts", ["bench", ...args]);
+  const { values, positionals } = parseArgs({ args, allowPositionals: true, options: OPTIONS });
   if (values.help) {
     console.log(HELP);
     return 0;
   }
-  const minutes = Number(values.minutes);
-  if (!(minutes > 0)) throw new Error(`--minutes: expected a number above 0, got "${values.minutes}"`);
-  const options: SuiteOptions = { ...values, minutes, only: values.only.replaceAll("->", "→") };
-  const report =
-    values.from === undefined
-      ? await runSuites(suitesNamed(positionals), options)
-      : (JSON.parse(readFileSync(values.from, "utf8")) as WholeReport);
-  const isNew = values.from === undefined && report.suites.some(({ isEmpty }) => isEmpty !== true);
-  const files = isNew ? outFiles(report, positionals.join("-") || "report") : [];
-  console.log(values.json ? JSON.stringify(report, null, 2) : wholeText(report));
-  if (values["write-docs"]) files.push(...writeDocs(report, positionals));
-  if (values["write-baseline"]) files.push(writeBaseline(report));
-  for (const file of files) console.error(`wrote ${file}`);
-  return failuresOf(report.suites).length === 0 ? 0 : 1;
+  if (whyMissing(NATS_LINE) !== undefined) await script("test/lab/tools/fetch.ts", [NATS_LINE], 2);
+  const isFirstScreen = positionals.length === 0;
+  const report = await runSuites(isFirstScreen ? FIRST_SUITES : positionals, {
+    isthmus: [],
+    env: [],
+    ...values,
+    quick: values.quick || isFirstScreen,
+    only: (values.only ?? "").replaceAll("->", "→"),
+  });
+  const page = writeFiles(report, positionals.join("-") || "report");
+  if (values.json) console.log(JSON.stringify(report, null, 2));
+  else console.log(isFirstScreen && !values.markdown ? summaryText(report) : fullText(report));
+  console.error(`Plots and all figures: ${page}`);
+  return failuresOf(report).length === 0 ? 0 : 1;
+}
+
+function fullText(report: WholeReport): string {
+  const parts = [heading(report).join("\n"), ...report.suites.map(({ text }) => text), ...footer(report)];
+  return parts.filter((part) => part !== "").join("\n\n");
+}
+
+/** Runs a script of this repository, and returns its exit code. `output` is a file descriptor. */
+function script(path: string, args: readonly string[], output = 1): Promise<number> {
+  const command = [process.execPath, join(REPO_ROOT, path), ...args];
+  return Bun.spawn(command, { stdio: ["inherit", output, "inherit"] }).exited;
 }
 
 try {

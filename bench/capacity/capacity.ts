@@ -1,10 +1,10 @@
 // Measures large deployments of Isthmus and of nats-server: what one server needs to start, to be scraped, to
 // lose a region and to fail over.
 
-import { machineNotes, machineText } from "../lib/machine.ts";
+import { progress } from "../lib/progress.ts";
 import { figureText } from "../lib/ratios.ts";
-import { checkOnly, isWanted, type Report, type SuiteOptions } from "../lib/report.ts";
-import { grouped, table } from "../lib/table.ts";
+import { checkOnly, type Report, type SuiteOptions } from "../lib/report.ts";
+import { grouped, type Side, tableFor } from "../lib/table.ts";
 import { sizes } from "./sizes.ts";
 import { type Cost, type Costs, STEPS, withGateways, withSidecars } from "./steps.ts";
 
@@ -16,11 +16,7 @@ interface SizeResult {
   readonly nats: Costs;
 }
 
-export interface CapacityReport extends Report {
-  readonly results: readonly SizeResult[];
-}
-
-export async function run({ only, quick }: SuiteOptions): Promise<CapacityReport> {
+export async function run({ only, quick, markdown }: SuiteOptions): Promise<Report> {
   const results: SizeResult[] = [];
   const failures: string[] = [];
   const names: string[] = [];
@@ -34,14 +30,17 @@ export async function run({ only, quick }: SuiteOptions): Promise<CapacityReport
     for (const [servers, measure] of Object.entries(cases)) {
       const name = `${size.name}, ${servers}`;
       names.push(name);
-      if (!isWanted(name, only)) continue;
-      process.stderr.write(`${name}\n`);
+      if (!name.includes(only)) continue;
+      progress(`capacity: ${name}`);
       if (!results.includes(result)) results.push(result);
       await measure().catch((error: Error) => failures.push(`${name}: ${error.message}`));
     }
   }
   checkOnly(names, only);
-  return { suite: "capacity", machine: machineNotes(null), ratios: [], failures, results };
+  const [head, ...rows] = cells(results);
+  const sides = head!.map((_, at): Side => (at < 2 ? "left" : "right"));
+  const note = "The figures in brackets are those of nats-server. Method: docs/operate/capacity.md";
+  return { text: `${tableFor(markdown)(head!, rows, sides)}\n\n${note}`, figures: results, failures };
 }
 
 const COLUMNS: Readonly<Record<string, (cost: Cost) => string>> = {
@@ -53,7 +52,7 @@ const COLUMNS: Readonly<Record<string, (cost: Cost) => string>> = {
 };
 
 /** The head and the rows. A cell has the figure of Isthmus, and that of nats-server in brackets. */
-export function cells({ results }: CapacityReport): string[][] {
+function cells(results: readonly SizeResult[]): string[][] {
   const rows = results.flatMap(({ name, isthmus, nats }) =>
     STEPS.filter((step) => isthmus[step] ?? nats[step]).map((step, at) => {
       const [ours, theirs] = [isthmus[step], nats[step]];
@@ -64,15 +63,4 @@ export function cells({ results }: CapacityReport): string[][] {
     }),
   );
   return [["size", "step", ...Object.keys(COLUMNS)], ...rows];
-}
-
-export function text(report: CapacityReport): string {
-  const [head, ...rows] = cells(report);
-  return [
-    "",
-    machineText(report.machine),
-    "method   docs/operate/capacity.md. The figures in brackets are those of nats-server",
-    "",
-    table(head!, rows, ["left", "left", "right", "right", "right", "right", "right"]),
-  ].join("\n");
 }

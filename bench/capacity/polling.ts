@@ -6,23 +6,15 @@ import { SHAPES } from "../../test/interop/sidecar/imports/shapes.ts";
 import type { JsonObject } from "../../test/lab/member.ts";
 import { problemsAt } from "../../test/lab/monitoring/endpoints.ts";
 import { withRemotes } from "../../test/lab/topology/sidecars.ts";
+import { cpuMicros } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
-import { machineNotes, machineText } from "../lib/machine.ts";
-import { cpuMicros } from "../lib/process.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
 
 const ACCOUNTS = 1_000;
 const SECONDS = 60;
 const QUICK_DIVISOR = 10;
 
-export interface PollingReport extends Report {
-  readonly accounts: number;
-  /** Percent of one core. */
-  readonly polling: number;
-  readonly notPolling: number;
-}
-
-export async function run({ quick }: SuiteOptions): Promise<PollingReport> {
+export async function run({ quick }: SuiteOptions): Promise<Report> {
   const [accounts, seconds] = [ACCOUNTS, SECONDS].map((full) => full / (quick ? QUICK_DIVISOR : 1)) as [
     number,
     number,
@@ -45,26 +37,10 @@ export async function run({ quick }: SuiteOptions): Promise<PollingReport> {
       ({ process }, at) => (cpuMicros(process.pid) - before[at]!) / seconds / 1e4,
     ) as [number, number];
     const failures = (await isUp()) ? [] : ["a sidecar lists problems"];
-    return {
-      suite: "polling",
-      machine: machineNotes(null),
-      ratios: [],
-      failures,
-      accounts,
-      polling,
-      notPolling,
-    };
+    const shares = `${polling.toFixed(2)} % of a core with inspect, ${notPolling.toFixed(2)} % without`;
+    const text = `An idle sidecar with ${accounts} accounts: ${shares}`;
+    return { text, figures: { accounts, polling, notPolling }, failures };
   } finally {
     await regions.close();
   }
-}
-
-export function text({ machine, accounts, polling, notPolling, failures = [] }: PollingReport): string {
-  const figures = `${polling.toFixed(2)} % of a core with inspect, ${notPolling.toFixed(2)} % without`;
-  return [
-    "",
-    machineText(machine),
-    `An idle sidecar with ${accounts} accounts: ${figures}`,
-    ...failures,
-  ].join("\n");
 }

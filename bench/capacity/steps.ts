@@ -9,14 +9,13 @@ import { Pair } from "../../test/lab/scenarios/pair/pair.ts";
 import { type ClusterSpec, loginOf } from "../../test/lab/topology/description.ts";
 import { SMALLEST } from "../../test/lab/topology/sidecars.ts";
 import { World } from "../../test/lab/topology/world.ts";
-import { accountName } from "../lib/far-region.ts";
-import { now } from "../lib/probe.ts";
-import { memoryOf, quiet, resetPeak } from "../lib/proc.ts";
-import { cpuMicros } from "../lib/process.ts";
+import { cpuMicros, memoryOf, quiet, resetPeak } from "../../test/lab/usage.ts";
 import { Worker } from "../lib/worker.ts";
-import type { Watch } from "../peers/watcher.ts";
+import { accountName } from "../transition/far-region.ts";
+import { now } from "./probe.ts";
 import type { Size } from "./sizes.ts";
 import { connect, exchange, Subscriber } from "./subscribers.ts";
+import type { Watch } from "./watcher.ts";
 
 export const STEPS = ["start", "scrape", "lose a region", "failover"] as const;
 export type Step = (typeof STEPS)[number];
@@ -52,7 +51,7 @@ export async function withGateways(size: Size, kind: Kind, costs: Costs): Promis
     [east],
     gateways.map((name) => world.member(name)),
   );
-  const watcher = new Worker<Watch, number>(join(import.meta.dir, "../peers/watcher.ts"), null);
+  const watcher = new Worker<Watch, number>(join(import.meta.dir, "./watcher.ts"), null);
   const measure = (act: () => Promise<unknown>) => costOf(act, east, load, watcher);
   try {
     await connect(load.far);

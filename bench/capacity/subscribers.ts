@@ -3,8 +3,7 @@
 
 import { loginOf } from "../../test/lab/topology/description.ts";
 import { NUMBER_DIGITS } from "../lib/line-sink.ts";
-import { dialWire, type WireEnd } from "../lib/wire-end.ts";
-import { connectLine } from "../peers/peer.ts";
+import { connectLine, dialWire, type WireEnd } from "../lib/wire-end.ts";
 
 /** Logins that run at once. With more, the one process of the generator would answer too late. */
 const LOGINS_MAX = 500;

@@ -19,7 +19,6 @@ export interface Machine {
   readonly memoryGib: number;
   readonly kernel: string;
   readonly bun: string;
-  readonly pinning: Pinning | null;
 }
 
 /** The last allowed core for the system under test and all others for the load; null if that is
@@ -32,7 +31,7 @@ export function pinning(): Pinning | null {
   return { system: String(system), load: cores.join(",") };
 }
 
-export function machineNotes(pinned: Pinning | null): Machine {
+export function machineNotes(): Machine {
   return {
     date: new Date().toISOString(),
     cpu: cpus()[0]?.model.trim() ?? "unknown",
@@ -40,22 +39,23 @@ export function machineNotes(pinned: Pinning | null): Machine {
     memoryGib: Math.round(totalmem() / 2 ** 30),
     kernel: `${type()} ${release()} ${process.arch}`,
     bun: Bun.version,
-    pinning: pinned,
   };
 }
 
-/** The description as lines for the terminal. */
-export function machineText(machine: Machine): string {
-  const bound = machine.pinning;
-  const pinned =
-    bound === null
-      ? "nothing is pinned"
-      : `system under test on core ${bound.system}, generator and sink on core ${bound.load}`;
-  return [
-    `machine  ${machine.cpu}, ${machine.cores} cores, ${machine.memoryGib} GiB, ${machine.kernel}`,
-    `date     ${machine.date}, Bun ${machine.bun}`,
-    `pinning  ${pinned}`,
-  ].join("\n");
+export function machineText({ cpu, cores, memoryGib, kernel }: Machine): string {
+  return `${cpu}, ${cores} cores, ${memoryGib} GiB, ${kernel}`;
+}
+
+/** Put before a command to bind it to `cores`. The process id stays that of the command. */
+export function onCores(cores: string | null | undefined): string[] {
+  return cores === null || cores === undefined ? [] : ["taskset", "-c", cores];
+}
+
+/** The number of cores that other programs keep busy. Call it while the benchmarks run nothing. */
+export async function busyCores(): Promise<number> {
+  const [micros, from] = [busyMicros(), performance.now()];
+  await Bun.sleep(500);
+  return (busyMicros() - micros) / (performance.now() - from) / 1_000;
 }
 
 /** CPU time that all cores have spent on anything so far, in microseconds, with a resolution of 10 ms. */

@@ -1,9 +1,7 @@
 // Message payloads: text that reveals truncation, typical JSON, and incompressible bytes. They have one size
 // per case and are the same in every run.
 
-import { seeded } from "../wire/s2-traffic.ts";
-
-export { seeded };
+import { seeded } from "../../test/corpus/s2/generate/traffic.ts";
 
 export type Content = "text" | "json" | "random";
 

@@ -1,30 +1,14 @@
-// The parts that all suite reports share, so that the same code can show, compare and plot them. Reports are
-// plain JSON with additional details per suite.
+// What a suite gets from the command line, and what it returns. Reports are plain JSON.
 
 import type { Machine } from "./machine.ts";
-import type { Bound, Ratio, Series } from "./ratios.ts";
-
-export interface Report {
-  readonly suite: string;
-  readonly machine: Machine;
-  readonly ratios: readonly Ratio[];
-  readonly bounds?: readonly Bound[];
-  readonly series?: readonly Series[];
-  /** Messages lost, duplicated or changed, and cases that couldn't run; empty if everything was correct. */
-  readonly failures?: readonly string[];
-  /** The suite couldn't run and has no details. */
-  readonly isEmpty?: true;
-}
+import type { Both } from "./systems.ts";
 
 export interface SuiteOptions {
-  /** Fewer cases and shorter rounds. */
+  /** Fewer cases and shorter rounds: those of the first screen. */
   readonly quick: boolean;
-  /** Compares nats-server with itself: every difference from 1 is the error of the method. */
-  readonly self: boolean;
   /** Only cases whose name contains this text. */
   readonly only: string;
-  /** Duration of the flood of subjects, if `only` selects it. */
-  readonly minutes: number;
+  readonly markdown: boolean;
   /** Source trees or executables of Isthmus; empty for this tree. */
   readonly isthmus: readonly string[];
   /** NAME=VALUE, for the processes of Isthmus. */
@@ -37,27 +21,65 @@ export interface SuiteOptions {
   readonly seconds?: string;
   readonly rate?: string;
   readonly set?: string;
-  readonly markdown?: boolean;
+}
+
+export interface Report {
+  /** All tables, and what is needed to read them. */
+  readonly text: string;
+  /** The same for programs, in a shape of the suite's own. */
+  readonly figures: unknown;
+  readonly summary?: readonly Section[];
+  readonly series?: readonly Series[];
+  /** Messages that Isthmus lost, duplicated or changed, and cases that could not run. */
+  readonly failures: readonly string[];
+}
+
+/** A part of the first screen. */
+export interface Section {
+  readonly title: string;
+  readonly rows: readonly SummaryRow[];
+  readonly note?: string;
+}
+
+export interface SummaryRow {
+  readonly name: string;
+  readonly perSecond: Both<number | null>;
+  readonly p99Micros?: Both<number | null>;
+  /** For one message, line or transition. */
+  readonly cpuMicros?: Both<number | null>;
+  /** nats-server ÷ Isthmus, of the CPU time; without that, of p99. */
+  readonly ratio: number | null;
+  /** The generator or the machine has limited the rate of a system. */
+  readonly isLimited?: Both<boolean>;
+  readonly note?: string;
+}
+
+/** A line of a plot. The text before the first ": " of its name is the title of the plot. */
+export interface Series {
+  readonly name: string;
+  /** Unit of the second number of each point. */
+  readonly unit: string;
+  /** Unit of the first number. "percentile" and "B" have their own scales; others are linear. */
+  readonly xUnit?: string;
+  /** y is linear, however large its range. */
+  readonly linear?: true;
+  readonly points: readonly (readonly [number, number])[];
 }
 
 /** Every suite of one run. */
 export interface WholeReport {
   readonly machine: Machine;
-  /** Versions of the compared systems. */
-  readonly systems: { readonly nats: string; readonly isthmus: string };
-  readonly quick: boolean;
+  /** The compared programs with their versions. */
+  readonly systems: Both<string>;
+  /** The most cores that other programs kept busy before, between and after the suites. */
+  readonly busyCores: number;
   readonly seconds: number;
-  readonly suites: readonly Report[];
+  readonly suites: readonly (Report & { readonly suite: string })[];
 }
 
-/** Whether a row is selected, by a part of its name or by the name of one of its ratios. */
-export function isWanted(name: string, only: string): boolean {
-  return name.includes(only) || only.startsWith(`${name}:`);
-}
-
-/** Throws an Error that lists the names, unless one of them is selected. */
+/** Throws an Error that lists the names, unless one of them contains `only`. */
 export function checkOnly(names: readonly string[], only: string): void {
-  if (names.some((name) => isWanted(name, only))) return;
+  if (names.some((name) => name.includes(only))) return;
   throw new Error([`no case has "${only}" in its name; there are:`, ...names].join("\n  "));
 }
 
@@ -68,15 +90,10 @@ export function selected<Case extends { readonly name: string }>(
 ): Case[] {
   const names = cases.map(({ name }) => name);
   checkOnly(names, only);
-  return cases.filter(({ name }) => isWanted(name, only));
-}
-
-/** Whether a ratio has reached its target; null without a target or a measurement. */
-export function reached({ ratio, target }: Ratio): boolean | null {
-  return ratio === null || target === null ? null : ratio >= target;
+  return cases.filter(({ name }) => name.includes(only));
 }
 
 /** The failures of all suites, each with the name of its suite. */
-export function failuresOf(suites: readonly Report[]): string[] {
-  return suites.flatMap(({ suite, failures }) => (failures ?? []).map((text) => `${suite}: ${text}`));
+export function failuresOf({ suites }: WholeReport): string[] {
+  return suites.flatMap(({ suite, failures }) => failures.map((text) => `${suite}: ${text}`));
 }

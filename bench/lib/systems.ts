@@ -1,205 +1,86 @@
-// The compared systems: Isthmus and an unmodified nats-server, started with the same configuration
-// file. It is JSON, which both can read, because JSON is YAML.
+// The compared programs: Isthmus and an unmodified nats-server. The laboratory starts them.
 
-import { existsSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { freePort } from "../../test/lab/ports.ts";
-import { cachedNatsServer, findNatsServer, NATS_LINES, versionOf } from "../../test/lab/tools/nats-server.ts";
-import type { Compression } from "./frames.ts";
-import { type Child, scratchDir, start, until } from "./process.ts";
-import type { Tls } from "./raw-end.ts";
+import type { JsonObject, Member } from "../../test/lab/member.ts";
+import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
+import { findNatsServer, REPO_ROOT, whyMissing } from "../../test/lab/tools/nats-server.ts";
+import type { Keys, World } from "../../test/lab/topology/world.ts";
+import { LOAD_GATEWAY } from "../forward/handshakes.ts";
+import { onCores, pinning } from "./machine.ts";
+import type { SuiteOptions } from "./report.ts";
 
-/** A program that can act as a gateway. */
 export interface System {
-  readonly name: string;
-  readonly version: string;
+  /** With its version. */
+  readonly title: string;
+  readonly isNats: boolean;
   /** The command line without arguments. */
   readonly command: readonly string[];
-  readonly env: Record<string, string>;
-  /** Number of warm-up turns until its JIT compiler has compiled the hot code; default 1. */
-  readonly warmTurns?: number;
-  /** The arguments after the command; default is the configuration file. */
-  readonly args?: (config: SystemConfig) => readonly string[];
 }
 
-export interface SystemConfig {
-  readonly serverName: string;
-  /** The name of its cluster. */
-  readonly gateway: string;
-  /** Remote clusters by name, with the loopback port of their gateway listener. */
-  readonly remotes: Readonly<Record<string, number>>;
-  /** Account name to user and password; if absent, there is only the global account. */
-  readonly accounts?: Readonly<Record<string, { user: string; password: string }>>;
-  /** A separate name keeps nats-servers from exchanging system events; default $SYS. */
-  readonly systemAccount?: string;
-  /** Compression of its leaf node connections in both directions; if absent, there is no leaf node
-   *  listener. */
-  readonly leafCompression?: Compression;
-  /** Leaf node port of its hub. With a hub it is a spoke and has no gateway. */
-  readonly hub?: number;
-  /** Further keys of its gateway block, which only this system knows. */
-  readonly gatewayKeys?: Readonly<Record<string, unknown>>;
-  /** TLS blocks for clients and gateways, which then use TLS from the first byte. */
-  readonly tls?: { readonly client?: Tls; readonly gateway?: Tls };
-  /** Top-level keys that replace those made from the other fields. */
-  readonly keys?: Readonly<Record<string, unknown>>;
-  readonly ports: Ports;
+export interface Both<T> {
+  nats: T;
+  isthmus: T;
 }
 
-/** Loopback ports of the listeners. */
-export interface Ports {
-  readonly client: number;
-  readonly gateway: number;
-  readonly leaf: number;
-  readonly monitor: number;
-}
+export const TITLES: Both<string> = { nats: "nats-server", isthmus: "Isthmus" };
+export const NATS_LINE = "2.15";
 
-export interface Running extends Child {
-  readonly ports: Ports;
+export function both<T>(of: (system: keyof Both<T>) => T): Both<T> {
+  return { nats: of("nats"), isthmus: of("isthmus") };
 }
-
-const ROOT = join(import.meta.dir, "../..");
-/** Several processes on a busy machine take long. */
-const READY_MILLIS = 60_000;
-const NATS_LINE = "2.15";
 
 /** The Isthmus of a source tree, by default this one, or an executable. `variables` are NAME=VALUE. */
-export function isthmus(path = ROOT, variables: readonly string[] = []): System {
+export function isthmus(path = REPO_ROOT, variables: readonly string[] = []): System {
   const where = resolve(path);
   if (!existsSync(where)) throw new Error(`--isthmus: there is no ${where}`);
   const program = statSync(where).isDirectory()
     ? [process.execPath, `--config=${join(where, "bunfig.toml")}`, join(where, "src/main.ts")]
     : [where];
-  const version = versionIn(Bun.spawnSync([...program, "-v"]).stdout.toString());
+  const version = /\d+\.\d+\.\d+\S*/.exec(`${Bun.spawnSync([...program, "-v"]).stdout}`)?.[0];
+  if (version === undefined) throw new Error(`${program.join(" ")} -v does not print a version`);
   return {
-    name: "Isthmus",
-    version: path === ROOT ? version : `${version} (${basename(where)})`,
+    title: `Isthmus ${version}${path === REPO_ROOT ? "" : ` (${basename(where)})`}`,
+    isNats: false,
     // As in the image, the service and the npm package.
     command: ["env", "BUN_GC_TIMER_INTERVAL=10000", ...variables, ...program],
-    env: {},
-    warmTurns: 3,
   };
 }
 
-/** The unmodified nats-server for the comparison, found in the same way as for the tests, or downloaded.
- *  Fails if there is none. */
+/** Found as for the tests. Fails if there is none. */
 export function natsServer(): System {
-  const found = findNatsServer(NATS_LINE) ?? fetched();
-  if (found === undefined) throw new Error("there is no nats-server to compare with; set $NATS_SERVER");
-  return { name: "nats-server", version: found.version, command: [found.path], env: {} };
+  const found = findNatsServer(NATS_LINE);
+  if (found === undefined) throw new Error(whyMissing(NATS_LINE));
+  return { title: `nats-server ${found.version}`, isNats: true, command: [found.path] };
 }
 
-/** Isthmus and an unmodified nats-server, with one scheduler thread, which is its best setting on one
- *  core. */
-export interface Pair {
-  readonly nats: System;
-  readonly isthmus: System;
-}
-
-/** Both systems, or with `self` nats-server twice. Fails if there is no nats-server. */
-export function pair(self: boolean): Pair {
-  const nats = { ...natsServer(), env: { GOMAXPROCS: "1" } };
-  return { nats, isthmus: self ? { ...nats, name: "nats-server again" } : isthmus() };
-}
-
-export function titleOf(system: System): string {
-  return `${system.name} ${system.version}`;
-}
-
-export function freePorts(): Ports {
-  return { client: freePort(), gateway: freePort(), leaf: freePort(), monitor: freePort() };
-}
-
-/** Starts a system and waits until it is ready. If it fails, the error contains its log. */
-export async function startSystem(
-  system: System,
-  config: SystemConfig,
-  cores: string | null = null,
-): Promise<Running> {
-  const file = join(scratchDir(), `${config.serverName}.json`);
-  writeFileSync(file, configText(config));
-  const command = [...system.command, ...(system.args?.(config) ?? ["-c", file])];
-  const child = start(config.serverName, command, { cwd: ROOT, env: system.env, cores });
-  try {
-    await until(
-      `${system.name} to be ready`,
-      () => {
-        if (child.ended()) throw new Error(`${system.name} ended at once`);
-        return child.log().includes("Server is ready");
-      },
-      READY_MILLIS,
-    );
-  } catch (error) {
-    await child.stop();
-    throw new Error(`${(error as Error).message}; its log says:\n${child.log().trimEnd()}`);
-  }
-  return { ...child, ports: config.ports };
-}
-
-/** Downloads it in a separate process whose output is shown, because the first download can take minutes. */
-function fetched(): { path: string; version: string } | undefined {
-  console.error(`no nats-server ${NATS_LINE} here, fetching it (once)`);
-  Bun.spawnSync([process.execPath, "test/lab/tools/fetch.ts", NATS_LINE], {
-    cwd: ROOT,
-    stdout: process.stderr.fd,
-    stderr: "inherit",
-  });
-  for (const release of NATS_LINES[NATS_LINE]) {
-    const path = cachedNatsServer(release);
-    const version = existsSync(path) ? versionOf(path) : undefined;
-    if (version !== undefined) return { path, version };
-  }
-  return undefined;
-}
-
-function configText(config: SystemConfig): string {
-  const { ports, tls } = config;
-  const accounts: Record<string, object> = {};
-  for (const [name, login] of Object.entries(config.accounts ?? {})) accounts[name] = { users: [login] };
-  if (config.systemAccount !== undefined) accounts[config.systemAccount] = {};
-  return JSON.stringify(
-    {
-      server_name: config.serverName,
-      listen: `127.0.0.1:${ports.client}`,
-      http: `127.0.0.1:${ports.monitor}`,
-      ...(Object.keys(accounts).length === 0 ? {} : { accounts }),
-      ...(config.systemAccount === undefined ? {} : { system_account: config.systemAccount }),
-      ...(config.leafCompression === undefined
-        ? {}
-        : {
-            leafnodes: {
-              listen: `127.0.0.1:${ports.leaf}`,
-              compression: configuredCompression(config.leafCompression),
-            },
-          }),
-      ...(tls?.client === undefined ? {} : { tls: { ...tls.client, handshake_first: true } }),
-      ...(config.hub === undefined
-        ? { gateway: gatewayBlock(config) }
-        : { leafnodes: { remotes: [{ url: `nats://127.0.0.1:${config.hub}`, compression: "off" }] } }),
-      ...config.keys,
-    },
-    null,
-    2,
-  );
-}
-
-function gatewayBlock({ gateway, ports, gatewayKeys, tls, remotes }: SystemConfig): object {
+/** Both systems, bound to the same core. There one scheduler thread is nats-server's best setting. */
+export function oneCorePair({ isthmus: [path], env }: Pick<SuiteOptions, "isthmus" | "env">): Both<System> {
+  const core = onCores(pinning()?.system);
+  const [nats, ours] = [natsServer(), isthmus(path, env)];
   return {
-    name: gateway,
-    listen: `127.0.0.1:${ports.gateway}`,
-    ...gatewayKeys,
-    ...(tls?.gateway === undefined ? {} : { tls: tls.gateway }),
-    gateways: Object.entries(remotes).map(([name, port]) => ({ name, url: `nats://127.0.0.1:${port}` })),
+    nats: { ...nats, command: [...core, "env", "GOMAXPROCS=1", ...nats.command] },
+    isthmus: { ...ours, command: [...core, ...ours.command] },
   };
 }
 
-/** The lowest level has no mode of its own: s2_auto uses it for round-trip times below its first
- *  threshold. */
-function configuredCompression(level: Compression): string | object {
-  if (level !== "s2_uncompressed") return level;
-  return { mode: "s2_auto", rtt_thresholds: ["10s", "20s", "30s"] };
+/** Starts a program as a server of the world. A text is the whole configuration. */
+export async function start(world: World, name: string, system: System, keys: Keys | string, ports?: Ports) {
+  const member = world.add(name, system.isNats ? NATS_LINE : "isthmus", keys, ports);
+  member.command = system.command;
+  await member.start();
+  return member;
 }
 
-function versionIn(text: string): string {
-  return /v?(\d+\.\d+\.\d+\S*)/.exec(text)?.[1] ?? "unknown version";
+/** Starts a server whose one remote gateway is the load. `keys.gateway` is added to the gateway block. */
+export async function startGateway(
+  world: World,
+  system: System,
+  loadPort: number,
+  keys: Keys & { readonly gateway?: JsonObject },
+  ports = freePorts(),
+): Promise<Member> {
+  const gateways = [{ name: LOAD_GATEWAY, url: `nats://${loopback(loadPort)}` }];
+  const gateway = { name: "A", listen: loopback(ports.gateway), gateways, ...keys.gateway };
+  return await start(world, "bench", system, { ...keys, gateway }, ports);
 }

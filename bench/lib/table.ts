@@ -4,7 +4,7 @@
 export type Side = "left" | "right";
 
 /** Formats `rows` below `head`; `sides` has the alignment of each column (default left). */
-export function table(
+function table(
   head: readonly string[],
   rows: readonly (readonly string[])[],
   sides: readonly Side[] = [],
@@ -23,8 +23,11 @@ export function table(
   return [line(head), widths.map((width) => "─".repeat(width)).join("  "), ...rows.map(line)].join("\n");
 }
 
-/** The same table in Markdown. */
-export function markdownTable(
+export function tableFor(isMarkdown: boolean): typeof table {
+  return isMarkdown ? markdownTable : table;
+}
+
+function markdownTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],
   sides: readonly Side[] = [],

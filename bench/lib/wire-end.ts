@@ -2,8 +2,8 @@
 // and passes its input to a line sink.
 
 import type { Socket } from "bun";
+import { until } from "../../test/lab/wait.ts";
 import { LineSink } from "./line-sink.ts";
-import { until } from "./process.ts";
 import { readSlowly } from "./slow-reader.ts";
 
 const encoder = new TextEncoder();
@@ -115,7 +115,7 @@ export async function dialWire(
       return made;
     }),
   });
-  await until(`a connection to port ${port}`, () => made !== undefined);
+  await until(`port ${port} is connected`, () => made !== undefined);
   return made!;
 }
 
@@ -152,4 +152,8 @@ function handlers(open: (socket: Socket<WireEnd>) => WireEnd) {
       socket.data.ended(error.message);
     },
   };
+}
+
+export function connectLine(fields: object): string {
+  return `CONNECT ${JSON.stringify({ verbose: false, headers: true, ...fields })}\r\n`;
 }

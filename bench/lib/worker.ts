@@ -1,7 +1,7 @@
 // Controls a process that plays a role in a case: sends one request at a time and waits for its response. The
 // script of that process calls `answer`.
 
-import { bound, stopChild, track } from "./process.ts";
+import { onCores } from "./machine.ts";
 
 interface Reply {
   readonly value?: unknown;
@@ -13,8 +13,8 @@ export class Worker<Question, Answer> {
   #reply: (reply: Reply) => void = () => {};
 
   /** Starts `script` on `cores`. `enter` is that of its network. */
-  constructor(script: string, cores: string | null, enter: readonly string[] = []) {
-    this.#child = Bun.spawn(bound([...enter, process.execPath, script], cores), {
+  constructor(script: string, cores: string | null | undefined, enter: readonly string[] = []) {
+    this.#child = Bun.spawn([...enter, ...onCores(cores), process.execPath, script], {
       // Not in the top folder, because bunfig.toml there makes the garbage collector run more often than a
       // load should.
       cwd: import.meta.dir,
@@ -23,7 +23,6 @@ export class Worker<Question, Answer> {
       stderr: "inherit",
       ipc: (reply: Reply) => this.#reply(reply),
     });
-    track(this.#child);
     void this.#child.exited.then((code) => this.#reply({ error: `the load process ended with ${code}` }));
   }
 
@@ -40,12 +39,17 @@ export class Worker<Question, Answer> {
     return reply.value as Answer;
   }
 
-  stop(): Promise<void> {
-    return stopChild(this.#child);
+  async stop(): Promise<void> {
+    this.#child.kill("SIGKILL");
+    await this.#child.exited;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
   }
 }
 
-/** In the process itself: answers every request until the bench disconnects. */
+/** In the process itself: answers every request until the bench ends. */
 export function answer<Question>(perform: (question: Question) => Promise<unknown>): void {
   process.on("message", (question: Question) => {
     perform(question).then(

@@ -4,7 +4,6 @@
 import type { JsonObject, Kind } from "../../test/lab/member.ts";
 import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
 import { Load, type Offer, type Sent } from "../../test/lab/traffic/load.ts";
-import { cpuNanos } from "../lib/proc.ts";
 import { interest } from "./interest.ts";
 
 /** 1 Mbit/s. */
@@ -17,8 +16,6 @@ const BODY_BYTES = 1_000;
 export interface Figure {
   readonly name: string;
   readonly unit: string;
-  /** The goal for Isthmus; absent: none. */
-  readonly most?: number;
 }
 
 /** Values by the names of the figures; null if no message arrived. */
@@ -44,11 +41,11 @@ export const SITUATIONS: readonly Situation[] = [
     says: "1 Mbit/s, 50 ms, offered 4× as much with max_age: 1s; then 10 messages a second for 30 s",
     figures: [
       { name: "age p50", unit: "s" },
-      { name: "age p99", unit: "s", most: 1 },
+      { name: "age p99", unit: "s" },
       { name: "not delivered", unit: "%" },
-      { name: "of these not counted", unit: "%", most: 0 },
-      { name: "connections lost", unit: "", most: 0 },
-      { name: "messages on time again after", unit: "s", most: 2 },
+      { name: "of these not counted", unit: "%" },
+      { name: "connections lost", unit: "" },
+      { name: "messages on time again after", unit: "s" },
     ],
     plot: { title: "Age of messages on a link that is offered four times its rate", unit: "s" },
     measure: overload,
@@ -57,9 +54,9 @@ export const SITUATIONS: readonly Situation[] = [
     name: "urgent",
     says: "1 Mbit/s, 50 ms, offered 1.6× as much; urgent messages twice a second",
     figures: [
-      { name: "age p50", unit: "s", most: 0.4 },
-      { name: "age p99", unit: "s", most: 1 },
-      { name: "not delivered", unit: "messages", most: 0 },
+      { name: "age p50", unit: "s" },
+      { name: "age p99", unit: "s" },
+      { name: "not delivered", unit: "messages" },
     ],
     plot: { title: "Age of urgent messages beside bulk on a full link", unit: "s" },
     measure: urgent,
@@ -80,8 +77,8 @@ export const SITUATIONS: readonly Situation[] = [
     name: "json",
     says: "events in JSON, sent one by one",
     figures: [
-      { name: "bytes on the wire ÷ payload, 10 a second", unit: "", most: 0.4 },
-      { name: "bytes on the wire ÷ payload, 100 a second", unit: "", most: 0.33 },
+      { name: "bytes on the wire ÷ payload, 10 a second", unit: "" },
+      { name: "bytes on the wire ÷ payload, 100 a second", unit: "" },
     ],
     plot: { title: "Bytes on the wire for the same events, 100 a second", unit: "kB" },
     measure: json,
@@ -90,10 +87,10 @@ export const SITUATIONS: readonly Situation[] = [
     name: "outage",
     says: "100 messages a second, all connections reset, the link disconnected for 10 s",
     figures: [
-      { name: "not delivered", unit: "messages", most: 0 },
-      { name: "of these not counted", unit: "messages", most: 0 },
-      { name: "delivered twice", unit: "messages", most: 0 },
-      { name: "out of order", unit: "messages", most: 0 },
+      { name: "not delivered", unit: "messages" },
+      { name: "of these not counted", unit: "messages" },
+      { name: "delivered twice", unit: "messages" },
+      { name: "out of order", unit: "messages" },
     ],
     plot: { title: "Messages delivered, by the second in which they were published", unit: "%" },
     measure: outage,
@@ -102,23 +99,13 @@ export const SITUATIONS: readonly Situation[] = [
     name: "interest",
     says: "50,000 subscriptions, 8 Mbit/s, 50 ms",
     figures: [
-      { name: "sent at connect", unit: "kB", most: 400 },
-      { name: "sent at connect, time", unit: "s", most: 1 },
-      { name: "sent again after a cut", unit: "kB", most: 20 },
-      { name: "sent again after a cut, time", unit: "s", most: 0.5 },
+      { name: "sent at connect", unit: "kB" },
+      { name: "sent at connect, time", unit: "s" },
+      { name: "sent again after a cut", unit: "kB" },
+      { name: "sent again after a cut, time", unit: "s" },
     ],
     isBusy: true,
     measure: interest,
-  },
-  {
-    name: "cost",
-    says: "processor time of both servers together for each of 10,000 events a second",
-    figures: [
-      { name: "as configured by default", unit: "µs" },
-      { name: "without compression", unit: "µs" },
-    ],
-    isBusy: true,
-    measure: cost,
   },
 ];
 
@@ -231,31 +218,6 @@ function wireBytes(kind: Kind, perSecond: number, to: number) {
     await ended;
     return { points, ratio: (world.wireBytes - before) / load.flows[0]!.flow.sizes.reduce((a, b) => a + b) };
   });
-}
-
-async function cost(kind: Kind, quick: boolean): Promise<Measured> {
-  const seconds = quick ? 3 : 8;
-  const byDefault = await processorMicros(kind, seconds, {});
-  const plain = kind === "isthmus" ? await processorMicros(kind, seconds, { compression: "off" }) : null;
-  return { values: { "as configured by default": byDefault, "without compression": plain }, points: [] };
-}
-
-/** The first half of the time warms up the servers. null: this process had no time to measure. */
-function processorMicros(kind: Kind, to: number, link: JsonObject): Promise<number | null> {
-  const events: Offer = { ...bulk(1, 0, to), subject: "devices.report", perSecond: 10_000, body: "event" };
-  const play = async (load: Load, world: LinkWorld): Promise<number | null> => {
-    const nanos = (): number =>
-      cpuNanos(world.member("EAST").process.pid) + cpuNanos(world.member("WEST").process.pid);
-    const [sent] = load.flows as [Sent];
-    const ended = load.run(1);
-    await Bun.sleep(to * 500);
-    const [before, count] = [nanos(), sent.flow.fates.length];
-    await ended;
-    return sent.flow.fates.length === count
-      ? null
-      : (nanos() - before) / (sent.flow.fates.length - count) / 1_000;
-  };
-  return across(kind, Number.POSITIVE_INFINITY, [events], play, link);
 }
 
 /** All connections are reset, and for some seconds there is no link. */

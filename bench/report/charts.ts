@@ -1,7 +1,6 @@
 // Groups the series of all suites into plots and scales their axes, for both the HTML page and the SVG files.
 
-import type { Series } from "../lib/ratios.ts";
-import type { WholeReport } from "../lib/report.ts";
+import type { Series, WholeReport } from "../lib/report.ts";
 
 export interface Line {
   readonly name: string;

@@ -12,8 +12,3 @@ export function escaped(text: string): string {
 export function scriptJson(value: unknown): string {
   return JSON.stringify(value).replaceAll("<", "\\u003c").replaceAll("\u2028", "\\u2028");
 }
-
-/** For a cell of a Markdown table. */
-export function cellText(text: string): string {
-  return text.replaceAll("|", "\\|").replaceAll("\n", " ");
-}

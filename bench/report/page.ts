@@ -2,17 +2,15 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { figureText, type Ratio } from "../lib/ratios.ts";
-import { failuresOf, type Report, type WholeReport } from "../lib/report.ts";
+import type { WholeReport } from "../lib/report.ts";
 import { type Chart, chartsOf } from "./charts.ts";
 import { escaped, scriptJson } from "./escape.ts";
+import { cellsOf, footer, HEAD, heading, LEGEND, notesOf } from "./summary.ts";
 import { COLOURS } from "./svg.ts";
-import { targetRows, timesText } from "./targets.ts";
 
 const UPLOT = join(import.meta.dir, "../../node_modules/uplot/dist");
 
 export function pageOf(report: WholeReport): string {
-  const { machine, systems } = report;
   const charts = chartsOf(report);
   return `<!doctype html>
 <html lang="en">
@@ -24,15 +22,11 @@ ${STYLE}</style>
 </head>
 <body>
 <h1>Isthmus compared with nats-server</h1>
-<p>${escaped(systems.isthmus)} and ${escaped(systems.nats)}, ${escaped(machine.cpu)}, ${machine.cores} cores,
-${machine.memoryGib} GiB, ${escaped(machine.kernel)}, Bun ${escaped(machine.bun)}, ${escaped(machine.date)},
-${report.seconds} s${report.quick ? ", quick" : ""}. Above 1 Isthmus is better.</p>
-${failuresHtml(failuresOf(report.suites))}
-<h2>Targets</h2>
-${targetsHtml(report)}
-<h2>Plots</h2>
+${paragraphs(heading(report))}
+${summaryHtml(report)}
+${paragraphs(footer(report))}
 <div id="plots"></div>
-${report.suites.map(suiteHtml).join("\n")}
+${report.suites.map(({ suite, text }) => `<h2>${escaped(suite)}</h2><pre>${escaped(text)}</pre>`).join("\n")}
 <script>${readFileSync(join(UPLOT, "uPlot.iife.min.js"), "utf8")}</script>
 <script type="application/json" id="charts">${scriptJson(charts.map(alignedOf))}</script>
 <script>${SCRIPT}</script>
@@ -57,7 +51,7 @@ body { font: 14px/1.5 system-ui, sans-serif; max-width: 72rem; margin: 2rem auto
 table { border-collapse: collapse; margin: 0 0 1.5rem; }
 th, td { padding: 0.15rem 0.8rem; border-bottom: 1px solid #ddd; text-align: right; }
 th:first-child, td:first-child { text-align: left; }
-.reached { color: #00704f; } .missed { color: #b04a00; }
+pre { font-size: 12px; overflow-x: auto; }
 #plots { display: flex; flex-wrap: wrap; gap: 1.5rem; }
 `;
 
@@ -82,33 +76,18 @@ for (const chart of JSON.parse(document.getElementById("charts").textContent)) {
 }
 `;
 
-function failuresHtml(failures: readonly string[]): string {
-  if (failures.length === 0) return "";
-  const items = failures.map((failure) => `<li class="missed">${escaped(failure)}</li>`);
-  return `<h2>What failed</h2><ul>${items.join("")}</ul>`;
+function summaryHtml({ suites }: WholeReport): string {
+  const sections = suites.flatMap(({ summary }) => summary ?? []);
+  if (sections.length === 0) return "";
+  const row = (tag: string, cells: readonly string[]): string =>
+    `<tr>${cells.map((cell) => `<${tag}>${escaped(cell)}</${tag}>`).join("")}</tr>`;
+  const rows = sections.flatMap(({ title, rows }) => [
+    row("th", [title, ...HEAD.map((words) => words.join(" "))]),
+    ...rows.map((one) => row("td", cellsOf(one))),
+  ]);
+  return `<table>${rows.join("\n")}</table>${paragraphs([...sections.flatMap(notesOf), LEGEND.join(" ")])}`;
 }
 
-function targetsHtml(report: WholeReport): string {
-  const rows = targetRows(report).map(({ suite, name, is, wanted, possible, outcome }) => {
-    const cells = [`${suite}: ${name}`, is, wanted, possible];
-    return `<tr>${cells.map(cell).join("")}<td class="${outcome}">${outcome}</td></tr>`;
-  });
-  return tableHtml(["", "is", "wanted", "possible", ""], rows);
-}
-
-function suiteHtml({ suite, ratios }: Report): string {
-  const rows = ratios.map((ratio: Ratio) => {
-    const { name, nats, isthmus, unit } = ratio;
-    const cells = [name, figureText(nats), figureText(isthmus), unit, timesText(ratio)];
-    return `<tr>${cells.map(cell).join("")}</tr>`;
-  });
-  return `<h2>${escaped(suite)}</h2>${tableHtml(["", "nats-server or relay", "Isthmus", "", "ratio"], rows)}`;
-}
-
-function tableHtml(head: readonly string[], rows: readonly string[]): string {
-  return `<table><tr>${head.map((name) => `<th>${escaped(name)}</th>`).join("")}</tr>${rows.join("\n")}</table>`;
-}
-
-function cell(text: string): string {
-  return `<td>${escaped(text)}</td>`;
+function paragraphs(lines: readonly string[]): string {
+  return lines.map((line) => `<p>${escaped(line)}</p>`).join("\n");
 }

@@ -16,9 +16,9 @@ export const COLOURS = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "
 
 /** Follows the reader's theme, as the page around the picture does. */
 const STYLE = `<style>
-text{fill:#24292f}.back{fill:#fff}.grid{stroke:#d8dee4}.target{stroke:#24292f;stroke-width:2}
+text{fill:#24292f}.back{fill:#fff}.grid{stroke:#d8dee4}
 @media(prefers-color-scheme:dark){
-text{fill:#e6edf3}.back{fill:#0d1117}.grid{stroke:#3d444d}.target{stroke:#e6edf3}}
+text{fill:#e6edf3}.back{fill:#0d1117}.grid{stroke:#3d444d}}
 </style>`;
 
 interface Scale {
@@ -68,38 +68,6 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
     words(LEFT - 8, TOP - 8, unit, "end"),
     ...drawn.flat(),
   ]);
-}
-
-export interface Bar {
-  readonly name: string;
-  readonly value: number;
-  /** Shown as a line across the bar; null for none. */
-  readonly target: number | null;
-}
-
-const BAR_LEFT = 400;
-const BAR_STEP = 22;
-
-/** Horizontal bars, each with its name, value and target. All begin at 0, and 1 is marked. */
-export function barChart(title: string, bars: readonly Bar[]): string {
-  // A bar far above its target is cut off and its value printed, so that the others stay readable.
-  const most = Math.max(1, ...bars.map(({ value, target }) => (target === null ? value : 1.2 * target)));
-  const across = (value: number): number =>
-    BAR_LEFT + (Math.min(value, most) / most) * (WIDTH - BAR_LEFT - 60);
-  const height = TOP + bars.length * BAR_STEP + 20;
-  const upright = (value: number, from: number, to: number, kind: "grid" | "target"): string =>
-    `<line x1="${at(across(value))}" x2="${at(across(value))}" y1="${from}" y2="${to}" class="${kind}"/>`;
-  const rows = bars.flatMap(({ name, value, target }, index) => {
-    const top = TOP + index * BAR_STEP;
-    const colour = target === null || value >= target ? COLOURS[0] : COLOURS[1];
-    return [
-      words(BAR_LEFT - 8, top + 13, name, "end"),
-      `<rect x="${BAR_LEFT}" y="${top + 2}" width="${at(across(value) - BAR_LEFT)}" height="14" fill="${colour}"/>`,
-      words(across(value) + 6, top + 13, value.toFixed(2), "start"),
-      ...(target === null ? [] : [upright(target, top, top + 18, "target")]),
-    ];
-  });
-  return picture(height, title, [upright(1, TOP - 4, height - 16, "grid"), ...rows]);
 }
 
 function picture(height: number, title: string, parts: readonly string[]): string {

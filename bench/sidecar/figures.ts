@@ -1,12 +1,18 @@
 // The figures of one system in one mix, from its rounds.
 
-import { availableParallelism } from "node:os";
+import { cpus } from "node:os";
 import { type Latency, latencyOf } from "../lib/histogram.ts";
 import { type Spread, spread } from "../lib/stats.ts";
 import type { Faults } from "./ledger.ts";
 import type { Mix } from "./mixes.ts";
 import type { Middle } from "./path.ts";
 import type { Sample } from "./rounds.ts";
+
+export interface MixResult {
+  readonly variant: string;
+  readonly mix: string;
+  readonly systems: readonly Figures[];
+}
 
 export interface Figures extends Faults {
   readonly system: string;
@@ -78,7 +84,7 @@ export function figuresOf(
 function limitOf(median: (of: (sample: Sample) => number) => number): Figures["limit"] {
   if (median(({ steady }) => steady.loadMicros / steady.millis / 1_000) > FULL_SHARE) return "generator";
   const cores = median(({ steady }) => steady.machineMicros / steady.millis / 1_000);
-  return cores > FULL_SHARE * availableParallelism() ? "machine" : null;
+  return cores > FULL_SHARE * cpus().length ? "machine" : null;
 }
 
 function cpuMicros({ middleMicros, messages }: Sample): number {

@@ -1,8 +1,9 @@
 // The messages of the sidecar suite, and the record of each: when it left, and whether it arrived once and
 // unchanged. A message carries its number in a header, and the number selects its subject and payload.
 
+import { seeded } from "../../test/corpus/s2/generate/traffic.ts";
 import { histogram, type Packed, packed, record } from "../lib/histogram.ts";
-import { payloadOf, seeded } from "../lib/payloads.ts";
+import { payloadOf } from "../lib/payloads.ts";
 import type { Connection } from "./connection.ts";
 
 const SUBJECT_COUNT = 10_000;
@@ -32,7 +33,7 @@ const NOISE_BODIES = Array.from({ length: NOISE_COUNT }, (_, at) =>
 );
 const SUBJECT_ENDS = Array.from(
   { length: SUBJECT_COUNT },
-  (_, at) => `shop${at % 100}.${next() % 1e6}.updated`,
+  (_, at) => `shop${at % 100}.${100_000 + 89 * at}.updated`,
 );
 
 /** The last three words of the subject of a message: all 10,000 in turn, in an order without locality. */

@@ -1,10 +1,10 @@
 // The load on one path: the applications of both regions in one process, so that one clock times every
 // message. It also reads the CPU clocks, at the same instants at which it counts the messages.
 
+import { cpuMicros } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { Packed } from "../lib/histogram.ts";
 import { busyMicros } from "../lib/machine.ts";
-import { cpuMicros } from "../lib/process.ts";
 import { Application, type Kind } from "./application.ts";
 import { type Faults, Ledger } from "./ledger.ts";
 import type { Traffic } from "./mixes.ts";

@@ -47,7 +47,7 @@ export const MIXES = {
     title: "10 % requests, an inbox each, flat out",
     traffic: { kind: "event", requestShare: 0.1, hasInboxEach: true },
   },
-  "inboxes-20k": { title: "10 % requests, 20 new inboxes/s, 20,000/s", traffic: { ...VISITORS, ...RATE } },
+  "inboxes-20k": { title: "10 % requests, new inboxes, 20,000/s", traffic: { ...VISITORS, ...RATE } },
   overload: {
     title: "events after an overload, flat out",
     traffic: { kind: "event" },
@@ -72,14 +72,24 @@ export interface Variant {
   readonly leadMillis: number;
   /** The mixes that run unless others are named. */
   readonly mixes: readonly MixName[];
+  readonly quickMixes?: readonly MixName[];
 }
 
 const ALL = (Object.keys(MIXES) as MixName[]).filter((name) => name !== "bulk");
 const GUIDE = { hasTls: true, isCompressed: true, roundTripMillis: 10, leadMillis: 150, mixes: ALL };
 
 export const VARIANTS = {
-  default: { ...GUIDE, title: "TLS, 10 ms, default compression" },
-  off: { ...GUIDE, title: "TLS, 10 ms, compression off", isCompressed: false },
+  default: {
+    ...GUIDE,
+    title: "TLS, 10 ms, default compression",
+    quickMixes: ["events", "events-2k", "inboxes-20k"],
+  },
+  off: {
+    ...GUIDE,
+    title: "TLS, 10 ms, compression off",
+    isCompressed: false,
+    quickMixes: ["events", "requests"],
+  },
   clear: {
     ...GUIDE,
     title: "clear text, 10 ms, compression off",
@@ -95,5 +105,3 @@ export const VARIANTS = {
     mixes: ["bulk"],
   },
 } as const satisfies Record<string, Variant>;
-
-export type VariantName = keyof typeof VARIANTS;

@@ -2,81 +2,60 @@
 // it a sidecar. The files are those that `isthmus import --sidecar` writes, with the rule that the guide
 // shows. For the comparison, a nats-server takes the sidecar's place.
 
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import type { Member } from "../../test/lab/member.ts";
 import type { Address, Network } from "../../test/lab/network.ts";
-import { freePort } from "../../test/lab/ports.ts";
-import { ServerProcess } from "../../test/lab/process.ts";
+import { freePorts, type Ports } from "../../test/lab/ports.ts";
 import { REPO_ROOT } from "../../test/lab/tools/nats-server.ts";
-import { natsServer } from "../lib/systems.ts";
+import type { World } from "../../test/lab/topology/world.ts";
+import { natsServer, type System, start } from "../lib/systems.ts";
 import type { Variant } from "./mixes.ts";
 import { type ByRegion, byRegion, otherOf, PASSWORD, REGIONS, type Region } from "./regions.ts";
 
 /** A program for the sidecars' place. */
-export interface Middle {
-  readonly title: string;
-  readonly isNats: boolean;
-  /** The command line without arguments. */
-  readonly command: readonly string[];
-  /** The same for the Isthmus that writes the files. */
+export interface Middle extends System {
+  /** The command of the Isthmus that writes the files. */
   readonly importer: readonly string[];
   /** Keys that are merged into its configuration. */
   readonly keys: object;
 }
 
 export interface Plan {
-  readonly dir: string;
+  /** Each is empty, and gets the files and the two servers of its region. */
+  readonly worlds: ByRegion<World>;
   readonly variant: Variant;
   readonly network: Network;
   readonly middle: Middle;
 }
 
-export interface Ports {
-  readonly client: number;
-  readonly leaf: number;
-  readonly gateway: number;
-  readonly monitor: number;
-}
-
 export interface Path {
-  readonly ports: ByRegion<Ports>;
-  readonly middles: readonly ServerProcess[];
-  readonly clusters: readonly ServerProcess[];
+  readonly middles: readonly Member[];
+  readonly clusters: readonly Member[];
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: a parsed configuration file, of which a few keys are changed.
 type Config = Record<string, any>;
 
 const LOOPBACK = "127.0.0.1";
-const READY = /Server is ready/;
 
-/** Adds each process to `started` at once, so that the caller can stop them if a later one fails. */
-export async function startPath(plan: Plan, started: ServerProcess[]): Promise<Path> {
-  const ports = byRegion(() => ({
-    client: freePort(),
-    leaf: freePort(),
-    gateway: freePort(),
-    monitor: freePort(),
-  }));
-  const gateways = byRegion((region) => plan.network.across(ports[region].gateway));
-  const start = async (region: Region, name: string, command: readonly string[], config: string) => {
-    const cwd = join(plan.dir, region);
-    writeFileSync(join(cwd, name), config);
-    const whole = [...plan.network.enter, ...command, "-c", name];
-    started.push(await ServerProcess.start({ name: `${region}/${name}`, command: whole, cwd, ready: READY }));
-    return started.at(-1)!;
-  };
-  const [clusters, middles]: [ServerProcess[], ServerProcess[]] = [[], []];
+export async function startPath(plan: Plan): Promise<Path> {
+  const { worlds, network, middle } = plan;
+  const [ports, middlePorts] = [byRegion(freePorts), byRegion(freePorts)];
+  const gateways = byRegion((region) => network.across(middlePorts[region].gateway));
+  const inside = (system: System): System => ({ ...system, command: [...network.enter, ...system.command] });
+  const [clusters, middles]: [Member[], Member[]] = [[], []];
   for (const region of REGIONS) {
     const files = importedFiles(plan, region, ports[region], gateways);
-    const sidecar = sidecarConfig(plan, region, files.sidecar, ports[region], gateways);
-    const config = merged(plan.middle.isNats ? natsConfig(region, sidecar) : sidecar, plan.middle.keys);
-    clusters.push(await start(region, "cluster.conf", natsServer().command, files.cluster));
-    const name = plan.middle.isNats ? "middle.conf" : "appliance.yaml";
-    middles.push(await start(region, name, plan.middle.command, JSON.stringify(config, null, 2)));
+    const addresses = { own: middlePorts[region], leafPort: ports[region].leaf, gateways };
+    const sidecar = sidecarConfig(plan, region, files.sidecar, addresses);
+    const config = merged(middle.isNats ? natsConfig(region, sidecar) : sidecar, middle.keys);
+    const [world, text] = [worlds[region], JSON.stringify(config, null, 2)];
+    clusters.push(await start(world, `nats-1.${region}`, inside(natsServer()), files.cluster, ports[region]));
+    middles.push(await start(world, `gw-1.${region}`, inside(middle), text, middlePorts[region]));
   }
-  return { ports, middles, clusters };
+  return { middles, clusters };
 }
 
 /** SHOP is the guide's account. BILLING imports a service from it. LEGACY has mappings, which would cost the
@@ -99,8 +78,7 @@ system_account: SYS
 
 /** Steps 1 and 2 of the guide. */
 function importedFiles(plan: Plan, region: Region, ports: Ports, gateways: ByRegion<Address>) {
-  const [dir, certificates] = [join(plan.dir, region), join(plan.dir, "certificates")];
-  mkdirSync(dir, { recursive: true });
+  const [{ dir }, certificates] = [plan.worlds[region], join(plan.worlds.east.dir, "certificates")];
   run(
     [join(REPO_ROOT, "packaging/certificates.sh"), certificates, `${region},${gateways[region].host}`],
     dir,
@@ -114,9 +92,10 @@ function importedFiles(plan: Plan, region: Region, ports: Ports, gateways: ByReg
   const cluster = readFileSync(join(dir, "nats.conf.new"), "utf8")
     .replace("0.0.0.0:7422", `${LOOPBACK}:${ports.leaf}`)
     .replaceAll("/etc/nats/leaf-tls/", "tls/");
+  const sidecar = readFileSync(join(dir, "sidecar/appliance.yaml"), "utf8");
   return {
     cluster: plan.variant.hasTls ? cluster : cluster.replace(/^ *tls \{.*\}$/m, ""),
-    sidecar: parse(readFileSync(join(dir, "sidecar/appliance.yaml"), "utf8")) as Config,
+    sidecar: parse(sidecar.replaceAll(" tls/", ` ${dir}/tls/`)) as Config,
   };
 }
 
@@ -125,8 +104,7 @@ function sidecarConfig(
   { variant, network }: Plan,
   region: Region,
   written: Config,
-  ports: Ports,
-  gateways: ByRegion<Address>,
+  { own, leafPort, gateways }: { own: Ports; leafPort: number; gateways: ByRegion<Address> },
 ): Config {
   const { admin: _, gateway, leafnodes, ...rest } = written;
   const other = otherOf(region);
@@ -136,15 +114,15 @@ function sidecarConfig(
   const clear = variant.hasTls ? {} : { tls: undefined };
   return {
     ...rest,
-    listen: `${LOOPBACK}:${freePort()}`,
-    http: `${LOOPBACK}:${ports.monitor}`,
+    listen: `${LOOPBACK}:${own.client}`,
+    http: `${LOOPBACK}:${own.monitor}`,
     accounts: { SHOP: {}, BILLING: {}, LEGACY: { mappings: { [`legacy.${other}.>`]: `orders.${other}.>` } } },
     gateway: {
       ...gateway,
       ...clear,
       ...(variant.isCompressed ? {} : { link: { compression: "off" } }),
       name: `${region}/1`,
-      listen: `${network.listenHost}:${ports.gateway}`,
+      listen: `${network.listenHost}:${own.gateway}`,
       advertise: addressOf(region),
       gateways: [...REGIONS.map((name) => ({ name, urls: [`nats://${addressOf(name)}`] })), rule],
     },
@@ -153,7 +131,7 @@ function sidecarConfig(
       remotes: leafnodes.remotes.map((remote: Config) => ({
         ...remote,
         ...clear,
-        urls: [`nats-leaf://${LOOPBACK}:${ports.leaf}`],
+        urls: [`nats-leaf://${LOOPBACK}:${leafPort}`],
       })),
     },
   };

@@ -1,17 +1,16 @@
 // Runs mixes on one variant of the path. Every system has a path of its own, all are up at the same time, and
 // they take turns round by round, so that a change of the machine's speed hits all alike.
 
-import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { type Network, openNetwork } from "../../test/lab/network.ts";
-import type { ServerProcess } from "../../test/lab/process.ts";
-import { memoryOf, resetPeak } from "../lib/proc.ts";
-import { scratchDir } from "../lib/process.ts";
+import { World } from "../../test/lab/topology/world.ts";
+import { memoryOf, resetPeak } from "../../test/lab/usage.ts";
 import { Worker } from "../lib/worker.ts";
 import type { Round } from "./load.ts";
 import type { Question } from "./load-process.ts";
-import type { Mix, Traffic, Variant } from "./mixes.ts";
+import { MIXES, type Mix, type Traffic, type Variant } from "./mixes.ts";
 import { type Middle, type Path, startPath } from "./path.ts";
+import { byRegion } from "./regions.ts";
 
 export interface Method {
   readonly rounds: number;
@@ -41,7 +40,7 @@ const OVERLOAD_MILLIS = 1_000;
 
 export class Rounds {
   readonly #sides: Side[] = [];
-  readonly #started: ServerProcess[] = [];
+  readonly #stack = new AsyncDisposableStack();
 
   private constructor(
     private readonly variant: Variant,
@@ -53,9 +52,11 @@ export class Rounds {
     const rounds = new Rounds(variant, network);
     try {
       for (const middle of middles) {
-        const dir = mkdtempSync(join(scratchDir(), "path-"));
-        const path = await startPath({ dir, variant, network, middle }, rounds.#started);
-        rounds.#sides.push({ middle, path, load: new Worker(LOAD_SCRIPT, null, network.enter) });
+        // The load prepares its messages while the servers start.
+        const load = new Worker<Question, unknown>(LOAD_SCRIPT, null, network.enter);
+        const worlds = byRegion(() => rounds.#stack.use(new World()));
+        rounds.#stack.use(load);
+        rounds.#sides.push({ middle, load, path: await startPath({ worlds, variant, network, middle }) });
       }
       await Promise.all(rounds.#sides.map(connect));
       return rounds;
@@ -66,10 +67,11 @@ export class Rounds {
   }
 
   async warmUp({ millis }: Method): Promise<void> {
+    const { traffic } = MIXES[this.variant.mixes[0]!];
     for (const side of this.#sides) {
       const wanted = side.middle.isNats ? 1 : FIRST_WARM_UP_COUNT;
       for (let [count, round] = [0, 0]; count < wanted && round < FIRST_WARM_UP_ROUNDS_MAX; round++)
-        count += (await this.#round(side, { kind: "event" }, 0, Math.min(WARM_UP_MILLIS, millis))).messages;
+        count += (await this.#round(side, traffic, 0, Math.min(WARM_UP_MILLIS, millis))).messages;
     }
   }
 
@@ -85,8 +87,7 @@ export class Rounds {
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.#sides.map(({ load }) => load.stop()));
-    await Promise.all(this.#started.map((server) => server.stop()));
+    await this.#stack.disposeAsync();
     await this.network.close();
   }
 
@@ -102,7 +103,7 @@ export class Rounds {
   }
 
   async #sample(side: Side, { traffic, overload }: Mix, millis: number): Promise<Sample> {
-    const pids = side.path.middles.map(({ pid }) => pid);
+    const pids = side.path.middles.map(({ process }) => process.pid);
     for (const pid of pids) resetPeak(pid);
     const earlier = overload && (await this.#round(side, overload, 0, Math.min(OVERLOAD_MILLIS, millis)));
     const [before, wanBefore] = [await received(side), this.network.bytes()];
@@ -127,16 +128,19 @@ export class Rounds {
 }
 
 async function connect(side: Side): Promise<void> {
-  const { ports, middles } = side.path;
-  const clientPorts = { east: ports.east.client, west: ports.west.client };
-  await ask(side, { ask: "connect", setup: { clientPorts, middlePids: middles.map(({ pid }) => pid) } });
+  const { clusters, middles } = side.path;
+  const clientPorts = { east: clusters[0]!.ports.client, west: clusters[1]!.ports.client };
+  await ask(side, {
+    ask: "connect",
+    setup: { clientPorts, middlePids: middles.map(({ process }) => process.pid) },
+  });
 }
 
 /** The messages that both servers have received so far; `fast` is NaN if they do not count those. */
 async function received(side: Side): Promise<{ all: number; fast: number }> {
   const sum = { all: 0, fast: 0 };
-  for (const { monitor } of Object.values(side.path.ports)) {
-    const varz = (await ask(side, { ask: "varz", port: monitor })) as Varz;
+  for (const { ports } of side.path.middles) {
+    const varz = (await ask(side, { ask: "varz", port: ports.monitor })) as Varz;
     sum.all += varz.in_msgs;
     sum.fast += varz.in_fast_path_msgs ?? Number.NaN;
   }

@@ -1,8 +1,8 @@
 // What a run of the sidecar suite measures, from the command line.
 
 import { parse } from "yaml";
-import type { SuiteOptions } from "../lib/report.ts";
-import { isthmus, natsServer, titleOf } from "../lib/systems.ts";
+import { checkOnly, type SuiteOptions } from "../lib/report.ts";
+import { isthmus, natsServer } from "../lib/systems.ts";
 import { MIXES, type Mix, VARIANTS, type Variant } from "./mixes.ts";
 import type { Middle } from "./path.ts";
 import type { Method } from "./rounds.ts";
@@ -17,9 +17,7 @@ export const SIDECAR_HELP = `options of the suite sidecar
   --seconds N       duration of a round (default 1)
   --rate N          publications a second, instead of the mix's own rate
   --set YAML        keys for the sidecars' configuration, such as 'fast_path: false'
-  --isthmus PATH    another source tree or executable; repeat it to compare several in one run
-  --env NAME=VALUE  for the processes of Isthmus, such as BUN_OPTIONS='--cpu-prof --cpu-prof-dir=/tmp/p'
-  --markdown        prints the tables as Markdown`;
+  --isthmus PATH    repeat it to compare several in one run`;
 
 export interface Selection {
   readonly variants: readonly { readonly variant: Variant; readonly mixes: readonly Mix[] }[];
@@ -29,27 +27,30 @@ export interface Selection {
 
 /** Throws for an unknown name or a bad number, and says what is accepted. */
 export function selectionOf(options: SuiteOptions): Selection {
-  const { mix, variant = mix === undefined ? Object.keys(VARIANTS).join() : "default,off" } = options;
+  const { quick, mix } = options;
+  const usual = quick || mix !== undefined ? "default,off" : Object.keys(VARIANTS).join();
   const rate = options.rate === undefined ? undefined : positive("--rate", options.rate);
-  const variants = named<Variant>("--variant", VARIANTS, variant).map((one) => ({
-    variant: one,
-    mixes: named<Mix>("--mix", MIXES, mix ?? one.mixes.join()).map((each) => atRate(each, rate)),
-  }));
+  const variants = named<Variant>("--variant", VARIANTS, options.variant ?? usual).map((variant) => {
+    const names = mix ?? ((quick && variant.quickMixes) || variant.mixes).join();
+    const mixes = named<Mix>("--mix", MIXES, names).map((each) => atRate(each, rate));
+    return { variant, mixes: mixes.filter(({ title }) => title.includes(options.only)) };
+  });
   const method = {
-    rounds: Math.ceil(positive("--rounds", options.rounds ?? "5")),
-    millis: 1_000 * positive("--seconds", options.seconds ?? "1"),
+    rounds: Math.ceil(positive("--rounds", options.rounds ?? (quick ? "3" : "5"))),
+    millis: 1_000 * positive("--seconds", options.seconds ?? (quick ? "0.7" : "1")),
   };
-  return { variants, middles: middlesOf(options), method };
+  checkOnly(
+    Object.values(MIXES).map((each) => atRate(each, rate).title),
+    options.only,
+  );
+  return { variants: variants.filter(({ mixes }) => mixes.length > 0), middles: middlesOf(options), method };
 }
 
 function middlesOf({ isthmus: paths, env, set, system = "nats,isthmus" }: SuiteOptions): Middle[] {
-  const nats = natsServer();
-  const ours = (paths.length === 0 ? [undefined] : paths).map((path): Middle => {
-    const program = isthmus(path, env);
-    const [title, importer] = [titleOf(program), isthmus(path).command];
-    return { title, isNats: false, command: program.command, importer, keys: parse(set ?? "{}") };
-  });
-  const theirs = { ...ours[0]!, title: titleOf(nats), isNats: true, command: nats.command, keys: {} };
+  const ours = (paths.length === 0 ? [undefined] : paths).map(
+    (path): Middle => ({ ...isthmus(path, env), importer: isthmus(path).command, keys: parse(set ?? "{}") }),
+  );
+  const theirs = { ...ours[0]!, ...natsServer(), keys: {} };
   return named("--system", { nats: [theirs], isthmus: ours }, system).flat();
 }
 

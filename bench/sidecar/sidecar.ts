@@ -2,27 +2,14 @@
 // application. Beside it, in the same run, two nats-servers stand in the sidecars' place.
 
 import { whyNoDelayLine } from "../../test/lab/network.ts";
-import { machineNotes } from "../lib/machine.ts";
+import { progress } from "../lib/progress.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
-import { type Figures, figuresOf } from "./figures.ts";
-import { type Method, Rounds } from "./rounds.ts";
+import { figuresOf, type MixResult } from "./figures.ts";
+import { Rounds } from "./rounds.ts";
 import { type Selection, selectionOf } from "./selection.ts";
+import { seriesOf, summaryOf, textOf } from "./text.ts";
 
-export interface MixResult {
-  readonly variant: string;
-  readonly mix: string;
-  readonly systems: readonly Figures[];
-}
-
-export interface SidecarReport extends Report {
-  readonly method: Method;
-  /** Why the WAN is only a proxy; null if it is a delay line. */
-  readonly whyProxy: string | null;
-  readonly results: readonly MixResult[];
-  readonly isMarkdown: boolean;
-}
-
-export async function run(options: SuiteOptions): Promise<SidecarReport> {
+export async function run(options: SuiteOptions): Promise<Report> {
   const selection = selectionOf(options);
   const results: MixResult[] = [];
   const failures: string[] = [];
@@ -33,15 +20,14 @@ export async function run(options: SuiteOptions): Promise<SidecarReport> {
       failures.push(`${one.variant.title}: ${(error as Error).message}`);
     }
   }
+  const why = whyNoDelayLine();
+  const notes = why === undefined ? [] : [`The WAN is a proxy, not a real round trip: ${why}.`];
   return {
-    suite: "sidecar",
-    machine: machineNotes(null),
-    ratios: [],
+    text: [textOf(results, selection.method, options.markdown), ...notes].join("\n"),
+    figures: results,
+    summary: summaryOf(results, notes[0]),
+    series: results.flatMap(seriesOf),
     failures: [...failures, ...results.flatMap(faultsOf)],
-    method: selection.method,
-    whyProxy: whyNoDelayLine() ?? null,
-    results,
-    isMarkdown: options.markdown === true,
   };
 }
 
@@ -50,12 +36,12 @@ async function runVariant(
   { variant, mixes }: Selection["variants"][number],
   results: MixResult[],
 ): Promise<void> {
-  process.stderr.write(`${variant.title}\n`);
+  progress(`sidecar: ${variant.title}`);
   const rounds = await Rounds.start(variant, middles);
   try {
     await rounds.warmUp(method);
     for (const mix of mixes) {
-      process.stderr.write(`  ${mix.title}\n`);
+      progress(`sidecar: ${variant.title}: ${mix.title}`);
       const samples = await rounds.measure(mix, method);
       const nats = samples[middles.findIndex(({ isNats }) => isNats)];
       const systems = middles.map((middle, at) => figuresOf(mix, middle, samples[at]!, nats));

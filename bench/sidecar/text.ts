@@ -1,10 +1,11 @@
-// The tables of the sidecar suite, for the terminal or as Markdown.
+// The tables and plots of the sidecar suite.
 
-import { figureText } from "../lib/ratios.ts";
-import type { Spread } from "../lib/stats.ts";
-import { markdownTable, type Side, table } from "../lib/table.ts";
-import type { Figures } from "./figures.ts";
-import type { SidecarReport } from "./sidecar.ts";
+import { figureText, spreadText } from "../lib/ratios.ts";
+import type { Section, Series, SummaryRow } from "../lib/report.ts";
+import { both } from "../lib/systems.ts";
+import { grouped, type Side, tableFor } from "../lib/table.ts";
+import type { Figures, MixResult } from "./figures.ts";
+import type { Method } from "./rounds.ts";
 
 const HEAD = [
   "traffic",
@@ -25,25 +26,59 @@ const SIDES = HEAD.map((_, at): Side => (at < 2 || at === HEAD.length - 1 ? "lef
 /** Below this share of a fixed rate, the row says so. */
 const KEPT_SHARE_MIN = 0.95;
 
-export function text({ method, whyProxy, results, isMarkdown }: SidecarReport): string {
+export function textOf(results: readonly MixResult[], method: Method, isMarkdown: boolean): string {
   const tables = [...Map.groupBy(results, ({ variant }) => variant)].flatMap(([variant, mixes]) => {
     const rows = mixes.flatMap(({ mix, systems }) =>
       systems.map((figures, at) => [at === 0 ? mix : "", ...cellsOf(figures)]),
     );
-    return [`${isMarkdown ? "### " : ""}${variant}`, (isMarkdown ? markdownTable : table)(HEAD, rows, SIDES)];
+    return [`${isMarkdown ? "### " : ""}${variant}`, tableFor(isMarkdown)(HEAD, rows, SIDES)];
   });
   const legend = [
     `Medians [and ranges] of ${method.rounds} alternating rounds of ${method.millis / 1_000} s, both directions together.`,
     "CPU: both servers in the middle. ratio: nats-server's CPU ÷ this one's, round by round. MiB: peak of the",
     "larger one. fast: share of the fast path. WAN: its bytes ÷ those of headers and payloads. Latency: one way",
     "for events, the round trip for requests.",
-    ...(whyProxy === null ? [] : [proxyNote(whyProxy)]),
   ];
   return [...tables, legend.join("\n")].join("\n\n");
 }
 
-export function proxyNote(why: string): string {
-  return `The WAN is a delaying proxy, not a real round trip: ${why}.`;
+/** A section for each variant; the last one has the `note`. */
+export function summaryOf(results: readonly MixResult[], note: string | undefined): Section[] {
+  const variants = [...Map.groupBy(results, ({ variant }) => variant)];
+  return variants.map(([variant, mixes], at) => ({
+    title: `Sidecar path, both servers: ${variant}`,
+    rows: mixes.map(summaryRowOf),
+    ...(note !== undefined && at === variants.length - 1 ? { note } : {}),
+  }));
+}
+
+function summaryRowOf({ mix, systems }: MixResult): SummaryRow {
+  const figures = both((system) => systems.find(({ isNats }) => isNats === (system === "nats")));
+  const faults = systems.flatMap((one) => faultsOf(one).map((fault) => `${one.system}: ${fault}`));
+  const isFlatOut = mix.endsWith("flat out");
+  return {
+    name: mix,
+    perSecond: both((system) => figures[system]?.perSecond ?? null),
+    p99Micros: both((system) => figures[system]?.latency?.p99 ?? null),
+    cpuMicros: both((system) => figures[system]?.cpuMicros?.median ?? null),
+    ratio: figures.isthmus?.ratio?.median ?? null,
+    isLimited: both((system) => {
+      const { limit = null, keptShare = 1 } = figures[system] ?? {};
+      return limit !== null && (isFlatOut || keptShare < KEPT_SHARE_MIN);
+    }),
+    ...(faults.length === 0 ? {} : { note: `${mix}: ${faults.join(", ")}` }),
+  };
+}
+
+/** The distribution of the latency at a fixed rate. Flat out it only shows the size of the window. */
+export function seriesOf({ variant, mix, systems }: MixResult): Series[] {
+  if (!mix.endsWith("/s")) return [];
+  return systems.map(({ system, latency }) => ({
+    name: `${mix}; ${variant}: ${system}`,
+    unit: "ms",
+    xUnit: "percentile",
+    points: (latency?.curve ?? []).map(([percentile, micros]) => [percentile, micros / 1e3] as const),
+  }));
 }
 
 function cellsOf(figures: Figures): string[] {
@@ -53,9 +88,9 @@ function cellsOf(figures: Figures): string[] {
     figureText(figures.perSecond),
     figureText(figures.bytesPerSecond / 1e6),
     latency === null ? "" : figureText(latency.p50 / 1e3),
-    p99Micros === null ? "" : rangeText(p99Micros, 1e-3),
-    cpuMicros === null ? `${rangeText(figures.coreShare, 100)} % of a core` : rangeText(cpuMicros),
-    ratio === null ? "" : `${figures.ratioOf === "CPU" ? "" : `${figures.ratioOf} `}${rangeText(ratio)}`,
+    p99Micros === null ? "" : spreadText(p99Micros, 1e-3),
+    cpuMicros === null ? `${spreadText(figures.coreShare, 100)} % of a core` : spreadText(cpuMicros),
+    ratio === null ? "" : `${figures.ratioOf === "CPU" ? "" : `${figures.ratioOf} `}${spreadText(ratio)}`,
     figureText(figures.peakBytes / 2 ** 20),
     percentText(figures.fastShare),
     percentText(figures.wanShare),
@@ -63,22 +98,19 @@ function cellsOf(figures: Figures): string[] {
   ];
 }
 
-/** Everything that a reader of the row must know. */
-export function notesOf({ lost, duplicated, changed, keptShare, limit }: Figures): string[] {
+function faultsOf({ lost, duplicated, changed }: Figures): string[] {
   const faults = Object.entries({ LOST: lost, DUPLICATED: duplicated, CHANGED: changed });
+  return faults.filter(([, count]) => count > 0).map(([what, count]) => `${what} ${grouped(count)}`);
+}
+
+/** Everything that a reader of the row must know. */
+function notesOf(figures: Figures): string[] {
+  const { keptShare, limit } = figures;
   return [
-    ...faults.filter(([, count]) => count > 0).map(([what, count]) => `${what} ${figureText(count)}`),
+    ...faultsOf(figures),
     ...(keptShare < KEPT_SHARE_MIN ? [`only ${percentText(keptShare)} of the rate`] : []),
     ...(limit === null ? [] : [`${limit} full`]),
   ];
-}
-
-function rangeText({ median, min, max }: Spread, factor = 1): string {
-  const [middle, from, to] = [median, min, max].map((value) => {
-    const scaled = value * factor;
-    return scaled < 1 ? scaled.toFixed(2) : figureText(scaled);
-  });
-  return `${middle} [${from}–${to}]`;
 }
 
 function percentText(share: number | null): string {

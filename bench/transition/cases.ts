@@ -32,7 +32,8 @@ const LIVE_REMOTES = 5;
 
 export function transitionCases(quick: boolean): Case[] {
   if (quick) {
-    return [receiving(100, 1_000), receiving(1, 100_000, "new account"), sending(100, 1_000, FEW_REMOTES)];
+    const live = receiving(1, 100_000, "new account");
+    return [receiving(100, 1_000), receiving(1_000, 1), sending(100, 1_000, FEW_REMOTES), live];
   }
   return [
     ...SHAPES.map(([accounts, subjects]) => receiving(accounts, subjects)),

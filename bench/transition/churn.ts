@@ -1,12 +1,12 @@
 // Measures constantly changing subscriptions while messages are forwarded: the delay until the remote gateway
 // gets each change, and the CPU time per line. Runs in the load process.
 
-import { type FarRegion, listsOf, loginTo } from "../lib/far-region.ts";
+import { cpuMicros } from "../../test/lab/usage.ts";
 import { histogram, type Interval, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts";
-import { cpuNanos } from "../lib/proc.ts";
 import { spread } from "../lib/stats.ts";
-import type { TestedSystem } from "../lib/turns.ts";
 import type { WireEnd } from "../lib/wire-end.ts";
+import type { TestedSystem } from "./far-region.ts";
+import { type FarRegion, listsOf, loginTo } from "./far-region.ts";
 
 export interface ChurnSpec {
   /** Number of SUBs per second, and of UNSUBs. */
@@ -26,8 +26,6 @@ export interface ChurnSample {
   /** The same at full speed, without messages. */
   readonly burstLines: number;
   readonly burstMicrosLine: number;
-  /** The first burst of the process. */
-  readonly freshMicrosLine: number;
 }
 
 /** A subscription is removed after this many later ones. */
@@ -156,10 +154,10 @@ async function cpuOf(
   { pid }: TestedSystem,
   run: () => Promise<unknown>,
 ): Promise<{ nanos: number; elapsed: number }> {
-  const cpu = cpuNanos(pid);
+  const cpu = 1e3 * cpuMicros(pid);
   const from = Bun.nanoseconds();
   await run();
-  return { nanos: cpuNanos(pid) - cpu, elapsed: Bun.nanoseconds() - from };
+  return { nanos: 1e3 * cpuMicros(pid) - cpu, elapsed: Bun.nanoseconds() - from };
 }
 
 /** Sends many SUBs at once, and then their UNSUBs; the first bursts are the warm-up. */
@@ -167,11 +165,11 @@ async function bursts(
   end: WireEnd,
   receiver: WireEnd,
   system: TestedSystem,
-): Promise<Pick<ChurnSample, "burstLines" | "burstMicrosLine" | "freshMicrosLine">> {
+): Promise<Pick<ChurnSample, "burstLines" | "burstMicrosLine">> {
   const numbers = Array.from({ length: BURST }, (_, at) => at);
   const subs = Buffer.from(numbers.map((at) => `SUB burst.${at} b${at}\r\n`).join(""));
   const unsubs = Buffer.from(numbers.map((at) => `UNSUB b${at}\r\n`).join(""));
-  let [nanos, elapsed, fresh] = [0, 0, 0];
+  let [nanos, elapsed] = [0, 0];
   for (let burst = 0; burst < BURSTS; burst++) {
     const { added, removed } = receiver.sink;
     const used = await cpuOf(system, async () => {
@@ -181,7 +179,6 @@ async function bursts(
     });
     if (receiver.sink.added !== added + BURST)
       throw new Error(`${BURST} SUBs, ${receiver.sink.added - added} RS+`);
-    if (burst === 0) fresh = used.nanos;
     if (burst < WARM_BURSTS) continue;
     nanos += used.nanos;
     elapsed += used.elapsed;
@@ -190,6 +187,5 @@ async function bursts(
   return {
     burstLines: (lines * 1e9) / elapsed,
     burstMicrosLine: nanos / lines / 1e3,
-    freshMicrosLine: fresh / (2 * BURST) / 1e3,
   };
 }

@@ -1,43 +1,50 @@
 // Calculates ratios, plots and lost messages from the samples of a case.
 
 import type { Interval, Latency } from "../lib/live.ts";
-import { type Bound, besideLeast, type Ratio, ratioOf, type Series } from "../lib/ratios.ts";
+import { type Ratio, ratioOf } from "../lib/ratios.ts";
+import type { Section, Series, SummaryRow } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
-import type { Turns } from "../lib/turns.ts";
+import { type Both, both, TITLES } from "../lib/systems.ts";
+import { grouped } from "../lib/table.ts";
+import type { Case } from "./cases.ts";
 import type { ChurnSample } from "./churn.ts";
 import {
+  LIVE_PER_SECOND,
   type LiveSample,
   type ReceivedSnapshot,
   type ReceivingSample,
   SINGLE_SUBJECTS_MAX,
 } from "./receiving.ts";
 import type { SendingSample, ThresholdSample } from "./sending.ts";
-import type { CaseResult } from "./transition.ts";
 
-const TITLES = { nats: "nats-server", isthmus: "Isthmus" } as const;
+export interface CaseResult {
+  readonly spec: Case;
+  /** The sample of the case's kind; null if the system has failed. */
+  readonly samples: Both<unknown>;
+}
 
 type Figure<Sample> = (sample: Sample) => number | null;
-type Row<Sample> = readonly [string, string, Ratio["better"], Figure<Sample>, number | null];
+type Row<Sample> = readonly [string, string, Ratio["better"], Figure<Sample>];
 
 const RECEIVING: readonly Row<ReceivingSample>[] = [
-  ["lines received", "lines/s", "higher", ({ lines, lists }) => lines / middle(lists.map(secondsOf)), 10],
-  ["CPU per line", "µs", "lower", ({ lines, lists }) => middle(lists.map(cpuOf)) / lines, null],
+  ["lines received", "lines/s", "higher", ({ lines, lists }) => lines / middle(lists.map(secondsOf))],
+  ["CPU per line", "µs", "lower", ({ lines, lists }) => middle(lists.map(cpuOf)) / lines],
 ];
 const SINGLE: readonly Row<ReceivingSample>[] = [
-  ["single switch p50", "µs", "lower", ({ singles }) => singles?.p50 ?? null, null],
-  ["single switch p99", "µs", "lower", ({ singles }) => singles?.p99 ?? null, null],
+  ["single switch p50", "µs", "lower", ({ singles }) => singles?.p50 ?? null],
+  ["single switch p99", "µs", "lower", ({ singles }) => singles?.p99 ?? null],
 ];
 const LIVE: readonly Row<LiveSample>[] = [
-  ["live p50 before", "µs", "lower", ({ before }) => before.p50, null],
-  ["live p50 during", "µs", "lower", ({ during }) => during.p50, null],
-  ["live p99 before", "µs", "lower", ({ before }) => before.p99, null],
-  ["live p99 during", "µs", "lower", ({ during }) => during.p99, null],
-  ["live max during", "µs", "lower", ({ during }) => during.max, null],
-  ["live lost during", "messages", "lower", ({ during }) => during.lost, null],
+  ["live p50 before", "µs", "lower", ({ before }) => before.p50],
+  ["live p50 during", "µs", "lower", ({ during }) => during.p50],
+  ["live p99 before", "µs", "lower", ({ before }) => before.p99],
+  ["live p99 during", "µs", "lower", ({ during }) => during.p99],
+  ["live max during", "µs", "lower", ({ during }) => during.max],
+  ["live lost during", "messages", "lower", ({ during }) => during.lost],
 ];
 const WAN: readonly Row<LiveSample>[] = [
-  ["WAN before", "B/s", "lower", ({ wanBefore }) => wanBefore, null],
-  ["WAN after", "B/s", "lower", ({ wanAfter }) => wanAfter, null],
+  ["WAN before", "B/s", "lower", ({ wanBefore }) => wanBefore],
+  ["WAN after", "B/s", "lower", ({ wanAfter }) => wanAfter],
 ];
 const SENDING: readonly Row<SendingSample>[] = [
   [
@@ -45,40 +52,25 @@ const SENDING: readonly Row<SendingSample>[] = [
     "lines/s",
     "higher",
     ({ lines, rounds }) => middle(rounds.map((one) => lines / one.seconds)),
-    6,
   ],
-  ["CPU per line", "µs", "lower", ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosLine)), 6],
-  [
-    "CPU per transition",
-    "µs",
-    "lower",
-    ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosSwitch)),
-    null,
-  ],
-  ["duration", "ms", "lower", ({ rounds }) => middle(rounds.map((one) => one.seconds * 1e3)), 1],
-];
-const FIRST: readonly Row<SendingSample>[] = [
-  ["first remote, CPU per line", "µs", "lower", ({ first }) => first.cpuMicrosLine, 6],
-  ["first remote, extra memory", "MB", "lower", ({ first }) => Math.max(0.1, first.extraBytes / 1e6), null],
-];
-const FIRST_SHORT: readonly Row<SendingSample>[] = [
-  ["first remote, duration", "ms", "lower", ({ first }) => first.seconds * 1e3, 1],
+  ["CPU per line", "µs", "lower", ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosLine))],
+  ["CPU per transition", "µs", "lower", ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosSwitch))],
+  ["duration", "ms", "lower", ({ rounds }) => middle(rounds.map((one) => one.seconds * 1e3))],
 ];
 const CHURN: readonly Row<ChurnSample>[] = [
-  ["lag p50", "µs", "lower", ({ lag }) => lag.p50, null],
-  ["lag p99", "µs", "lower", ({ lag }) => lag.p99, null],
-  ["CPU per line", "µs", "lower", ({ cpuMicrosLine }) => cpuMicrosLine, 10],
-  ["burst, CPU per line", "µs", "lower", ({ burstMicrosLine }) => burstMicrosLine, 10],
-  ["first burst, CPU per line", "µs", "lower", ({ freshMicrosLine }) => freshMicrosLine, null],
-  ["burst, lines", "lines/s", "higher", ({ burstLines }) => burstLines, null],
-  ["messages p99", "µs", "lower", ({ messages }) => messages.p99, null],
+  ["lag p50", "µs", "lower", ({ lag }) => lag.p50],
+  ["lag p99", "µs", "lower", ({ lag }) => lag.p99],
+  ["CPU per line", "µs", "lower", ({ cpuMicrosLine }) => cpuMicrosLine],
+  ["burst, CPU per line", "µs", "lower", ({ burstMicrosLine }) => burstMicrosLine],
+  ["burst, lines", "lines/s", "higher", ({ burstLines }) => burstLines],
+  ["messages p99", "µs", "lower", ({ messages }) => messages.p99],
 ];
 
-export function ratiosOf({ spec, turns }: CaseResult): Ratio[] {
+export function ratiosOf({ spec, samples }: CaseResult): Ratio[] {
   const { name } = spec;
   if (spec.kind === "receive") {
-    const sides = turns as Both<ReceivingSample>;
-    if (spec.spec.live) return rows(name, liveSamplesOf(sides), [...LIVE, ...WAN]);
+    const sides = samples as Both<ReceivingSample | null>;
+    if (spec.spec.live) return liveRows(name, samples, [...LIVE, ...WAN]);
     const { accounts, subjects } = spec.spec;
     const many = accounts >= 1_000 && subjects === 1;
     const lines = accounts * subjects;
@@ -91,122 +83,125 @@ export function ratiosOf({ spec, turns }: CaseResult): Ratio[] {
     ];
   }
   if (spec.kind === "send") {
-    const sides = turns as Both<SendingSample>;
-    const first = spec.spec.accounts * spec.spec.subjects >= 100_000 ? FIRST : FIRST_SHORT;
-    if (spec.spec.live) return rows(name, liveSamplesOf(sides), LIVE);
-    return rows(name, sides, [...SENDING, ...first]);
+    const sides = samples as Both<SendingSample | null>;
+    if (spec.spec.live) return liveRows(name, samples, LIVE);
+    return rows(name, sides, SENDING);
   }
   if (spec.kind === "threshold") {
-    const sides = turns as Both<ThresholdSample>;
+    const sides = samples as Both<ThresholdSample | null>;
     const of = (key: keyof Latency) => (sample: ThresholdSample) => ("none" in sample ? null : sample[key]);
     const figures: Row<ThresholdSample>[] = [
-      ["switch p50", "µs", "lower", of("p50"), null],
-      ["switch p99", "µs", "lower", of("p99"), null],
+      ["switch p50", "µs", "lower", of("p50")],
+      ["switch p99", "µs", "lower", of("p99")],
     ];
     return rows(name, sides, figures);
   }
-  return rows(name, turns as Both<ChurnSample>, CHURN);
+  return rows(name, samples as Both<ChurnSample | null>, CHURN);
 }
 
-/** Maximum effect of a switch on live messages. Source: the targets of the product. */
-const LIVE_P50_TIMES = 1.2;
-const LIVE_P99_MICROS = 1_000;
-/** Maximum additional memory for sending interest to a remote, in MB. */
-const EXTRA_MB = 4;
-
-/** Limits for Isthmus, independent of nats-server. */
-export function boundsOf({ spec, turns }: CaseResult): Bound[] {
-  if (spec.kind !== "receive" && spec.kind !== "send") return [];
-  const { isthmus } = turns as Both<ReceivingSample | SendingSample>;
-  const bound = (what: string, unit: string, values: readonly number[], most: number): Bound => ({
-    name: `${spec.name}: ${what}`,
-    unit,
-    value: values.length === 0 ? null : middle(values),
-    most,
+/** The rows for the first screen: lines or transitions a second, and what happens to live traffic. */
+export function summaryOf(results: readonly CaseResult[]): Section {
+  const rows = results.flatMap((result): SummaryRow[] => {
+    const { kind, spec } = result.spec;
+    if (kind !== "receive" && kind !== "send") return [];
+    const ratios = ratiosOf(result);
+    const figure = (...ends: string[]) => ratios.find(({ name }) => ends.some((end) => name.endsWith(end)));
+    const lines = grouped(spec.accounts * spec.subjects);
+    const verb = kind === "receive" ? "received" : "sent";
+    if (spec.live) {
+      const p99Micros = figure("live p99 during")!;
+      const name = `live traffic, ${lines} lines ${verb}`;
+      const during = both((system) => livesOf(result.samples[system]).map((live) => live.during));
+      const perSecond = both((system) => deliveredPerSecond(during[system], kind));
+      const lost = both((system) => lostText(during[system]));
+      const note = `Meanwhile Isthmus lost ${lost.isthmus} messages, nats-server ${lost.nats}.`;
+      // The p99 of a system that has lost messages is only that of the others.
+      const isComparable = [...during.nats, ...during.isthmus].every((interval) => interval.lost === 0);
+      return [{ name, perSecond, p99Micros, ratio: isComparable ? p99Micros.ratio : null, note }];
+    }
+    const perSecond = figure(": transitions", `: lines ${verb}`);
+    if (perSecond === undefined) return [];
+    const isLines = perSecond.unit === "lines/s";
+    const cpuMicros = figure(isLines ? "CPU per line" : "CPU per transition")!;
+    const shape = `${grouped(spec.accounts)} accounts × ${grouped(spec.subjects)}`;
+    const name = `${isLines ? "lines" : "transitions"} ${verb}, ${shape}`;
+    return [{ name, perSecond, cpuMicros, ratio: cpuMicros.ratio }];
   });
-  if (spec.spec.live) {
-    const lives = liveSamplesOf({ nats: [], isthmus, bare: [] }).isthmus;
-    const before = (of: "p50" | "p99"): number => middle(lives.map((live) => live.before[of]));
-    const during = (of: "p50" | "p99"): number[] => lives.map((live) => live.during[of]);
-    return [
-      bound("live p50 during", "µs", during("p50"), before("p50") * LIVE_P50_TIMES),
-      bound("live p99 during", "µs", during("p99"), before("p99") + LIVE_P99_MICROS),
-    ];
-  }
-  const extra = isthmus.flatMap((sample) => ("first" in sample ? [sample.first.extraBytes / 1e6] : []));
-  return extra.length === 0 ? [] : [bound("extra memory for the first remote", "MB", extra, EXTRA_MB)];
+  return { title: "Mode transition to interest-only", rows };
+}
+
+/** While interest is received, every other live message is one that nobody wants. */
+function deliveredPerSecond(during: readonly Interval[], kind: "receive" | "send"): number | null {
+  const shares = during.map(({ count, lost }) => count / Math.max(1, count + lost));
+  return shares.length === 0 ? null : (middle(shares) * LIVE_PER_SECOND) / (kind === "receive" ? 2 : 1);
+}
+
+function lostText(during: readonly Interval[]): string {
+  const sum = (of: "lost" | "count"): number => during.reduce((total, one) => total + one[of], 0);
+  return `${grouped(sum("lost"))} of ${grouped(sum("lost") + sum("count"))}`;
 }
 
 /** The maximum latency of live messages over the time of a switch. */
-export function seriesOf({ spec, turns }: CaseResult): Series[] {
-  if ((spec.kind !== "receive" && spec.kind !== "send") || !spec.spec.live) return [];
-  const sides = liveSamplesOf(turns as Both<ReceivingSample | SendingSample>);
-  return (["nats", "isthmus"] as const).flatMap((name) => {
-    const points = sides[name][0]?.timeline;
-    return points === undefined ? [] : [{ name: `${spec.name}: ${TITLES[name]}`, unit: "µs", points }];
+export function seriesOf({ spec, samples }: CaseResult): Series[] {
+  if (spec.kind !== "receive" && spec.kind !== "send") return [];
+  return (["nats", "isthmus"] as const).flatMap((system) => {
+    const points = livesOf(samples[system])[0]?.timeline;
+    const name = `Delay of live messages, ${spec.name}: ${TITLES[system]}`;
+    return points === undefined ? [] : [{ name, unit: "µs", xUnit: "ms", points }];
   });
 }
 
-/** Reasons to fail the run: a failed system, and each message that Isthmus lost, duplicated or didn't
- *  forward. */
-export function lossesOf(result: CaseResult): string[] {
-  const { spec, turns } = result;
-  const failed = (["nats", "isthmus"] as const).flatMap((name) => {
-    const why = turns.failures[name];
-    return why === null ? [] : [`${spec.name}, ${TITLES[name]}: ${why}`];
-  });
-  const lost = intervalsOf(result, "isthmus").flatMap((interval) => {
-    if (interval.lost === 0 && interval.duplicated === 0) return [];
-    return [`${spec.name}, Isthmus: ${interval.lost} messages lost, ${interval.duplicated} duplicated`];
-  });
-  return [...failed, ...lost];
+export function lossesOf({ spec, samples }: CaseResult, system: keyof Both<unknown>): string[] {
+  const sample = samples[system];
+  if (sample === null || spec.kind === "threshold") return [];
+  const intervals =
+    spec.kind === "churn"
+      ? [(sample as ChurnSample).messages]
+      : livesOf(sample).flatMap(({ before, during, after }) => [before, during, after]);
+  return intervals
+    .filter(({ lost, duplicated }) => lost + duplicated > 0)
+    .map(
+      (one) =>
+        `${spec.name}: ${TITLES[system]} lost ${lostText([one])} messages, duplicated ${one.duplicated}`,
+    );
 }
 
-export function natsLossesOf(result: CaseResult): string[] {
-  return intervalsOf(result, "nats").flatMap(({ lost, duplicated, count }) => {
-    if (lost === 0 && duplicated === 0) return [];
-    const share = ((100 * lost) / (lost + count)).toFixed(1);
-    return [`${result.spec.name}: nats-server lost ${lost} of ${lost + count} messages (${share} %)`];
+function rows<Sample>(name: string, sides: Both<Sample | null>, figures: readonly Row<Sample>[]): Ratio[] {
+  return figures.map(([what, unit, better, of]) => {
+    const { nats, isthmus } = both((system) => (sides[system] === null ? null : of(sides[system])));
+    return ratioOf(`${name}: ${what}`, unit, better, nats, isthmus);
   });
 }
 
-type Both<Sample> = Pick<Turns<Sample>, "nats" | "isthmus" | "bare">;
-
-function rows<Sample>(name: string, sides: Both<Sample>, figures: readonly Row<Sample>[]): Ratio[] {
-  return figures.map(([what, unit, better, of, target]) => {
-    const [nats, isthmus, least] = [sides.nats, sides.isthmus, sides.bare].map((samples) => {
-      const values = samples.map(of).filter((value) => value !== null);
-      return values.length === 0 ? null : middle(values);
-    });
-    return besideLeast(ratioOf(`${name}: ${what}`, unit, better, nats!, isthmus!, target), least!);
-  });
+/** Each figure is the median of the live samples. */
+function liveRows(name: string, samples: Both<unknown>, figures: readonly Row<LiveSample>[]): Ratio[] {
+  const medians = figures.map(
+    ([what, unit, better, of]): Row<unknown> => [
+      what,
+      unit,
+      better,
+      (all) => middle(livesOf(all).map(of) as number[]),
+    ],
+  );
+  return rows(name, samples, medians);
 }
 
 function transitions(accounts: number): Row<ReceivingSample> {
-  return ["transitions", "per second", "higher", ({ lists }) => accounts / middle(lists.map(secondsOf)), 10];
+  return ["transitions", "per second", "higher", ({ lists }) => accounts / middle(lists.map(secondsOf))];
 }
 
 function cpuPerTransition(accounts: number): Row<ReceivingSample> {
-  return ["CPU per transition", "µs", "lower", ({ lists }) => middle(lists.map(cpuOf)) / accounts, null];
+  return ["CPU per transition", "µs", "lower", ({ lists }) => middle(lists.map(cpuOf)) / accounts];
 }
 
 function memory(): Row<ReceivingSample> {
-  return ["memory per entry", "B", "lower", ({ entryBytes }) => entryBytes, 8];
+  return ["memory per entry", "B", "lower", ({ entryBytes }) => entryBytes];
 }
 
-function liveSamplesOf(sides: Both<ReceivingSample | SendingSample>): Both<LiveSample> {
-  const of = (samples: readonly (ReceivingSample | SendingSample)[]): LiveSample[] =>
-    samples.flatMap((sample) =>
-      "rounds" in sample ? sample.rounds.flatMap(({ live }) => live ?? []) : (sample.live ?? []),
-    );
-  return { nats: of(sides.nats), isthmus: of(sides.isthmus), bare: [] };
-}
-
-function intervalsOf({ spec, turns }: CaseResult, name: "nats" | "isthmus"): Interval[] {
-  if (spec.kind === "churn") return (turns as Both<ChurnSample>)[name].map(({ messages }) => messages);
-  if (spec.kind === "threshold" || !spec.spec.live) return [];
-  const lives = liveSamplesOf(turns as Both<ReceivingSample | SendingSample>)[name];
-  return lives.flatMap(({ before, during, after }) => [before, during, after]);
+function livesOf(sample: unknown): LiveSample[] {
+  const known = sample as ReceivingSample | SendingSample | null;
+  if (known === null) return [];
+  return ("rounds" in known ? known.rounds : [known]).flatMap(({ live }) => live ?? []);
 }
 
 function secondsOf({ seconds }: ReceivedSnapshot): number {

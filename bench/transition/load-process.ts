@@ -1,8 +1,8 @@
 // Process that simulates the far region and its clients on a core of its own, controlled over IPC.
 
-import { FarRegion } from "../lib/far-region.ts";
 import { answer } from "../lib/worker.ts";
 import { churn } from "./churn.ts";
+import { FarRegion } from "./far-region.ts";
 import type { Answer, Question } from "./messages.ts";
 import { receiveInterest } from "./receiving.ts";
 import { sendInterest, threshold } from "./sending.ts";
@@ -24,9 +24,5 @@ answer(async (question: Question): Promise<Answer> => {
       return threshold(region, question.system, question.spec);
     case "churn":
       return churn(region, question.system, question.spec);
-    case "stop":
-      region.stop();
-      region = undefined;
-      return null;
   }
 });

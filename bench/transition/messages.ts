@@ -1,7 +1,7 @@
 // Messages between the bench and the process that simulates the far region and its clients.
 
-import type { TestedSystem } from "../lib/turns.ts";
 import type { ChurnSample, ChurnSpec } from "./churn.ts";
+import type { TestedSystem } from "./far-region.ts";
 import type { ReceivingSample, ReceivingSpec } from "./receiving.ts";
 import type { SendingSample, SendingSpec, ThresholdSample } from "./sending.ts";
 
@@ -9,8 +9,7 @@ export type Question =
   | { readonly ask: "listen"; readonly old: boolean }
   | { readonly ask: "receive"; readonly system: TestedSystem; readonly spec: ReceivingSpec }
   | { readonly ask: "send" | "threshold"; readonly system: TestedSystem; readonly spec: SendingSpec }
-  | { readonly ask: "churn"; readonly system: TestedSystem; readonly spec: ChurnSpec }
-  | { readonly ask: "stop" };
+  | { readonly ask: "churn"; readonly system: TestedSystem; readonly spec: ChurnSpec };
 
 /** The port for "listen", or the requested sample. */
-export type Answer = number | ReceivingSample | SendingSample | ThresholdSample | ChurnSample | null;
+export type Answer = number | ReceivingSample | SendingSample | ThresholdSample | ChurnSample;

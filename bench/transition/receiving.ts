@@ -1,11 +1,11 @@
 // Measures receiving the interest of whole accounts from a remote gateway: start, RS+ …, complete. Runs in
 // the load process.
 
-import { accountName, accountsHeld, type FarRegion, listsOf, loginTo, warmed } from "../lib/far-region.ts";
+import { cpuMicros, settledBytes } from "../../test/lab/usage.ts";
 import { histogram, type Interval, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts";
-import { cpuNanos, settledBytes } from "../lib/proc.ts";
-import type { TestedSystem } from "../lib/turns.ts";
 import type { WireEnd } from "../lib/wire-end.ts";
+import type { TestedSystem } from "./far-region.ts";
+import { accountName, accountsHeld, type FarRegion, listsOf, loginTo, warmed } from "./far-region.ts";
 
 export interface ReceivingSpec {
   readonly accounts: number;
@@ -124,10 +124,10 @@ async function timed(
   { pid }: TestedSystem,
   chunks: readonly Uint8Array[],
 ): Promise<ReceivedSnapshot> {
-  const cpu = cpuNanos(pid);
+  const cpu = cpuMicros(pid);
   const from = Bun.nanoseconds();
   await sendChunks(link, chunks);
-  return { seconds: (Bun.nanoseconds() - from) / 1e9, cpuMicros: (cpuNanos(pid) - cpu) / 1e3 };
+  return { seconds: (Bun.nanoseconds() - from) / 1e9, cpuMicros: cpuMicros(pid) - cpu };
 }
 
 async function sendChunks(link: WireEnd, chunks: readonly Uint8Array[]): Promise<void> {
@@ -179,7 +179,6 @@ async function sendSingly(
 
 /** Checks that the system has exactly the interest that was sent, and that every account is interest-only. */
 async function verified({ monitor }: TestedSystem, entries: number): Promise<void> {
-  if (monitor === null) return;
   const accounts = await accountsHeld(monitor);
   const held = accounts.reduce((sum, { num_subs: subs }) => sum + (subs ?? 0), 0);
   if (held !== entries) throw new Error(`${entries} subjects were sent, the server has ${held}`);

@@ -1,12 +1,12 @@
 // Measures sending the interest of whole accounts to a remote gateway. This happens after it connects, and
 // with an old server that sent too many messages without interest. Runs in the load process.
 
-import { accountName, type FarRegion, loginTo, wantedSubject, warmed } from "../lib/far-region.ts";
+import { cpuMicros } from "../../test/lab/usage.ts";
 import { LineSink } from "../lib/line-sink.ts";
 import { histogram, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts";
-import { cpuNanos, memoryOf, resetPeak } from "../lib/proc.ts";
-import type { TestedSystem } from "../lib/turns.ts";
 import type { WireEnd } from "../lib/wire-end.ts";
+import type { TestedSystem } from "./far-region.ts";
+import { accountName, type FarRegion, loginTo, wantedSubject, warmed } from "./far-region.ts";
 import { LIVE_PER_SECOND, type LiveSample } from "./receiving.ts";
 
 export interface SendingSpec {
@@ -19,8 +19,6 @@ export interface SendingSpec {
 
 export interface SendingSample {
   readonly lines: number;
-  /** The first remote of the process: no code is compiled yet, and all memory is new. */
-  readonly first: SendingRound;
   readonly rounds: readonly SendingRound[];
 }
 
@@ -28,8 +26,6 @@ export interface SendingRound {
   readonly seconds: number;
   readonly cpuMicrosLine: number;
   readonly cpuMicrosSwitch: number;
-  /** Peak resident memory while sending, compared with before. */
-  readonly extraBytes: number;
   readonly live: LiveSample | null;
 }
 
@@ -66,7 +62,7 @@ export async function sendInterest(
     await first!.answered();
   }
   await Bun.sleep(SETTLE_MILLIS);
-  // The first connection is a row of its own, and carries the live traffic.
+  // The first connection is not measured. It carries the live traffic.
   const once = await sendRound(region, system, spec, expected, null);
   if (spec.rounds > 1) {
     await warmed(system, async () => (await connected(region, system, spec)).end.end());
@@ -80,7 +76,7 @@ export async function sendInterest(
     end.end();
   }
   for (const client of clients) client.end();
-  return { lines: expected.added, first: once.figures, rounds };
+  return { lines: expected.added, rounds };
 }
 
 async function sendRound(
@@ -97,14 +93,11 @@ async function sendRound(
     live.start();
     await Bun.sleep(BEFORE_MILLIS);
   }
-  resetPeak(system.pid);
-  const memory = memoryOf(system.pid).resident;
-  const cpu = cpuNanos(system.pid);
+  const cpu = cpuMicros(system.pid);
   const from = Bun.nanoseconds();
   const { end, received } = await connected(region, system, spec);
   const to = Bun.nanoseconds();
-  const cpuMicros = (cpuNanos(system.pid) - cpu) / 1e3;
-  const extraBytes = memoryOf(system.pid).peak - memory;
+  const usedMicros = cpuMicros(system.pid) - cpu;
   let sample: LiveSample | null = null;
   if (live !== null) {
     await Bun.sleep(BEFORE_MILLIS);
@@ -123,9 +116,8 @@ async function sendRound(
   verify(end, received, expected);
   const figures = {
     seconds: (to - from) / 1e9,
-    cpuMicrosLine: cpuMicros / expected.added,
-    cpuMicrosSwitch: cpuMicros / spec.accounts,
-    extraBytes,
+    cpuMicrosLine: usedMicros / expected.added,
+    cpuMicrosSwitch: usedMicros / spec.accounts,
     live: sample,
   };
   return { figures, end };

@@ -1,6 +1,8 @@
 // The messages that the load sends and expects: the sink counts by size, so the sizes must be exact.
 
 import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { forwardCases } from "../../bench/forward/cases.ts";
 import {
   arrivingText,
   type LoadSpec,
@@ -8,11 +10,8 @@ import {
   messagesOf,
   sentText,
   shareOf,
-  subscriptionsOf,
-} from "../../bench/lib/frames.ts";
-import { forwardCases } from "../../bench/versus/forward-cases.ts";
-import { leafCases } from "../../bench/versus/leaf-cases.ts";
-import { subjectsCases } from "../../bench/versus/subjects-cases.ts";
+} from "../../bench/forward/frames.ts";
+import { transitionCases } from "../../bench/transition/cases.ts";
 
 const spec = (more: Partial<LoadSpec>): LoadSpec => ({
   direction: "client-to-gateway",
@@ -22,7 +21,7 @@ const spec = (more: Partial<LoadSpec>): LoadSpec => ({
   ...more,
 });
 
-const cases = [forwardCases, leafCases, subjectsCases].flatMap((of) => [...of(false), ...of(true)]);
+const cases = forwardCases(false);
 
 test("replies and headers are at their positions in the protocol", () => {
   const both = { reply: true, headers: true } as const;
@@ -47,29 +46,16 @@ test("all messages of a case have the same size, and begin with its mark", () =>
   }
 });
 
-test("the cases of a suite have different names", () => {
-  for (const quick of [true, false]) {
-    for (const all of [forwardCases(quick), leafCases(quick), subjectsCases(quick)]) {
-      expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);
-    }
-  }
+test("the cases have different names", () => {
+  expect(new Set(cases.map(({ name }) => name)).size).toBe(cases.length);
 });
 
-test("a quick run has only cases of the full run, with the same targets", () => {
-  for (const of of [forwardCases, leafCases, subjectsCases]) {
-    const full = new Map(of(false).map(({ name, target }) => [name, target]));
-    for (const { name, target } of of(true)) expect(full.get(name)).toBe(target);
-  }
-});
-
-test("a receiver with a wildcard subscribes once, others to each subject", () => {
-  expect(subscriptionsOf(spec({ wildcard: true, subjects: 1_000_000 }), [0, 1])).toEqual([
-    ["bench.orders.*", "10000"],
-  ]);
-  expect(subscriptionsOf(spec({ subjects: 2 }), [0, 1])).toEqual([
-    ["bench.orders.10000", "10000"],
-    ["bench.orders.10001", "10001"],
-  ]);
+test("capacity.md names only cases that exist", () => {
+  const page = readFileSync(new URL("../../docs/operate/capacity.md", import.meta.url), "utf8");
+  const names = [...cases, ...transitionCases(false)].map(({ name }) => name);
+  const named = [...page.matchAll(/\| (?:forward|transition), \*([^*:]+)/g)].map(([, name]) => name!);
+  expect(named.length).toBeGreaterThan(6);
+  expect(named.filter((name) => !names.includes(name))).toEqual([]);
 });
 
 test("connections share the subjects, and each repeats its messages in whole turns", () => {

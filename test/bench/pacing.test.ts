@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { lateness, Plan } from "../../bench/forward/pacing.ts";
 import { histogram, latencyOf, packed, record } from "../../bench/lib/histogram.ts";
-import { lateness, Plan } from "../../bench/lib/pacing.ts";
 
 function told(plan: Plan, from: number, to: number, nanos: number): [nanos: number, count: number][] {
   const all: [number, number][] = [];

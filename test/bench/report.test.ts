@@ -1,39 +1,63 @@
-// The outputs of a report: plots, a page, and a document.
+// The outputs of a report: the first screen, plots and a page.
 
 import { expect, test } from "bun:test";
+import type { Report, SummaryRow, WholeReport } from "../../bench/lib/report.ts";
 import { chartsOf } from "../../bench/report/charts.ts";
-import { docsText } from "../../bench/report/docs.ts";
-import { cellText, escaped, scriptJson } from "../../bench/report/escape.ts";
-import { slugOf } from "../../bench/report/out.ts";
+import { escaped, scriptJson } from "../../bench/report/escape.ts";
 import { alignedOf, pageOf } from "../../bench/report/page.ts";
-import { barChart, lineChart } from "../../bench/report/svg.ts";
-import { ratio, reportOf, wholeOf } from "./reports.ts";
+import { summaryText } from "../../bench/report/summary.ts";
+import { lineChart } from "../../bench/report/svg.ts";
+
+const ROW: SummaryRow = {
+  name: "events",
+  perSecond: { isthmus: 2_500_000, nats: 41_000 },
+  p99Micros: { isthmus: 1_500, nats: 12_000 },
+  cpuMicros: { isthmus: 10, nats: 25 },
+  ratio: 2.5,
+  isLimited: { isthmus: true, nats: false },
+};
+
+function wholeOf(report: Partial<Report>, busyCores = 0): WholeReport {
+  return {
+    machine: {
+      date: "2026-01-02T03:04:05Z",
+      cpu: "a CPU",
+      cores: 2,
+      memoryGib: 24,
+      kernel: "Linux",
+      bun: "1",
+    },
+    systems: { nats: "nats-server 2", isthmus: "Isthmus 1" },
+    busyCores,
+    seconds: 5,
+    suites: [{ suite: "made up", text: "", figures: null, failures: [], ...report }],
+  };
+}
 
 const EVIL = `</script><img src=x onerror="a&b">`;
 
 const line = (name: string, points: [number, number][], xUnit = "s") => ({ name, unit: "µs", xUnit, points });
 
-const charted = (...series: ReturnType<typeof line>[]) => chartsOf(wholeOf([reportOf("s", [], { series })]));
+const charted = (...series: ReturnType<typeof line>[]) => chartsOf(wholeOf({ series }));
 
-test("text is escaped in markup, scripts and tables", () => {
+test("text is escaped in markup and scripts", () => {
   expect(escaped(EVIL)).toBe("&lt;/script&gt;&lt;img src=x onerror=&quot;a&amp;b&quot;&gt;");
   expect(scriptJson([EVIL])).not.toContain("<");
   expect(JSON.parse(scriptJson([EVIL]))).toEqual([EVIL]);
-  expect(cellText("a | b\nc")).toBe("a \\| b c");
 });
 
 test("a page has only escaped names, and loads nothing from other places", () => {
   const series = [line(`${EVIL}: ${EVIL}`, [[1, 2]])];
-  const page = pageOf(wholeOf([reportOf(EVIL, [ratio(EVIL, 2, 3)], { series, failures: [EVIL] })]));
+  const summary = [{ title: EVIL, rows: [{ ...ROW, name: EVIL, note: EVIL }] }];
+  const page = pageOf(wholeOf({ text: EVIL, summary, series, failures: [EVIL] }));
   expect(page).not.toContain(EVIL);
   expect(page.match(/<script/g)?.length).toBe(3);
   expect(page).not.toMatch(/<(?:script|img|link)[^>]* (?:src|href)=/);
-  expect(page).toContain("missed");
 });
 
 test("a page has one script, and its charts are valid JSON", () => {
   const series = [line("Memory: east", [[1, 2]])];
-  const page = pageOf(wholeOf([reportOf("interest", [], { series })]));
+  const page = pageOf(wholeOf({ series }));
   const scripts = [...page.matchAll(/<script([^>]*)>([\s\S]*?)<\/script>/g)];
   expect(scripts.map(([, kind]) => kind)).toEqual(["", ' type="application/json" id="charts"', ""]);
   const [chart] = JSON.parse(scripts[1]![2]!) as { title: string; data: number[][] }[];
@@ -169,47 +193,16 @@ test("a plot of one point or of equal values has no infinite coordinates", () =>
   }
 });
 
-test("bars are as long as their values, and one far above the targets is truncated but has its value", () => {
-  const bars = [
-    { name: "half <", value: 2, target: 4 },
-    { name: "full", value: 4, target: 4 },
-    { name: "far", value: 400, target: 1 },
-  ];
-  const svg = barChart("bars", bars);
-  const widths = [...svg.matchAll(/<rect x="400" [^>]*width="([\d.]+)"/g)].map(([, width]) => Number(width));
-  expect(widths[1]! / widths[0]!).toBeCloseTo(2, 1);
-  expect(widths[2]!).toBeLessThan(2 * widths[1]!);
-  expect(svg).toContain(">400.00<");
-  expect(svg).toContain("half &lt;");
+test("the screen and the page have the same figures, and mark a rate that the load has limited", () => {
+  const report = wholeOf({ summary: [{ title: "Path", rows: [ROW] }] });
+  const cells = ["events", "*2.50M", "41.0k", "1.50", "12.0", "10.0", "25.0", "2.50"];
+  expect(summaryText(report).replaceAll(/ +/g, " ")).toContain(`Path\n ${cells.join(" ")}\n`);
+  expect(pageOf(report)).toContain(cells.map((cell) => `<td>${cell}</td>`).join(""));
 });
 
-test("the document has the machine, the targets and each row, and the figures written beside it", () => {
-  const ratios = [{ ...ratio("a | b", 2, 3), possible: 2.64 }, ratio("c", 4, 3), ratio("d", null, 3)];
-  const bounds = [5, 5.1, null].map((value) => ({ name: "a pause", unit: "ms", value, most: 5 }));
-  const series = [line("Latency at 50 %: isthmus", [[1, 1]])];
-  const suites = [reportOf("made up", ratios, { series, bounds })];
-  const text = docsText(wholeOf(suites));
-  expect(text).toContain("isthmus 1 compared with nats-server 2.15.2");
-  expect(text).toContain("| made up | a \\| b | 2.00× | ≥ 3× | 2.6× | missed |");
-  expect(text).toContain("| made up | c | 4.00× | ≥ 3× |  | reached |");
-  expect(text).toContain("| made up | d | – | ≥ 3× |  | not measured |");
-  expect(text).toContain("| made up | a pause | 5.00 ms | ≤ 5.00 ms |  | reached |");
-  expect(text).toContain("| made up | a pause | 5.10 ms | ≤ 5.00 ms |  | missed |");
-  expect(text).toContain("| made up | a pause | – | ≤ 5.00 ms |  | not measured |");
-  expect(text).toContain(`](benchmarks/${slugOf("Latency at 50 %")}.svg)`);
-});
-
-test("the document lists each ratio below 1 with its reason, and admits where it has none", () => {
-  const ratios = [ratio("TLS of the client", 0.9), ratio("new", 0.5), ratio("even", 1), ratio("none", null)];
-  const text = docsText(wholeOf([reportOf("s", ratios)]));
-  expect(text.split("## Where Isthmus is slower, and why")[1]!.split("\n## ")[0]!.trim().split("\n")).toEqual(
-    [
-      "| suite | case | ratio | why |",
-      "| --- | --- | --- | --- |",
-      "| s | new | 0.50× | Not examined. |",
-      "| s | TLS of the client | 0.90× | Bun copies decrypted data four times. |",
-      "",
-      expect.stringContaining("capacity.md"),
-    ],
-  );
+test("both warn if other programs were busy", () => {
+  for (const output of [summaryText, pageOf]) {
+    expect(output(wholeOf({}, 0.1))).not.toContain("WARNING");
+    expect(output(wholeOf({}, 0.8))).toContain("WARNING: other programs used 0.8 of 2 cores");
+  }
 });

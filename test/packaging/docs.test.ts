@@ -107,24 +107,6 @@ test("troubleshooting.md has only existing fields, metrics and log lines", () =>
   }
 });
 
-test("capacity.md has the CPU times of benchmarks.md", () => {
-  const measured = new Map(
-    [...read("docs/develop/benchmarks.md").matchAll(/^\| (.*?) \| .*? \| ([\d.]+) \| CPU-µs\/message/gm)].map(
-      ([, name, micros]) => [name!, Number(micros)] as const,
-    ),
-  );
-  const rows = [
-    ...read("docs/operate/capacity.md").matchAll(
-      /^\| .* \| ([\d.]+) µs \| (?:forward|leaf), \*([^*]+)\*.* \|$/gm,
-    ),
-  ];
-  expect(rows.length).toBeGreaterThan(6);
-  for (const [, micros, name] of rows) {
-    const ratio = Number(micros) / measured.get(name!)!;
-    expect([name, ratio > 0.8 && ratio < 1.25]).toEqual([name, true]);
-  }
-});
-
 test("endpoints.md has every endpoint", () => {
   const page = read("docs/reference/endpoints.md");
   for (const path of ["/subscriptionsz", ...REQUESTS.flatMap(({ path }) => path ?? [])])

@@ -4,11 +4,11 @@
 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { seeded, TRAFFIC, trafficOf } from "../../../../bench/wire/s2-traffic.ts";
 import { S2_BLOCK_BYTES_MAX } from "../../../../src/lib/limits.ts";
 import { S2Decoder } from "../../../../src/protocol/s2/s2-decoder.ts";
 import type { S2Level } from "../../../../src/protocol/s2/s2-encoder.ts";
 import { S2Encoder } from "../../../../src/protocol/s2/s2-encoder.ts";
+import { seeded, TRAFFIC, trafficOf } from "./traffic.ts";
 
 const rounds = Number(process.argv[2] ?? 100);
 const seed = Number(process.argv[3] ?? 1);

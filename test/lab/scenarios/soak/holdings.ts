@@ -1,10 +1,10 @@
 // What each Isthmus server holds while no client is busy, and whether that returns to where it was.
 
 import { join } from "node:path";
-import { memoryOf } from "../../../../bench/lib/proc.ts";
 import type { Member } from "../../member.ts";
 import { descriptorsOf } from "../../sockets.ts";
 import { socketOf } from "../../topology/sidecars.ts";
+import { memoryOf } from "../../usage.ts";
 import { until } from "../../wait.ts";
 import type { Topology } from "./topology.ts";
 

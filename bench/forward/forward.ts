@@ -1,0 +1,105 @@
+// Measures one hop: what it costs a server to forward a message between a gateway and clients or leaf nodes.
+
+import { latencyOf } from "../lib/histogram.ts";
+import { progress } from "../lib/progress.ts";
+import { figureText, spreadText } from "../lib/ratios.ts";
+import { type Report, type Series, type SuiteOptions, type SummaryRow, selected } from "../lib/report.ts";
+import { type Spread, spread } from "../lib/stats.ts";
+import { type Both, both, oneCorePair, TITLES } from "../lib/systems.ts";
+import { grouped, type Side, tableFor } from "../lib/table.ts";
+import { type Case, forwardCases } from "./cases.ts";
+import type { LoadSpec } from "./frames.ts";
+import { type Method, measure, PACED_PER_SECOND, type Sample, type Samples } from "./measure.ts";
+
+interface Result extends Required<Omit<SummaryRow, "note">> {
+  readonly spec: LoadSpec;
+  /** Of the CPU times, round by round. */
+  readonly ratios: Spread;
+}
+
+/** CPU time is exact and the ratio is taken per round, so many short rounds are better than few long ones. */
+const FULL: Method = { rounds: 15, roundMillis: 100, warmUpMillis: 1_000, pacedRounds: 5 };
+const QUICK: Method = { rounds: 5, roundMillis: 100, warmUpMillis: 400, pacedRounds: 3 };
+/** Below this share of its core, the system was not the limit. */
+const BUSY_SHARE_MIN = 0.9;
+const PACED_NOTE = `p99 is measured at ${grouped(PACED_PER_SECOND)} messages a second`;
+
+export async function run(options: SuiteOptions): Promise<Report> {
+  const { nats, isthmus } = oneCorePair(options);
+  const method = options.quick ? QUICK : FULL;
+  const results: Result[] = [];
+  const failures: string[] = [];
+  for (const one of selected(forwardCases(options.quick), options.only)) {
+    progress(`forward: ${one.name}`);
+    try {
+      const pacedRounds = canBePaced(one.spec) ? method.pacedRounds : 0;
+      const [theirs, ours] = await measure([nats, isthmus], one.spec, { ...method, pacedRounds });
+      results.push(resultOf(one, { nats: theirs!, isthmus: ours! }));
+    } catch (error) {
+      failures.push(`${one.name}: ${(error as Error).message}`);
+    }
+  }
+  return {
+    text: textOf(results, method, options.markdown),
+    figures: results,
+    summary: [{ title: `One hop on one core; p99 at ${grouped(PACED_PER_SECOND)}/s`, rows: results }],
+    series: throughput(results),
+    failures,
+  };
+}
+
+/** The pacer needs one sender, one receiver and messages of one size on the wire. */
+function canBePaced({ connections, compression, size }: LoadSpec): boolean {
+  return connections === 1 && compression === undefined && size <= 1_024;
+}
+
+function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
+  const medians = (figure: keyof Sample): Both<number> =>
+    both((system) => spread(samples[system].flatOut.map((sample) => sample[figure])).median);
+  const { nats, isthmus } = both((system) => samples[system].flatOut);
+  const ratios = spread(nats.map(({ cpuMicros }, round) => cpuMicros / isthmus[round]!.cpuMicros));
+  const latencies = both((system) => samples[system].latencies);
+  return {
+    name,
+    spec,
+    perSecond: medians("perSecond"),
+    p99Micros: both((system) => (latencies[system].length === 0 ? null : latencyOf(latencies[system]).p99)),
+    cpuMicros: medians("cpuMicros"),
+    ratio: ratios.median,
+    ratios,
+    isLimited: both((system) => medians("busyShare")[system] < BUSY_SHARE_MIN),
+  };
+}
+
+function textOf(results: readonly Result[], { rounds, roundMillis }: Method, isMarkdown: boolean): string {
+  const pair = (unit: string): string[] => [`Isthmus ${unit}`, `nats-server ${unit}`];
+  const head = ["case", ...pair("msg/s"), ...pair("p99 µs"), ...pair("CPU µs"), "ratio"];
+  const rows = results.map(({ name, perSecond, isLimited, p99Micros, cpuMicros, ratios }) => [
+    name,
+    ...(["isthmus", "nats"] as const).map((one) => figureText(perSecond[one]) + (isLimited[one] ? "*" : " ")),
+    ...[p99Micros, cpuMicros].flatMap(({ isthmus, nats }) => [figureText(isthmus), figureText(nats)]),
+    spreadText(ratios),
+  ]);
+  const sides = head.map((_, at): Side => (at === 0 ? "left" : "right"));
+  return [
+    tableFor(isMarkdown)(head, rows, sides),
+    "",
+    `Medians [and range] of ${rounds} alternating rounds of ${roundMillis} ms, flat out; ${PACED_NOTE}.`,
+    "ratio: nats-server's CPU ÷ Isthmus's. * The generator was the limit: the system had time left.",
+  ].join("\n");
+}
+
+/** Messages a second over their size, for the cases with defaults in everything else. */
+function throughput(results: readonly Result[]): Series[] {
+  const plain = results.filter(({ name }) => !name.includes(",")).sort((a, b) => a.spec.size - b.spec.size);
+  return [...Map.groupBy(plain, ({ spec }) => spec.direction)]
+    .filter(([, sizes]) => sizes.length > 1)
+    .flatMap(([direction, sizes]) =>
+      (["nats", "isthmus"] as const).map((system) => ({
+        name: `Throughput, ${direction.replace("-to-", " to ")}: ${TITLES[system]}`,
+        unit: "messages/s",
+        xUnit: "B",
+        points: sizes.map(({ spec, perSecond }) => [spec.size, perSecond[system]!] as const),
+      })),
+    );
+}
