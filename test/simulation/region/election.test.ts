@@ -42,6 +42,17 @@ test("jobs of an Isthmus region go to the new server while the old one is frozen
   expect(world.probes.strayed(from + 2_500, from + 12_900)).toEqual([]);
 });
 
+// A known limit, see "Limits" in docs/guide/high-availability.md.
+test("faults of the standby and a pause of the active server can add up to a failover, without duplicates", () => {
+  const trial = readTrial(
+    "seed 50652, 1 in west, hasNorth: region cut for all (active) 0+4967; no network (standby) 168+941; " +
+      "machine stalls (standby) 836+1437; presence invented (standby) 2242+10769; " +
+      "presence copied (active) 2488+1094",
+  );
+  const outcome = runTrial(trial);
+  expect([violationsOf(trial, outcome), outcome.twiceMillis]).toEqual([["false change: 1"], 0]);
+});
+
 test("a seed always runs the same way", () => {
   const run = (): string => runTrial(trialOf(3)).trace.tail(Number.POSITIVE_INFINITY);
   expect(run()).toBe(run());
