@@ -8,7 +8,6 @@ import { Arena, arenaBytes } from "../lib/arena.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { NameTable } from "../lib/intern.ts";
 import { ACCOUNT_COUNT_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
-import type { Log } from "../lib/log.ts";
 import type { Random } from "../lib/random.ts";
 import { regionOf } from "../lib/region-name.ts";
 import { Frame } from "../protocol/frame.ts";
@@ -42,7 +41,7 @@ import { Clients } from "./clients.ts";
 import type { OpenSocket, PeerContext } from "./common/context.ts";
 import { InterestCleanup } from "./common/interest-cleanup.ts";
 import { System } from "./common/system.ts";
-import { deadlineOfSessions, tickSessions } from "./deadlines.ts";
+import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
 import { failoverHostOf } from "./failover-host.ts";
 import { Gateways } from "./gateways/gateways.ts";
 import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
@@ -52,6 +51,10 @@ import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import { Routes } from "./routes/routes.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
+
+/** The connections of a kind that is not configured. */
+const NO_SESSIONS: ReadonlySet<never> = new Set();
+const NO_OUTBOUNDS: readonly never[] = [];
 
 export class Core implements PeerContext, RoutingHost {
   readonly frame = new Frame();
@@ -88,7 +91,6 @@ export class Core implements PeerContext, RoutingHost {
   /** null: not in lame duck mode. */
   lame: LameDuck | null = null;
   readonly dirties = new DirtyList();
-  /** All open connections by id. */
   readonly sessions = new Map<number, Session>();
   readonly clients: Clients;
   readonly logins: Logins;
@@ -97,11 +99,6 @@ export class Core implements PeerContext, RoutingHost {
   totalConnections = 0;
   readonly startedAt: Millis;
   readonly replyWindow: ReplyWindow;
-  readonly #log: Log;
-  /** Empty defaults, used when gateways and leaf nodes are not configured. */
-  readonly #noInbounds: ReadonlySet<GatewayInbound> = new Set();
-  readonly #none: readonly never[] = [];
-  readonly #noLeafs: ReadonlySet<never> = new Set();
   #lastId = 0;
 
   constructor(
@@ -110,7 +107,6 @@ export class Core implements PeerContext, RoutingHost {
   ) {
     this.startedAt = world.clock.now();
     this.random = world.random;
-    this.#log = world.log;
     this.seed = world.random.uint32();
     // Must be created first: only the first few WebAssembly memories of a process grow without being copied.
     this.store = new InterestStore(this.seed);
@@ -126,7 +122,7 @@ export class Core implements PeerContext, RoutingHost {
     this.queues = new NameTable(this.seed, QUEUE_COUNT_MAX);
     this.subscriptions = new SubscriptionTable(this.store);
     this.interest = new Propagator(this);
-    this.cleanup = new InterestCleanup(this.store, this.interest, this.#log);
+    this.cleanup = new InterestCleanup(this.store, this.interest, world.log);
     this.logins = new Logins(this, world);
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     for (const account of this.users.own) this.generations.bump(account);
@@ -179,9 +175,7 @@ export class Core implements PeerContext, RoutingHost {
   }
 
   leafDialFailed(request: LeafDialRequest, why: string, now: Millis): void {
-    this.leafs!.remotes.logins?.end(request, true);
-    if (request.fence !== undefined) request.fence.attemptEnded(false);
-    else this.leafs!.remotes.dialFailed(request.remote, why, now);
+    this.leafs!.dialFailed(request, why, now);
   }
 
   /** An outbound gateway connection failed; `why` is a readable reason. */
@@ -207,10 +201,11 @@ export class Core implements PeerContext, RoutingHost {
 
   /** Call it at or after `deadline`, and at least every few hundred milliseconds while bytes are pending. */
   tick(now: Millis): void {
-    this.#attempt(() => this.#dialAll(now));
+    const { log } = this.world;
+    attempt(log, () => this.#dialAll(now));
     tickSessions(this.sessions.values(), this.options, now);
-    for (const part of this.#timedParts) this.#attempt(() => part?.tick(now));
-    this.#attempt(() => this.cleanup.step());
+    for (const part of this.#timedParts) attempt(log, () => part?.tick(now));
+    attempt(log, () => this.cleanup.step());
   }
 
   /** In the order of their ticks. */
@@ -228,15 +223,6 @@ export class Core implements PeerContext, RoutingHost {
       routes,
       lame,
     ];
-  }
-
-  /** An exception is logged, and does not stop the other parts. */
-  #attempt(tick: () => void): void {
-    try {
-      tick();
-    } catch (error) {
-      this.#log.unexpected("tick", error);
-    }
   }
 
   /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */
@@ -340,20 +326,20 @@ export class Core implements PeerContext, RoutingHost {
   }
 
   get inbounds(): ReadonlySet<GatewayInbound> {
-    return this.gateways?.inbounds ?? this.#noInbounds;
+    return this.gateways?.inbounds ?? NO_SESSIONS;
   }
 
   /** Outbound gateway connections whose handshake is done, nearest first. */
   get outbounds(): readonly GatewayOutbound[] {
-    return this.gateways?.outbounds ?? this.#none;
+    return this.gateways?.outbounds ?? NO_OUTBOUNDS;
   }
 
   leafsOf(account: number): ReadonlySet<LeafSession> {
-    return this.leafs?.leafsOf(account) ?? this.#noLeafs;
+    return this.leafs?.leafsOf(account) ?? NO_SESSIONS;
   }
 
   leafsFor(account: number, holder: number): ReadonlySet<LeafSession> {
-    return this.leafs?.leafsFor(account, holder) ?? this.#noLeafs;
+    return this.leafs?.leafsFor(account, holder) ?? NO_SESSIONS;
   }
 
   leaf(id: number): LeafSession | undefined {
@@ -364,7 +350,7 @@ export class Core implements PeerContext, RoutingHost {
     this.sessions.delete(session.id);
     if (session.lostBytes > 0) {
       const { name, lostBytes, fields } = session;
-      this.#log.warn(`${name} - dropped ${lostBytes} pending bytes on close`, { ...fields, reason });
+      this.world.log.warn(`${name} - dropped ${lostBytes} pending bytes on close`, { ...fields, reason });
     }
     this.past.add(session, reason, this.users.own, now);
     this.fastPath?.sessionEnded(session);
@@ -396,7 +382,7 @@ export class Core implements PeerContext, RoutingHost {
   ): Connection {
     const lanes = link && new LaneQueue(this.accounts, link, () => this.now(), namesAccounts);
     const egress = new Egress(this.arena, this.dirties, pendingMax, lanes);
-    return { id: this.nextId(), egress, remote, transport, log: this.#log, now };
+    return { id: this.nextId(), egress, remote, transport, log: this.world.log, now };
   }
 
   /** Messages and bytes of all connections, open and closed. */

@@ -1,6 +1,7 @@
-// The timers and write deadlines of connections.
+// The timers and write deadlines of connections. No exception ends a tick of the server.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
+import type { Log } from "../lib/log.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { CoreOptions } from "./options.ts";
@@ -34,4 +35,13 @@ export function deadlineOfSessions(sessions: Iterable<Session>, options: CoreOpt
   for (const session of sessions)
     earliest = Math.min(earliest, session.deadline, session.blockedSince + writeDeadlineOf(options, session));
   return earliest;
+}
+
+/** Runs the tick of a part of the server. An exception is logged, and does not stop the other parts. */
+export function attempt(log: Log, tick: () => void): void {
+  try {
+    tick();
+  } catch (error) {
+    log.unexpected("tick", error);
+  }
 }

@@ -110,6 +110,12 @@ export class Leafs implements LeafHost {
     return this.#open(session);
   }
 
+  dialFailed(request: LeafDialRequest, why: string, now: Millis): void {
+    this.remotes.logins?.end(request, true);
+    if (request.fence !== undefined) request.fence.attemptEnded(false);
+    else this.remotes.dialFailed(request.remote, why, now);
+  }
+
   /** Closes the connections to all hubs. */
   closeHubs(now: Millis): void {
     this.reconfigure({ ...this.options, remotes: [] }, now);
