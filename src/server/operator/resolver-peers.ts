@@ -47,7 +47,7 @@ export class SystemPeers implements ResolverPeers {
 }
 
 /** The connections to hubs in the system account. Updates of their resolvers do not arrive before such a
- *  connection carries, so a standby gets none. In a switchover, each reaches only one of the servers. */
+ *  connection forwards, so a standby gets none. In a switchover, each reaches only one of the servers. */
 export class SystemHubs {
   readonly #known = new WeakSet<LeafSession>();
 
