@@ -8,6 +8,7 @@ import manifest from "../package.json";
 import { buildDashboard } from "../src/monitoring/ui-build.ts";
 
 const ROOT = join(import.meta.dir, "..");
+const ENTRY_POINTS = ["src/main.ts", "src/config/load-worker.ts"];
 const SNAPPY = "@napi-rs/snappy";
 
 /** The settings of bunfig.toml for `bun src/main.ts`: an executable reads neither that file nor a .env file
@@ -59,7 +60,9 @@ export async function compileExecutable(
   const scratch = mkdtempSync(join(tmpdir(), "isthmus-build-"));
   try {
     const built = await Bun.build({
-      entrypoints: [join(ROOT, "src/main.ts")],
+      entrypoints: ENTRY_POINTS.map((file) => join(ROOT, file)),
+      // All are in one folder, where `new URL("./…", import.meta.url)` finds them.
+      naming: "[name].[ext]",
       compile: { ...output, execArgv: EXEC_ARGV, autoloadBunfig: false, autoloadDotenv: false },
       format: "esm",
       bytecode,

@@ -8,9 +8,9 @@ import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { SecretWatch } from "./secret-watch.ts";
 
-/** Reads the configuration file again, or parses `text` instead. Throws ConfigurationError for an invalid
- *  configuration, or an Error if it cannot be read. */
-export type Load = (text?: string) => Loaded;
+/** Reads the configuration file again, or parses `text` instead. Rejects with ConfigurationError for an
+ *  invalid configuration, or an Error if it cannot be read. */
+export type Load = (text?: string) => Promise<Loaded>;
 
 /** The changes, the errors of the configuration, or why a valid one cannot be applied while the server
  *  runs. */
@@ -34,6 +34,7 @@ const RETRY_MILLIS: readonly Millis[] = [2_000, 10_000, 60_000, 600_000];
 export class Control {
   /** Whether the last reload failed, so that an older configuration is in use. */
   reloadFailed = false;
+  #lastLoad: Promise<unknown> = Promise.resolve();
   #lastReload: Promise<unknown> = Promise.resolve();
   /** The reload that has not begun yet. */
   #nextReload: Promise<ReloadResult> | null = null;
@@ -73,8 +74,8 @@ export class Control {
     this.#nextReload = null;
     const { log } = this.server;
     log.info("Reloading the configuration");
-    const result = await attempt(() => {
-      const next = this.load();
+    const result = await attempt(async () => {
+      const next = await this.#loadInTurn();
       this.watchSecrets(next);
       return this.server.reload(next);
     });
@@ -97,7 +98,14 @@ export class Control {
 
   /** What a reload would change, with the current file or with this text instead. */
   plan(text?: string): Promise<ReloadResult> {
-    return attempt(() => ({ changes: this.server.planOf(this.load(text)) }));
+    return attempt(async () => ({ changes: this.server.planOf(await this.#loadInTurn(text)) }));
+  }
+
+  /** One load at a time, because each has a thread and its memory. */
+  #loadInTurn(text?: string): Promise<Loaded> {
+    const loading = this.#lastLoad.then(() => this.load(text));
+    this.#lastLoad = loading.then(ignore, ignore);
+    return loading;
   }
 
   /** Enters lame duck mode: closes clients and leaf nodes gradually, then stops. */
@@ -120,7 +128,9 @@ export class Control {
   }
 }
 
-async function attempt(act: () => AppliedPlan | Promise<AppliedPlan>): Promise<ReloadResult> {
+function ignore(): void {}
+
+async function attempt(act: () => Promise<AppliedPlan>): Promise<ReloadResult> {
   try {
     return await act();
   } catch (error) {

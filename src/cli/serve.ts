@@ -5,8 +5,10 @@ import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
 import { warmUp } from "../appliance/warm-up.ts";
 import { SETTINGS } from "../config/blocks/config.ts";
-import { loadConfiguration, loadText } from "../config/load.ts";
+import { loadConfiguration } from "../config/load.ts";
+import { loadInWorker } from "../config/load-in-worker.ts";
 import type { Overrides } from "../config/read/overrides.ts";
+import type { Loaded } from "../config/read/read.ts";
 import { type Key, readScalar } from "../config/schema/schema.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
 import { check } from "./check.ts";
@@ -107,16 +109,14 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
     if (file === null) throw new Error("-t requires a configuration file; write -c <file>");
     return check(invocation, out, options.overrides);
   } else {
-    const load: Load = (text) =>
-      text === undefined ? loadConfiguration(file, options) : loadText(text, "request", options);
-    await runServer(load, exit);
+    const load: Load = (text) => loadInWorker({ file, text, ...options, environment: { ...environment } });
+    await runServer(loadConfiguration(file, options), load, exit);
   }
   return 0;
 }
 
 /** Signal handlers are installed before the first listener opens, so that every stop is clean. */
-async function runServer(load: Load, exit: Invocation["exit"]): Promise<void> {
-  const loaded = load();
+async function runServer(loaded: Loaded, load: Load, exit: Invocation["exit"]): Promise<void> {
   const server = new IsthmusServer(loaded, load);
   const warm = Promise.resolve().then(() => warmUp());
   handleSignals(server, exit, warm);

@@ -20,7 +20,7 @@ export const FILE_BYTES_MAX = 16 * 1024 * 1024;
  */
 const NO_FILE = "defaults";
 
-interface LoadOptions {
+export interface LoadOptions {
   readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;
 }

@@ -32,7 +32,7 @@ test("a reload for a changed password is repeated until it succeeds", async () =
     reopenLog: () => false,
   };
   const loaded = { secretFiles } as unknown as Loaded;
-  const control = new Control(server, () => loaded);
+  const control = new Control(server, async () => loaded);
   control.watchSecrets(loaded);
   writeFileSync(secretFiles[0]!, "a new one");
   await until("it is used", () => lines.includes("Reloaded configuration: no changes"), 40_000);

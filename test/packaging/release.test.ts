@@ -249,6 +249,11 @@ function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
     await isthmus?.stop();
   });
 
+  test("reloads, for which it starts a thread from an embedded file", async () => {
+    isthmus.signal("SIGHUP");
+    await isthmus.logged(/Reloaded configuration: no changes/, 20_000);
+  });
+
   const ask = (path: string) => fetch(`http://127.0.0.1:${ports.monitor}/${path}`);
 
   test("is healthy, and its leaf node connection is compressed", async () => {

@@ -109,7 +109,7 @@ async function startIsthmus(text: string, dir: string): Promise<Server | null> {
   const load = () =>
     loadConfiguration(file, { environment: {}, overrides: { logFile: join(dir, "isthmus.log") } });
   try {
-    const appliance = new IsthmusServer(load(), load);
+    const appliance = new IsthmusServer(load(), async () => load());
     await appliance.start();
     return appliance;
   } catch (error) {

@@ -133,12 +133,12 @@ async function provideLastRelease(): Promise<void> {
   const problem = await inScratch(async (scratch) => {
     if (Bun.which("git") === null) return "there is no git on this machine";
     const archive = join(scratch, "sources.tar");
-    const compile = ["build", "--compile", "--bytecode", "--format=esm", "--outfile=isthmus", "src/main.ts"];
+    const compile = `(await import("./packaging/executable.ts")).compileExecutable({ outfile: "isthmus" })`;
     return (
       (await run(["git", "archive", "--output", archive, commit], REPO_ROOT)) ??
       (await run(["tar", "-xf", archive], scratch)) ??
       (await run([process.execPath, "install", "--production", "--ignore-scripts"], scratch)) ??
-      (await run([process.execPath, ...compile], scratch)) ??
+      (await run([process.execPath, "-e", `await ${compile}`], scratch)) ??
       adopt(join(scratch, "isthmus"), path)
     );
   });

@@ -1,0 +1,42 @@
+// Loads a configuration on a thread of its own, so that a running server forwards messages meanwhile.
+
+import { closeSync, openSync } from "node:fs";
+import type { LoadRequest, LoadResult } from "./load-worker.ts";
+import type { Loaded } from "./read/read.ts";
+import { ConfigurationError } from "./schema/diagnostic.ts";
+
+/** An executable has this file as its second entry point; see packaging/executable.ts. */
+const WORKER_FILE = new URL("./load-worker.ts", import.meta.url);
+
+/** Free file descriptors that a thread needs for its event loop, its modules and the file. With fewer than
+ *  two, Bun ends the process. */
+const DESCRIPTORS_MIN = 8;
+
+/** The thread ends with the call. Rejects with ConfigurationError, or with an Error if the thread fails. */
+export async function loadInWorker(request: LoadRequest): Promise<Loaded> {
+  if (!hasDescriptors()) throw new Error("too few file descriptors are free; raise the limit (ulimit -n)");
+  const worker = new Worker(WORKER_FILE, { smol: true });
+  try {
+    const result = await new Promise<LoadResult>((resolve, reject) => {
+      worker.onmessage = ({ data }) => resolve(data);
+      worker.onerror = ({ message }) => reject(new Error(`cannot load the configuration: ${message}`));
+      worker.postMessage(request);
+    });
+    if ("diagnostics" in result) throw new ConfigurationError(result.diagnostics);
+    return result.loaded;
+  } finally {
+    worker.terminate();
+  }
+}
+
+function hasDescriptors(): boolean {
+  const opened: number[] = [];
+  try {
+    while (opened.length < DESCRIPTORS_MIN) opened.push(openSync("/dev/null", "r"));
+    return true;
+  } catch {
+    return false;
+  } finally {
+    for (const fd of opened) closeSync(fd);
+  }
+}

@@ -1,0 +1,27 @@
+// The thread of load-in-worker.ts: loads one configuration, and sends the result.
+
+import { type LoadOptions, loadConfiguration, loadText } from "./load.ts";
+import type { Loaded } from "./read/read.ts";
+import { ConfigurationError, type Diagnostic } from "./schema/diagnostic.ts";
+
+export interface LoadRequest extends LoadOptions {
+  readonly file: string | null;
+  /** Loaded instead of the file. */
+  readonly text?: string | undefined;
+}
+
+/** A copy between threads keeps only plain data, so an error travels as its diagnostics. */
+export type LoadResult = { readonly loaded: Loaded } | { readonly diagnostics: readonly Diagnostic[] };
+
+addEventListener("message", ({ data }) => postMessage(load(data)));
+
+function load({ file, text, ...options }: LoadRequest): LoadResult {
+  try {
+    return {
+      loaded: text === undefined ? loadConfiguration(file, options) : loadText(text, "request", options),
+    };
+  } catch (error) {
+    if (error instanceof ConfigurationError) return { diagnostics: error.diagnostics };
+    throw error;
+  }
+}
