@@ -10,8 +10,8 @@ import { Operator } from "../../test/lab/operator.ts";
 import { descriptionOf, SMALLEST, socketOf } from "../../test/lab/topology/sidecars.ts";
 import { type ClientOptions, World } from "../../test/lab/topology/world.ts";
 import { SteadyTraffic } from "../../test/lab/traffic/delivery.ts";
+import { settledBytes } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
-import { settledBytes } from "../lib/proc.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
 
