@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { credsAuthenticator } from "@nats-io/transport-node";
-import { monitor } from "../../test/lab/monitoring/gatewayz.ts";
+import { monitor } from "../../test/lab/monitoring/endpoints.ts";
 import { Operator } from "../../test/lab/operator.ts";
 import { descriptionOf, SMALLEST, socketOf } from "../../test/lab/topology/sidecars.ts";
 import { type ClientOptions, World } from "../../test/lab/topology/world.ts";
-import { SteadyTraffic } from "../../test/lab/traffic/delivery.ts";
+import { Flow } from "../../test/lab/traffic/flow.ts";
 import { settledBytes } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
@@ -70,7 +70,7 @@ interface Sample {
 }
 
 async function sample(world: World, login: ClientOptions, act: () => Promise<unknown>): Promise<Sample> {
-  const traffic = new SteadyTraffic(await world.client("EAST", login), await world.client("WEST", login));
+  const traffic = Flow.steady(await world.client("EAST", login), await world.client("WEST", login));
   try {
     await traffic.flows(2, WITHIN_MILLIS);
     const from = performance.now();

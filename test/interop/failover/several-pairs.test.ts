@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { regionOf } from "../../../src/lib/region-name.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { problemsAt } from "../../lab/monitoring/gatewayz.ts";
+import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { Pair, regionAt } from "../../lab/scenarios/pair/pair.ts";
 import { KILL, RETURN, YIELD } from "../../lab/scenarios/pair/steps.ts";
@@ -19,7 +19,7 @@ import { accountsOf, type ClusterSpec, type LeafLink } from "../../lab/topology/
 import { SMALLEST, socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { SteadyTraffic } from "../../lab/traffic/delivery.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -117,7 +117,7 @@ function suite(west: "sidecars" | "gateways"): void {
   test("a switchover, a failover and a restart in one pair leave the other one alone", async () => {
     const { active } = billing;
     const [east, west] = [await client("EAST", "BILLING"), await client("WEST", "BILLING")];
-    const flows = [new SteadyTraffic(east, west), new SteadyTraffic(west, east)];
+    const flows = [Flow.steady(east, west), Flow.steady(west, east)];
     try {
       await Promise.all(flows.map((flow) => flow.flows(10, WITHIN_MILLIS)));
       const { since } = await regionAt(active);

@@ -9,7 +9,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { descriptionOf, SMALLEST, socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { SteadyTraffic } from "../../lab/traffic/delivery.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -24,7 +24,7 @@ describeWith("a sidecar", ["2.15"], () => {
     const file = join(world.dir, "east-1.yaml");
     rmSync(file);
     await Bun.$`mkfifo ${file}`;
-    const traffic = new SteadyTraffic(await world.client("EAST", LOGIN), await world.client("WEST", LOGIN));
+    const traffic = Flow.steady(await world.client("EAST", LOGIN), await world.client("WEST", LOGIN));
     const answer = fetch(`http://isthmus/-/${action}`, { unix: socketOf(SIDECAR), method: "POST" });
     try {
       // A pipe opens when the reader has opened it too.
