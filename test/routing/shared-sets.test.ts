@@ -141,3 +141,13 @@ test("a reserved subject behind a routing prefix shares its receivers with no ot
     region.send(`RMSG $G ${MAPPED}cccccc.${subject} 1`, "x");
   expect(leaf.received()).toEqual(["LMSG _INBOX.1 1", "x"]);
 });
+
+test("a further client with the same wildcard inbox gets its messages", () => {
+  const server = new TestServer();
+  const [first, second, publisher] = [server.client(), server.client(), server.client()];
+  for (const [at, client] of [first, second].entries()) {
+    client.send("SUB _INBOX.a.* 1");
+    publisher.send(`PUB _INBOX.a.${at} 1`, "x");
+  }
+  expect(second.received()).toEqual(["MSG _INBOX.a.1 1 1", "x"]);
+});
