@@ -118,8 +118,11 @@ export class Mapping {
 
   /** True if all messages with one subject get the same new subject. */
   get isFixed(): boolean {
-    const [only] = this.#choices;
-    return this.#choices.length === 1 && only!.upTo === PERCENT && !only!.transform.isRandom;
+    return this.#isWhole && !this.#choices[0]!.transform.isRandom;
+  }
+
+  get #isWhole(): boolean {
+    return this.#choices.length === 1 && this.#choices[0]!.upTo === PERCENT;
   }
 
   takes(buf: Uint8Array, from: number, to: number): boolean {
@@ -138,8 +141,7 @@ export class Mapping {
   /** Returns the subject for this message; null if it is dropped. That happens if the source is among the
    *  destinations and the weights add up to less than 100. */
   pick(buf: Uint8Array, from: number, to: number, random: Random): Uint8Array | null {
-    const [only] = this.#choices;
-    const drawn = this.#choices.length === 1 && only!.upTo === PERCENT ? 0 : below(random, PERCENT);
+    const drawn = this.#isWhole ? 0 : below(random, PERCENT);
     for (const { transform, upTo } of this.#choices) {
       if (drawn < upTo) return transform.map(buf, from, to, random);
     }
