@@ -58,7 +58,7 @@ function reachProblems(states: readonly ServerState[]): string[] {
     gateways.map(regionOf).filter((name) => !missingOf(region).includes(name)),
   );
   return states.flatMap(({ name, region }) => {
-    const missing = missingOf(region).filter((lacked) => reached.includes(lacked));
+    const missing = missingOf(region).filter((each) => reached.includes(each));
     return missing.length > 0 ? [`${name} is missing ${missing.join(", ")}`] : [];
   });
 }
@@ -70,7 +70,7 @@ export function accountWarnings(states: readonly ServerState[]): string[] {
   );
 }
 
-/** Empty if one server is active, all others are its standbys, and all are connected to each other. */
+/** Empty if one server is active, the other is its standby, and both are connected to each other. */
 export function roleProblems(states: readonly ServerState[]): string[] {
   const roles = states.map(({ region }) => region.servers.find(({ link }) => link === "self")?.role);
   const problems = states.flatMap(({ name, gateways }) =>

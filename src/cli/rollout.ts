@@ -110,11 +110,11 @@ class RolloutSteps {
   async restart({ client, before: { name, id } }: RolloutServer): Promise<void> {
     const states = await this.#states();
     const own = states.find((state) => state.name === name)!;
-    // A standby that lacks an account takes over only when the active server stops.
-    const lacksNothing = ({ accountsDown }: ServerState): boolean =>
+    // A standby that is missing an account takes over only when the active server stops.
+    const missesNothing = ({ accountsDown }: ServerState): boolean =>
       accountsDown.every((account) => !own.accountsUp.includes(account));
     const hasSuccessor = states.some(
-      (other) => other !== own && other.accountsUp.length > 0 && lacksNothing(other),
+      (other) => other !== own && other.accountsUp.length > 0 && missesNothing(other),
     );
     if (own.region.active === name && hasSuccessor) {
       await post(client, "/-/yield");

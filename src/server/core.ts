@@ -210,19 +210,9 @@ export class Core implements PeerContext, RoutingHost {
 
   /** In the order of their ticks. */
   get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
-    const { failover, inspector, clashWatch, pair, operator, system, gateways, leafs, routes, lame } = this;
-    return [
-      failover,
-      inspector,
-      clashWatch,
-      pair,
-      operator,
-      system,
-      gateways,
-      leafs?.duplicates,
-      routes,
-      lame,
-    ];
+    const { failover, inspector, clashWatch, pair, operator, system, gateways, routes, lame } = this;
+    const duplicates = this.leafs?.duplicates;
+    return [failover, inspector, clashWatch, pair, operator, system, gateways, duplicates, routes, lame];
   }
 
   /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */

@@ -147,7 +147,7 @@ describe("a standby", () => {
     expect(scene.pass(200).heartbeat?.reaches).toEqual(["B"]);
   });
 
-  test("leaves the active server three seconds to return to a region that both have lacked", () => {
+  test("leaves the active server three seconds to return to a region that both were missing", () => {
     const scene = Scene.standby();
     scene.says = { role: "active", term: 1, reaches: [], missing: ["B"] };
     scene.fromRegion.disconnect();

@@ -22,8 +22,8 @@ config:
     # Name of this region, such as east. Required.
     name: ""
     port: 7222
-    # All regions, the same list in every region. Required. The chart runs one server for each URL of this region: east/0,
-    # east/1 and so on. Other regions and the other servers of this one must be able to reach each URL.
+    # All regions, the same list in every region. Required. The chart runs one server for each URL of this region, at most
+    # two: east/0 and east/1. Other regions and the other server of this one must be able to reach each URL.
     gateways: []
     # - { name: east, urls: ["nats://gw-0.east.example.com:7222", "nats://gw-1.east.example.com:7222"] }
     tls:

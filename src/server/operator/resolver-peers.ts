@@ -53,7 +53,7 @@ export class SystemHubs {
 
   constructor(private readonly core: Pick<OperatorContext, "system" | "switchoverGroups" | "leafsOf">) {}
 
-  /** Whether one has begun to get all updates since the last call, and can carry requests. */
+  /** Whether one has begun to get all updates since the last call, and can forward requests. */
   hasNew(): boolean {
     const { core } = this;
     const account = core.system.account;

@@ -46,7 +46,7 @@ export class GatewayOutbound extends ProtocolSession {
   isOverdue = false;
   /** Another server of its region has become active, and this one has not answered since. */
   isDoubted = false;
-  /** It leads to another server of our region, and carries only heartbeats. */
+  /** It leads to another server of our region, and is only for heartbeats. */
   readonly isRegionPeer: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;

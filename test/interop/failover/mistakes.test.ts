@@ -14,6 +14,7 @@ import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { withGateways, withName, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -40,6 +41,47 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     };
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
     expect(await (await fetch(`${later.monitorUrl}/healthz?details=1`)).text()).toMatch(advice);
+  });
+
+  test("with names without a slash: the later one replaces the other when that freezes", async () => {
+    const except = { "gw-1": { gateways: ["WEST"] }, "gw-2": { gateways: ["WEST"], stopped: true } };
+    await using pair = await Pair.start({ east: ["gw-1", "gw-2"], except });
+    const { active, standby: later } = pair;
+    const staysOut = /so this server forwards none/;
+    const client = (cluster: string) => pair.world.client(cluster, { account: "APP" });
+    await allReach(await client("EAST"), await client("WEST"));
+    await later.start();
+    await later.process.logged(staysOut);
+    active.process.signal("SIGSTOP");
+    try {
+      await until("it is healthy", async () => (await fetch(`${later.monitorUrl}/healthz`)).ok, 20_000);
+      await allReach(await client("WEST"), await client("EAST"));
+    } finally {
+      active.process.signal("SIGCONT");
+    }
+    await active.process.logged(staysOut);
+  });
+
+  test("and a third: it changes nothing, all three warn, and it does not take over", async () => {
+    const gateways = ["east", "WEST"];
+    const listed = {
+      "east/1": { gateways },
+      "east/2": { gateways },
+      WEST: { gateways: ["east/1", "east/2"] },
+    };
+    await using pair = await Pair.start({
+      east: ["east/1", "east/2", "spare"],
+      except: { ...listed, spare: { gateways, stopped: true } },
+    });
+    await pair.settled();
+    const third = pair.world.member("spare");
+    const act = async (): Promise<void> => {
+      await third.reconfigured(withName("east/0"));
+      for (const { process } of pair.servers) await process.logged(/"east\/0" is a third server/);
+    };
+    await expectKeptUnsettled(pair, { ...UNNOTICED, act });
+    await expectKeptUnsettled(pair, FREEZE);
+    expect(third.log).not.toContain('"east/0" is active');
   });
 
   test("that share no region both forward", async () => {

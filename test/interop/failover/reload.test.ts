@@ -64,7 +64,7 @@ async function reload(name: string): Promise<number> {
   return (await new ServerClient({ admin: socketOf(name) }).request("/-/reload", { method: "POST" })).status;
 }
 
-/** Waits until both servers agree that they lack nothing. */
+/** Waits until both servers agree that nothing is missing. */
 function roles(): Promise<{ active: string; standby: string }> {
   return until("east has an active server and a standby", async () => {
     const states = await Promise.all(NAMES.map(stateOf));
@@ -181,7 +181,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     await start("north", "isthmus", gatewayOf("north", { ...entry("east", ...NAMES), deny: "secret" }));
     const north = await clientOf("north");
     await losesNothing(async () => {
-      // Twice, only the standby has the region. If the active server lacked it, it would leave after 1 s.
+      // Twice, only the standby has the region. If the active server missed it, it would leave after 1 s.
       for (const name of NAMES)
         await edit(name, ({ gateway }) => gateway.gateways.push({ ...entry("north"), deny: "f" }));
       await reload(standby);
@@ -213,7 +213,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       await edit(name, ({ gateway }) => gateway.gateways.pop());
     }
     const servers = async () => (await stateOf("east/1")).region.servers;
-    await until("both lack it", async () =>
+    await until("both are missing it", async () =>
       (await servers()).every(({ missing }) => missing.join() === "north"),
     );
     expect(await rollout()).toMatchObject({ code: 0, err: "" });

@@ -223,7 +223,7 @@ function setDate(world: RegionDeployment, { process }: DeployedServer): void {
   process.dateAhead += (world.below(121) - 60) * 60_000;
 }
 
-/** Only this server does not know north. When it does again, it lacks north until both have dialed. */
+/** Only this server does not know north. When it does again, it misses north until both have dialed. */
 function omitRegion(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
   server.reload({ omits: "north" });
   world.clock.after(millis, () => {

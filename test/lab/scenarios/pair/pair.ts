@@ -87,7 +87,7 @@ export class Pair {
     await until(`${standby.name} takes over`, isActive, this.#withinMillis);
   }
 
-  /** Waits until all running servers agree on the active one, hear each other and lack nothing. */
+  /** Waits until all running servers agree on the active one, hear each other and miss nothing. */
   async settled(): Promise<void> {
     const running = this.servers.filter((server) => server.running);
     const agreed = async (): Promise<Member> => {
@@ -101,7 +101,7 @@ export class Pair {
       if (active === undefined || !running.every(isWhole)) throw new Error(JSON.stringify(views));
       return active;
     };
-    this.active = await until("one is active, and the others are its standbys", agreed, this.#withinMillis);
+    this.active = await until("one is active, and the other is its standby", agreed, this.#withinMillis);
     await this.facing?.settled();
   }
 

@@ -16,7 +16,7 @@ import type { Part } from "./topology.ts";
 
 /** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 151 ms. */
 export const GONE_MILLIS = 500;
-/** A silent one after 2 seconds, and one that lacks a region after 1. The gaps there are up to 2.8 s. */
+/** A silent one after 2 seconds, and one that misses a region after 1. The gaps there are up to 2.8 s. */
 export const SILENT_MILLIS = 3_000;
 /** From the end of a fault until all has recovered. The longest such time there is that of a bridge: 3 to 5
  *  s. */

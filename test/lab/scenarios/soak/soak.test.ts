@@ -53,10 +53,10 @@ test("two faults of the links of a pair excuse no more than each alone", () => {
 });
 
 test("a switchover may wait two seconds for a silent server of another region", () => {
-  const lacks: Event = { ...fault(3_000), switchesOver: true };
-  expect(broken(6, LOST, { events: [lacks] })).not.toBe("");
-  expect(broken(6, LOST, { events: [lacks, fault(3_000, "west")] })).toBe("");
-  expect(broken(8, LOST, { events: [lacks, fault(3_000, "west")] })).not.toBe("");
+  const degraded: Event = { ...fault(3_000), switchesOver: true };
+  expect(broken(6, LOST, { events: [degraded] })).not.toBe("");
+  expect(broken(6, LOST, { events: [degraded, fault(3_000, "west")] })).toBe("");
+  expect(broken(8, LOST, { events: [degraded, fault(3_000, "west")] })).not.toBe("");
 });
 
 test("a slow link may delay a message by a second, and a cut one until it is back", () => {
