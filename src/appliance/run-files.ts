@@ -7,6 +7,7 @@ import type { Ports } from "../config/running.ts";
 import type { BoundAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import type { Staged } from "../lib/staged.ts";
+import { authority } from "../lib/system-error.ts";
 import type { MonitorPorts } from "../monitoring/listeners.ts";
 
 type Texts = ReadonlyMap<string, string>;
@@ -83,7 +84,7 @@ function portsFields(
 ): object {
   const url = (scheme: string, at: BoundAddress | null | undefined, port: number): string[] => {
     if (at == null || port === 0) return [];
-    return [`${scheme}://${at.host.includes(":") ? `[${at.host}]` : at.host}:${port}`];
+    return [`${scheme}://${authority(at.host, port)}`];
   };
   const lists = {
     nats: url(client.tls === null ? "nats" : "tls", client.listen, ports.client),

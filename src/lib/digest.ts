@@ -1,6 +1,7 @@
 // Short SHA-256 digests of names and secrets.
 
 import { createHash } from "node:crypto";
+import { BASE62 } from "./random.ts";
 
 /** Proves that a server knows a value without revealing it. Returns the SHA-256 digest of a list of texts as
  *  43 characters that are valid in a subject. The same characters split differently give another digest. */
@@ -8,14 +9,12 @@ export function digest(...texts: readonly string[]): string {
   return createHash("sha256").update(JSON.stringify(texts)).digest("base64url");
 }
 
-const ALPHABET = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-
 /** Identifies a cluster or server in routed replies, as in nats-server. Returns six characters made from the
  *  first six bytes of SHA-256. Source: gateway.md §4.2. */
 export function hash6(name: string): string {
   const digest = createHash("sha256").update(name).digest();
   let out = "";
-  for (let i = 0; i < 6; i++) out += ALPHABET[digest[i]! % ALPHABET.length];
+  for (let i = 0; i < 6; i++) out += BASE62[digest[i]! % BASE62.length];
   return out;
 }
 

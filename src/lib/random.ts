@@ -55,7 +55,7 @@ export function shuffled<T>(random: Random, items: readonly T[]): T[] {
   return out;
 }
 
-const BASE62 = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+export const BASE62 = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
 /** Returns `length` characters of A–Z, a–z, 0–9. */
 export function base62(random: Random, length: number): string {

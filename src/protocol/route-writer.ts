@@ -1,5 +1,6 @@
 // Writers for the control lines of routes. Source: route.md §1, §3, §5.
 
+import { authority } from "../lib/system-error.ts";
 import type { LeafPermission } from "./leaf-documents.ts";
 import { permission } from "./leaf-writer.ts";
 import type { GossipMode, PoolSlot, RouteInfo, ServerAddresses } from "./route-documents.ts";
@@ -34,7 +35,7 @@ const ruleOf = (rule: LeafPermission): object | undefined =>
   rule.allow === null && rule.deny.length === 0 ? undefined : permission(rule);
 
 export function routeUrl(host: string, port: number): string {
-  return `nats-route://${host.includes(":") ? `[${host}]` : host}:${port}/`;
+  return `nats-route://${authority(host, port)}/`;
 }
 
 /** What one INFO says besides the server's identity. */

@@ -55,7 +55,6 @@ test("an empty file opens only a client listener on loopback", () => {
     log: {
       debug: false,
       trace: false,
-      traceVerbose: false,
       logtime: true,
       file: null,
       format: "text",

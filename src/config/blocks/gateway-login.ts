@@ -52,9 +52,14 @@ export const AUTHORIZATION = block(
   UNSUPPORTED_GATEWAY_AUTHORIZATION,
 );
 
+export interface WrittenLogin {
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
+}
+
 /** A user requires a password, unless certificates authenticate users. */
 export function checkLogin(
-  { user, password }: ValueOf<typeof REMOTE_AUTHORIZATION>,
+  { user, password }: WrittenLogin,
   path: Path,
   isMapped: boolean,
   locations: Locations,

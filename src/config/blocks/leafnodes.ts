@@ -19,6 +19,7 @@ import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "..
 import { checkAccount } from "./accounts.ts";
 import { checkCompression, compressionOf, LEAF_COMPRESSION } from "./compression.ts";
 import type { Settings } from "./config.ts";
+import { checkLogin, type WrittenLogin } from "./gateway-login.ts";
 import { checkImporters, checkRepeatedRemotes } from "./leaf-duplicates.ts";
 import { WAIT } from "./leaf-proxy.ts";
 import { buildRemote, checkIsolation, checkRemotes, hubName, REMOTE } from "./leaf-remotes.ts";
@@ -267,11 +268,6 @@ function checkAuthorization(
   locations.onKey([...path, "account"], message, "warning");
 }
 
-interface WrittenLogin {
-  readonly user?: string | undefined;
-  readonly password?: string | undefined;
-}
-
 /** A certificate may replace the password, but not the user. */
 function checkCredentials(
   { user, password }: WrittenLogin,
@@ -279,17 +275,9 @@ function checkCredentials(
   isMapped: boolean,
   locations: Locations,
 ): void {
-  if (user === undefined && locations.isMissing([...path, "user"])) {
+  if (user !== undefined) checkLogin({ user, password }, path, isMapped, locations);
+  else if (locations.isMissing([...path, "user"]))
     locations.onValue([...path, "user"], "a user without a name; write user: NAME");
-  }
-  if (
-    user !== undefined &&
-    password === undefined &&
-    !isMapped &&
-    locations.isMissing([...path, "password"])
-  ) {
-    locations.onValue([...path, "password"], 'a user without a password; write password: "..."');
-  }
 }
 
 /** Maximum line length for servers as a multiple of that for clients. Source: leafnode.md §1. */

@@ -44,7 +44,6 @@ export function buildLog(settings: Settings) {
   return {
     debug: settings.debug,
     trace: settings.trace || settings.trace_verbose,
-    traceVerbose: settings.trace_verbose,
     logtime: settings.logtime,
     /** Null: standard error. */
     file: settings.log_file ?? null,
