@@ -18,8 +18,8 @@ const HEAD = `# Metrics
 
 <!-- Written by \`bun run generate\` from src/monitoring/metrics/catalogue.ts. -->
 
-\`/metrics\` on the monitoring port returns metrics in the Prometheus text format. For the \`gnatsd_*\` metrics
-of existing dashboards, point prometheus-nats-exporter at that port, as for a nats-server.
+\`/metrics\` on the monitoring port returns metrics in the Prometheus text format. For the \`gnatsd_*\`
+metrics of existing dashboards, point prometheus-nats-exporter at that port, as for a nats-server.
 
 - A configured remote has its metrics even while it is down.
 - Counters start at 0 when the process starts, and continue after a reconnection.

@@ -341,9 +341,13 @@ export class IsthmusServer {
     return successor === null ? { changes } : { changes, switched_over_to: successor };
   }
 
+  requireRunning(): void {
+    if (this.#isLame || this.#stopped !== null) throw new Error("the server is shutting down");
+  }
+
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */
   #prepare({ configuration: next }: Loaded, { core, monitor }: StartedParts) {
-    if (this.#isLame || this.#stopped !== null) throw new Error("the server is shutting down");
+    this.requireRunning();
     const { configuration: before } = this.#loaded;
     const stage = new Stage();
     try {

@@ -19,6 +19,8 @@ type ReloadResult = AppliedPlan | { readonly diagnostics: readonly Diagnostic[] 
 /** What these operations need of the server. */
 interface Controlled {
   readonly log: Log;
+  /** Throws an Error if the server is shutting down. */
+  requireRunning(): void;
   /** Applies a configuration completely or not at all. Throws an Error with the reason. */
   reload(next: Loaded): Promise<AppliedPlan>;
   planOf(next: Loaded): readonly Change[];
@@ -75,6 +77,7 @@ export class Control {
     const { log } = this.server;
     log.info("Reloading the configuration");
     const result = await attempt(async () => {
+      this.server.requireRunning();
       const next = await this.#loadInTurn();
       this.watchSecrets(next);
       return this.server.reload(next);

@@ -27,6 +27,7 @@ test("a reload for a changed password is repeated until it succeeds", async () =
       if (++reloads === 1) throw new Error("the private key does not match the certificate");
       return { changes: [] };
     },
+    requireRunning: () => {},
     planOf: () => [],
     lameDuck: () => {},
     reopenLog: () => false,

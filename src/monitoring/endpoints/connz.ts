@@ -217,7 +217,7 @@ export interface Listed {
   readonly reason: string;
 }
 
-export function subscriptionCount(session: Listed["session"]): number {
+function subscriptionCount(session: Listed["session"]): number {
   if (session instanceof EndedSession) return 0;
   return session instanceof LeafSession ? session.rows.count : session.subscriptions.size;
 }
