@@ -20,7 +20,8 @@ const SHORT: Readonly<Record<string, string>> = { STREETADDRESS: "STREET", "2.5.
  * do not matter. Null if the text is not a distinguished name. Use the key only for comparison.
  */
 export function nameKey(text: string): string | null {
-  const names = read(text);
+  // A reload asks for each user, and few are such names.
+  const names = text.includes("=") ? read(text) : null;
   return names === null ? null : keyOf(names);
 }
 

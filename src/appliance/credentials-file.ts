@@ -36,8 +36,12 @@ function isSpecial(file: string): boolean {
 }
 
 /** The signature is not verified: the hub does that. */
-function claimsOf(jwt: string): Pick<LeafCredentials, "clusterAccount" | "expiresAt"> {
+export function claimsOf(jwt: string): Omit<LeafCredentials, "jwt" | "seed"> {
   const read = readClaims(jwt, "user");
-  const { issuerAccount = "", issuer = "", expires = 0 } = "claims" in read ? read.claims : {};
-  return { clusterAccount: issuerAccount || issuer, expiresAt: expires * 1_000 || Infinity };
+  const { issuerAccount = "", issuer = "", expires = 0, rights } = "claims" in read ? read.claims : {};
+  return {
+    clusterAccount: issuerAccount || issuer,
+    expiresAt: expires * 1_000 || Infinity,
+    payloadMax: rights?.payload ?? -1,
+  };
 }

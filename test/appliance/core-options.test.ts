@@ -154,6 +154,7 @@ describe("remotes", () => {
       jwt: "e30.e30.c2ln",
       seed,
       clusterAccount: "",
+      payloadMax: -1,
       expiresAt: Infinity,
     });
   });

@@ -1,8 +1,6 @@
 // The leaf node connections of the server, by account, and the calls that their sessions make.
 
 import { isDeepStrictEqual } from "node:util";
-import { readClaims } from "../../accounts/jwt/claims.ts";
-import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import type { LoginAnswer } from "../../accounts/login.ts";
 import type { Failover, Pair } from "../../failover/failover.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -239,8 +237,7 @@ export class Leafs implements LeafHost {
     if (!(session instanceof LeafSolicited)) return;
     const { core } = this;
     const { payload } = boundsOf(core.options.accounts, core.accounts.text(session.account));
-    const user = readClaims(session.options.credentials?.jwt ?? "", "user");
-    const ofUser = isRefusal(user) ? -1 : user.claims.rights.payload;
+    const ofUser = session.options.credentials?.payloadMax ?? -1;
     const ofCluster = this.inspector.detailsOf(session)?.payloadMax ?? -1;
     if (session.payload.configure(payload, ofUser, ofCluster)) core.stale(session.account);
   }

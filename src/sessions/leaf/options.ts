@@ -85,6 +85,8 @@ export interface LeafCredentials {
   readonly clusterAccount: string;
   /** Since 1970; Infinity if the user does not expire. */
   readonly expiresAt: Millis;
+  /** The user's limit of a payload, in bytes; -1: none. */
+  readonly payloadMax: number;
 }
 
 export interface LeafProxy {

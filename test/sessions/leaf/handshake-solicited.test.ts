@@ -75,7 +75,13 @@ describe("CONNECT", () => {
   test("contains the JWT and a signature of the credentials file, which take precedence over an nkey", () => {
     const [pair, other] = [createUser(), createUser()];
     const seedOf = (key: typeof pair): string => new TextDecoder().decode(key.getSeed());
-    const credentials = { jwt: "a.b.c", seed: seedOf(pair), clusterAccount: "", expiresAt: Infinity };
+    const credentials = {
+      jwt: "a.b.c",
+      seed: seedOf(pair),
+      clusterAccount: "",
+      expiresAt: Infinity,
+      payloadMax: -1,
+    };
     const url = { ...URL_OF_HUB, user: "u", password: "p" };
     const said = connectTo({ credentials, nkeySeed: seedOf(other), urls: [url] });
     expect([said["jwt"], said["nkey"], said["user"], said["pass"]]).toEqual(["a.b.c", undefined, "u", "p"]);

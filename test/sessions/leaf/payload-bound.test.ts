@@ -3,6 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
+import { claimsOf } from "../../../src/appliance/credentials-file.ts";
 import { REFUSED_SIZE_MILLIS } from "../../../src/lib/limits.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { connectOf, TestServer } from "../../support/test-server.ts";
@@ -82,7 +83,7 @@ test("the limit of the user in our credentials applies", () => {
   const parts = [JSON.stringify({ typ: "JWT", alg: "ed25519-nkey" }), JSON.stringify(claims), "s".repeat(64)];
   const jwt = parts.map((part) => Buffer.from(part).toString("base64url")).join(".");
   const seed = Buffer.from(user.getSeed()).toString();
-  const { joins } = beside({ credentials: { jwt, seed, clusterAccount: "", expiresAt: Infinity } });
+  const { joins } = beside({ credentials: { jwt, seed, ...claimsOf(jwt) } });
   expect(joins().sent(100, 101, 1)).toEqual([100, 1]);
 });
 
