@@ -2,12 +2,11 @@
 // load needs. Source: gateway.md §1.2–1.4, §3.5; leafnode.md §2, §9.2.
 
 import { until } from "../../test/lab/wait.ts";
+import { gatewayCommand, gatewayInfo, LOAD_GATEWAY } from "../lib/load-gateway.ts";
 import { ACCOUNT, type Compression } from "./frames.ts";
 import type { RawEnd } from "./raw-end.ts";
 import { encoderOf } from "./s2-encode.ts";
 
-/** The name of the remote cluster that the load simulates. */
-export const LOAD_GATEWAY = "LOAD";
 /** Time limit for a handshake: nats-server may need a minute for interest in a million subjects. */
 export const HANDSHAKE_MILLIS = 180_000;
 
@@ -121,7 +120,7 @@ export async function welcomeGateway(
   end.send(gatewayInfo(listenPort));
   await held(end, "CONNECT and INFO of a gateway", () => introduced);
   const lines = interest.map((key) => `RS+ ${ACCOUNT} ${key}\r\n`).join("");
-  end.send(gatewayCommand(2) + lines + gatewayCommand(3));
+  end.send(gatewayCommand(2, ACCOUNT) + lines + gatewayCommand(3, ACCOUNT));
   await answered(end);
 }
 
@@ -151,31 +150,4 @@ function recordInterest(
 async function held(end: RawEnd, what: string, holds: () => boolean): Promise<void> {
   await until(`${what} is there`, () => end.closed !== null || holds(), HANDSHAKE_MILLIS);
   if (end.closed !== null) throw new Error(`waiting for ${what}: ${end.closed}`);
-}
-
-/** The INFO of the load's gateway. An old gateway doesn't announce all its interest by itself. */
-export function gatewayInfo(listenPort: number, old = false): string {
-  const url = `127.0.0.1:${listenPort}`;
-  const info = {
-    server_id: "BENCHLOAD",
-    server_name: "bench-load",
-    version: "2.15.2",
-    proto: 1,
-    host: "127.0.0.1",
-    port: listenPort,
-    headers: true,
-    max_payload: 1_048_576,
-    gateway: LOAD_GATEWAY,
-    gateway_urls: [url],
-    gateway_url: url,
-    gateway_nrp: true,
-    ...(old ? {} : { gateway_iom: true }),
-  };
-  return `INFO ${JSON.stringify(info)}\r\n`;
-}
-
-/** 2 starts the interest snapshot of an account; 3 completes it. */
-export function gatewayCommand(command: 2 | 3, account = ACCOUNT): string {
-  const info = { gateway: LOAD_GATEWAY, gateway_cmd: command, gateway_cmd_payload: btoa(account) };
-  return `INFO ${JSON.stringify(info)}\r\n`;
 }

@@ -6,7 +6,7 @@ import type { JsonObject, Member } from "../../test/lab/member.ts";
 import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../../test/lab/tools/nats-server.ts";
 import type { Keys, World } from "../../test/lab/topology/world.ts";
-import { LOAD_GATEWAY } from "../forward/handshakes.ts";
+import { LOAD_GATEWAY } from "./load-gateway.ts";
 import { onCores, pinning } from "./machine.ts";
 import type { SuiteOptions } from "./report.ts";
 

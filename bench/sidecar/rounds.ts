@@ -36,11 +36,13 @@ const LOAD_SCRIPT = join(import.meta.dir, "load-process.ts");
 const FIRST_WARM_UP_COUNT = 150_000;
 const FIRST_WARM_UP_ROUNDS_MAX = 10;
 const WARM_UP_MILLIS = 1_000;
+const NATS_WARM_UP_MILLIS = 250;
 const OVERLOAD_MILLIS = 1_000;
 
 export class Rounds {
   readonly #sides: Side[] = [];
-  readonly #stack = new AsyncDisposableStack();
+  /** Loads and worlds, also those of a path whose start has failed. */
+  readonly #started: AsyncDisposable[] = [];
 
   private constructor(
     private readonly variant: Variant,
@@ -51,13 +53,9 @@ export class Rounds {
     const network = await openNetwork(variant.roundTripMillis);
     const rounds = new Rounds(variant, network);
     try {
-      for (const middle of middles) {
-        // The load prepares its messages while the servers start.
-        const load = new Worker<Question, unknown>(LOAD_SCRIPT, null, network.enter);
-        const worlds = byRegion(() => rounds.#stack.use(new World()));
-        rounds.#stack.use(load);
-        rounds.#sides.push({ middle, load, path: await startPath({ worlds, variant, network, middle }) });
-      }
+      const starts = middles.map((middle) => rounds.#startSide(middle));
+      await Promise.allSettled(starts);
+      rounds.#sides.push(...(await Promise.all(starts)));
       await Promise.all(rounds.#sides.map(connect));
       return rounds;
     } catch (error) {
@@ -79,7 +77,10 @@ export class Rounds {
   async measure(mix: Mix, { rounds, millis }: Method): Promise<Sample[][]> {
     if (mix.traffic.perSecond === 0) return await this.#measureIdle(mix, { rounds, millis });
     const samples = this.#sides.map((): Sample[] => []);
-    for (const side of this.#sides) await this.#round(side, mix.traffic, 0, Math.min(WARM_UP_MILLIS, millis));
+    for (const side of this.#sides) {
+      const warmUpMillis = side.middle.isNats ? NATS_WARM_UP_MILLIS : WARM_UP_MILLIS;
+      await this.#round(side, mix.traffic, 0, Math.min(warmUpMillis, millis));
+    }
     for (let round = 0; round < rounds; round++)
       for (const [at, side] of this.#sides.entries())
         samples[at]!.push(await this.#sample(side, mix, millis));
@@ -87,8 +88,17 @@ export class Rounds {
   }
 
   async stop(): Promise<void> {
-    await this.#stack.disposeAsync();
+    await Promise.all(this.#started.map((one) => one[Symbol.asyncDispose]()));
     await this.network.close();
+  }
+
+  async #startSide(middle: Middle): Promise<Side> {
+    const { variant, network } = this;
+    // The load prepares its messages while the servers start.
+    const load = new Worker<Question, unknown>(LOAD_SCRIPT, null, network.enter);
+    const worlds = byRegion(() => new World());
+    this.#started.push(load, worlds.east, worlds.west);
+    return { middle, load, path: await startPath({ worlds, variant, network, middle }) };
   }
 
   /** Idle systems do not disturb each other. A round is longer, to include what servers do now and then. */

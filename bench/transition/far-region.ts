@@ -3,7 +3,7 @@
 
 import { quiet } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
-import { gatewayCommand, gatewayInfo, LOAD_GATEWAY } from "../forward/handshakes.ts";
+import { gatewayCommand, gatewayInfo, LOAD_GATEWAY } from "../lib/load-gateway.ts";
 import { dialWire, listenWire, type WireEnd } from "../lib/wire-end.ts";
 
 /** The system's process and ports, for the process that simulates its peers. */
