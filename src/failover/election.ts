@@ -100,7 +100,7 @@ export class Election {
     return arePeers(this.name, name) && (name === this.peer?.name || !this.#isPaired(now));
   }
 
-  /** Returns `peer` for our heartbeats. */
+  /** Returns the field `peer` of our heartbeats. */
   pairedWith(now: Millis): string | null {
     return this.#isPaired(now) ? this.peer!.name : this.third(now) === this.name ? null : "";
   }
@@ -113,7 +113,8 @@ export class Election {
     return now - at < ABSENT_MILLIS && !this.#isPaired(now) ? name : "";
   }
 
-  /** Whether the peer keeps its place. It loses it when it has stopped, is absent, or has another peer. */
+  /** Whether the peer keeps its place. It loses it when it is absent, has another peer, or is disconnected and
+   *  no longer the leader. */
   #isPaired(now: Millis): boolean {
     if (this.role === "leaving" || this.role === "joining") return true;
     if (this.peer?.heartbeat == null) return false;
@@ -122,6 +123,7 @@ export class Election {
     return isThere && now - seenAt < ABSENT_MILLIS && this.#wantsUs(heartbeat);
   }
 
+  /** Whether the author of the heartbeat has this server as its peer, or has none. */
   #wantsUs({ peer }: Heartbeat): boolean {
     return peer === "" || peer === this.name;
   }

@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { hasValidMac, readPresence } from "../../src/failover/presence.ts";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { PRESENCE, presenceOf, Scene } from "./scene.ts";
 
 test.each([
@@ -41,6 +42,18 @@ test.each([
   scene.hub.send(`LS+ ${presenceOf({ cluster })}`);
   expect(scene.pass(millis - 100).logins()).toEqual([]);
   expect([scene.pass(200).logins(), scene.hub.ended]).toEqual([[`two ${cluster}`], null]);
+});
+
+test("a conflicting server that no fence removes is listed as a loop", () => {
+  const elsewhere = { cluster: "east-2(y)", hub: "of another cluster" };
+  const scene = new Scene("east-1").forget();
+  const loops = () => problemsOf(scene.server.core).filter(({ kind }) => kind === "loop");
+  scene.replies = (repliesTo) => presenceOf({ ...elsewhere, repliesTo });
+  scene.hub.send(`LS+ ${presenceOf(elsewhere)}`);
+  scene.pass(1_500);
+  expect(loops()).toEqual([]);
+  scene.pass(1_000);
+  expect(loops()).toMatchObject([{ account: "$G", about: "east-2" }]);
 });
 
 test("servers that share no region neither ask nor answer each other, however many they are", () => {
