@@ -114,7 +114,8 @@ export function summaryOf(results: readonly CaseResult[]): Section {
       const during = both((system) => livesOf(result.samples[system]).map((live) => live.during));
       const perSecond = both((system) => deliveredPerSecond(during[system], kind));
       const lost = both((system) => lostText(during[system]));
-      const note = `Meanwhile Isthmus lost ${lost.isthmus} messages, nats-server ${lost.nats}.`;
+      const where = "isKnown" in spec && !spec.isKnown ? " in a new account" : "";
+      const note = `Live messages lost${where}: Isthmus ${lost.isthmus}, nats-server ${lost.nats}.`;
       // The p99 of a system that has lost messages is only that of the others.
       const isComparable = [...during.nats, ...during.isthmus].every((interval) => interval.lost === 0);
       return [{ name, perSecond, p99Micros, ratio: isComparable ? p99Micros.ratio : null, note }];
