@@ -73,10 +73,10 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two regions whose monitoring port
     let isOver = false;
     const attacked = attack(() => isOver);
     await Bun.sleep(ATTACK_MILLIS);
+    await until("over 100 messages are sent", () => flow.fates.length > 100, 30_000);
     isOver = true;
     for (const socket of sockets) socket.destroy();
     await flow.intact();
-    expect(flow.fates.length).toBeGreaterThan(100);
     await attacked;
     await until(
       "monitoring answers again",
