@@ -48,6 +48,7 @@ const OURS = [
   /^gateway\.interest_only_threshold$/,
   /^gateway\.gateways\.\*\.(allow|deny|export|import|accounts|authorization)\b/,
   /^leafnodes\.remotes\.\*\.(user|password|token|inspect)$/,
+  /^fast_path$/,
 ];
 
 export type There = "taken" | "refused" | "unknown";
