@@ -32,14 +32,13 @@ function run(cwd: string, ...command: string[]): string {
 }
 
 /** Creates the npm package, and returns the name of its file. It has the `files` of package.json. The demo is
- *  one built file with the NATS client, because it shares its servers with the tests. */
+ *  one built file, because it shares its servers with the tests. */
 async function packNpm(folder: string): Promise<string> {
   const content = mkdtempSync(join(tmpdir(), "isthmus-package-"));
   try {
     const { scripts, devDependencies, ...manifest } = await Bun.file(join(ROOT, "package.json")).json();
     for (const path of ["LICENSE", "README.md", ...manifest.files].filter((file) => file !== DEMO))
       cpSync(join(ROOT, path), join(content, path), { recursive: true });
-    delete manifest.dependencies["@nats-io/transport-node"];
     writeFileSync(join(content, "package.json"), JSON.stringify(manifest, null, 2));
     await Bun.build({
       entrypoints: [join(ROOT, DEMO.replace(".js", ".ts"))],

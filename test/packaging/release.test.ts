@@ -150,6 +150,10 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
       expect(existsSync(join(empty, "node_modules/isthmus/test"))).toBe(false);
       expect(`${run([isthmus, "demo"]).stdout}`).toContain("results were as expected");
       expect(run([isthmus, "healthcheck", "--url", `http://127.0.0.1:${freePort()}`]).exitCode).toBe(1);
+      const closed = `127.0.0.1:${freePort()}`;
+      expect(`${run([isthmus, "bench", "--from", closed, "--to", closed]).stderr}`).toContain(
+        "cannot connect",
+      );
       // npx installs into the cache. This one is removed, and has the packages of the usual one.
       const cache = join(elsewhere, "npm");
       mkdirSync(cache);
