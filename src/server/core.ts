@@ -19,6 +19,7 @@ import { Propagator } from "../routing/propagate.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import { NameClashes } from "../routing/receivers/name-clashes.ts";
 import { ReplyWindow } from "../routing/receivers/reply-window.ts";
+import { NONE } from "../routing/receivers/targets.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -53,8 +54,7 @@ import { Routes } from "./routes/routes.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
 
 /** The connections of a kind that is not configured. */
-const NO_SESSIONS: ReadonlySet<never> = new Set();
-const NO_OUTBOUNDS: readonly never[] = [];
+const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
 export class Core implements PeerContext, RoutingHost {
   readonly frame = new Frame();
@@ -321,7 +321,7 @@ export class Core implements PeerContext, RoutingHost {
 
   /** Outbound gateway connections whose handshake is done, nearest first. */
   get outbounds(): readonly GatewayOutbound[] {
-    return this.gateways?.outbounds ?? NO_OUTBOUNDS;
+    return this.gateways?.outbounds ?? NONE;
   }
 
   leafsOf(account: number): ReadonlySet<LeafSession> {
