@@ -40,8 +40,8 @@ export class Conflicts {
     if (alive !== undefined) this.#record(hub, alive.gateway, now);
     if (hub.conflict !== null && now < hub.conflict.seenAt + WITHDRAW_MILLIS) return false;
     // A hub sends a user with permissions no existing presence subscriptions, but it passes on replies.
-    const isOpen = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
-    return now >= session.snapshotAt + (isOpen ? REPLY_MILLIS : 0);
+    const mayHaveConflict = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
+    return now >= session.snapshotAt + (mayHaveConflict ? REPLY_MILLIS : 0);
   }
 
   /** A server of another region has one connection for our gateway name. If the conflicting server has the

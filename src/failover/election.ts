@@ -22,11 +22,11 @@ import {
   DEGRADED_MILLIS,
   DOUBT_MILLIS,
   FAILOVER_TIMEOUT_MILLIS,
-  PROBES,
-  PROBES_MAX,
+  PROBES_DESPITE_STALLS,
+  PROBES_MIN,
+  PROBES_WITH_PRESENCE,
   REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
-  TIMEOUT_PROBES,
 } from "./times.ts";
 
 const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
@@ -88,7 +88,7 @@ export class Election {
     this.since = this.#steppedAt = now;
   }
 
-  /** On a standby or a successor: the peer, which was active and may have failed since. Else null. */
+  /** The *leader* of a standby or a successor: its peer, which was active when last seen. Else null. */
   get leader(): Peer | null {
     return this.role === "standby" || this.role === "joining" ? this.peer : null;
   }
@@ -102,19 +102,23 @@ export class Election {
 
   /** Returns the field `peer` of our heartbeats. */
   pairedWith(now: Millis): string | null {
-    return this.#isPaired(now) ? this.peer!.name : this.third(now) === this.name ? null : "";
+    return this.#isPaired(now) ? this.peer!.name : this.#isThird(now) ? null : "";
   }
 
-  /** Returns the name of a third server in the region; "" for none. A third server never takes over. */
+  /** Returns the name of a third server in the region, which may be this server; "" for none. */
   third(now: Millis): string {
     const { name, at } = this.#third;
     if (name !== this.name) return now - at < FAILOVER_TIMEOUT_MILLIS ? name : "";
-    // If it hears only one of the other two, and that server fails, the remaining one must go first.
+    // As the third server, wait so long that the survivor of the pair takes over first.
     return now - at < ABSENT_MILLIS && !this.#isPaired(now) ? name : "";
   }
 
-  /** Whether the peer keeps its place. It loses it when it is absent, has another peer, or is disconnected and
-   *  no longer the leader. */
+  /** A third server does not take over. */
+  #isThird(now: Millis): boolean {
+    return this.third(now) === this.name;
+  }
+
+  /** False once the peer is absent, has another peer, or is disconnected and no longer the leader. */
   #isPaired(now: Millis): boolean {
     if (this.role === "leaving" || this.role === "joining") return true;
     if (this.peer?.heartbeat == null) return false;
@@ -143,7 +147,7 @@ export class Election {
       const wantsUs = this.#wantsUs(heartbeat);
       if (!wantsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
       // A third server follows the active one. It must not pair with a server that has just restarted.
-      if (forwards(heartbeat.role) || (wantsUs && this.third(now) !== this.name)) this.#adopt(name);
+      if (forwards(heartbeat.role) || (wantsUs && !this.#isThird(now))) this.#adopt(name);
     } else if (name !== this.peer!.name) this.#third = { name, at: now };
     if (name !== this.peer?.name) return false;
     this.peer.onHeartbeat(heartbeat, now);
@@ -158,13 +162,13 @@ export class Election {
     const { gateway, presence, isAuthentic } = event;
     const { peer, role } = this;
     this.#peerAliveAt = now;
-    // Rule 8: without a valid MAC, it can only delay a server that has no better source.
+    // Rule 8: ignore it without a valid MAC, unless we have no heartbeat and do not know who is active.
     const knowsLeader =
-      peer?.isAuthentic === true && peer.heard(now)?.role !== "standby" && this.third(now) !== this.name;
+      peer?.isAuthentic === true && peer.recentHeartbeat(now)?.role !== "standby" && !this.#isThird(now);
     const isGuessing = role === "candidate" || (role === "standby" && !knowsLeader);
-    if (!isAuthentic && (peer?.heard(now) != null || !isGuessing)) return;
+    if (!isAuthentic && (peer?.recentHeartbeat(now) != null || !isGuessing)) return;
     if (presence.term !== null) this.#adopt(gateway).onReply(event);
-    else if (gateway < this.name && peer?.heard(now, DOUBT_MILLIS) == null) this.#precededAt = now;
+    else if (gateway < this.name && peer?.recentHeartbeat(now, DOUBT_MILLIS) == null) this.#precededAt = now;
   }
 
   /** The cluster has read one more of our probes. */
@@ -194,7 +198,7 @@ export class Election {
   /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
   needsProbes(now: Millis): boolean {
     if (this.role === "active" || this.role === "leaving") return false;
-    return this.leader?.isForwarding !== true || this.leader.heard(now, DOUBT_MILLIS) === null;
+    return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, DOUBT_MILLIS) === null;
   }
 
   /** Whether the peer was alive shortly before this time, or after it. */
@@ -237,13 +241,15 @@ export class Election {
     invited: (seen) => this.#whyInvited(seen),
     left: ({ switchover }) => (switchover === "over" ? this.cause : null),
     stuck: ({ switchover, now }) =>
-      switchover === "stuck" || (switchover === "running" && !this.peer!.heard(now)) ? "silent" : null,
+      switchover === "stuck" || (switchover === "running" && !this.peer!.recentHeartbeat(now))
+        ? "silent"
+        : null,
   };
 
   #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
     const { peer, role: before } = this;
     assert(peer !== null || role === "candidate" || role === "active", "this role needs a peer");
-    assert(role !== "active" || this.third(now) !== this.name, "a third server stays out");
+    assert(role !== "active" || !this.#isThird(now), "a third server stays out");
     const hasLeft = cause === "gone" || (before === "joining" && peer!.heartbeat?.role === "standby");
     this.replaced = role === "active" && before !== "candidate" && !hasLeft ? peer : null;
     if (role === "active") this.term = Math.max(this.term, peer?.term ?? 0) + 1;
@@ -275,7 +281,7 @@ export class Election {
   /** Of two active servers, the later term stays, and then the smaller name. */
   #isSuperseded(now: Millis): boolean {
     const { peer, role } = this;
-    if (peer?.claims(now) !== true) return false;
+    if (peer?.claimsToForward(now) !== true) return false;
     if (role === "candidate") return true;
     if (peer.term !== this.term) return peer.term > this.term;
     // The two sides of a switchover have the same term.
@@ -285,21 +291,22 @@ export class Election {
   /** Returns why the peer is not active; null if it is, or may be, or this server could not replace it. */
   #whyNoLeader({ now, reach, isPresenceGone, hasPresence }: Situation): ChangeCause | null {
     const { peer, leader } = this;
-    if (reach.accountsUp === 0 || this.third(now) === this.name) return null;
+    if (reach.accountsUp === 0 || this.#isThird(now)) return null;
     // Rules 4 and 5.
-    const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_MAX;
-    const hasProbed = this.#unansweredProbes >= PROBES && isUpToDate;
+    const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_DESPITE_STALLS;
+    const hasProbed = this.#unansweredProbes >= PROBES_MIN && isUpToDate;
     if (leader === null) {
-      if (peer?.claims(now) === true) return null;
-      if (peer?.heard(now) != null && peer.heartbeatAt >= this.since) return this.cause;
+      if (peer?.claimsToForward(now) === true) return null;
+      if (peer?.recentHeartbeat(now) != null && peer.heartbeatAt >= this.since) return this.cause;
       // A presence subscription shows that a server was active a moment ago. It gets the whole timeout.
       const isPeer = (name: string): boolean => this.mayBePeer(name, now);
-      return hasProbed && (this.#unansweredProbes >= TIMEOUT_PROBES || !hasPresence(isPeer))
+      return hasProbed && (this.#unansweredProbes >= PROBES_WITH_PRESENCE || !hasPresence(isPeer))
         ? this.cause
         : null;
     }
     // After probes, an older heartbeat is enough: a leader that has become active again would have replied.
-    const resignation = leader.idle(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
+    const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
+    // "start": the leader has restarted, so its old process is gone.
     if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
     // A subscription with an unknown MAC may be from the leader's next process, if this one was stalled.
     const isLeader = (name: string): boolean => name === leader.name;
@@ -320,12 +327,12 @@ export class Election {
   /** Returns the cause for which the peer may be taking over from this server; null if it cannot be. */
   #whyUnsure({ now, reach, isForwarding }: Situation): ChangeCause | null {
     if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
-    // In both cases, the messages that have waited in our sockets would arrive behind those of the peer.
+    // After a stall or a cut, the messages in our sockets would arrive behind those of the peer.
     const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
     if (this.#wasStalled(now) || isCutOff) return "silent";
     const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#isLongDegraded && hasNothingToForward) return "degraded";
-    // Otherwise `stuck` would make a server active that has lost the cluster, and has not probed since.
+    // A leaving server that has lost the cluster must probe before it is active again.
     if (this.role === "leaving" && !isForwarding) return this.cause;
     // Rule 6: all our connections to the cluster had ended, and a new one waits.
     const isBack = !isForwarding && reach.accountsUp > 0 && this.#forwardedAt >= this.since;
@@ -334,12 +341,12 @@ export class Election {
 
   /** Whether the peer has just said that it does not forward. */
   #isPeerIdle(now: Millis): boolean {
-    return this.peer?.idle(now, DOUBT_MILLIS) != null;
+    return this.peer?.idleHeartbeat(now, DOUBT_MILLIS) != null;
   }
 
   /** Returns why the leader switches over to this server; null if it does not, or if it is the better one. */
   #whyInvited({ now, reach }: Situation): ChangeCause | null {
-    const leader = this.leader?.heard(now);
+    const leader = this.leader?.recentHeartbeat(now);
     if (leader?.role !== "leaving" || leader.peer !== this.name || leader.group === "") return null;
     const isReady = reach.accountsUp > 0 && (leader.cause === "stop" || compareReach(reach, leader) <= 0);
     return isReady ? leader.cause : null;
@@ -368,7 +375,7 @@ export class Election {
 
   /** Returns the peer's recent heartbeat if it could take over; else null. */
   #ablePeer(now: Millis, withinMillis?: Millis): Heartbeat | null {
-    const heartbeat = this.peer?.idle(now, withinMillis) ?? null;
+    const heartbeat = this.peer?.idleHeartbeat(now, withinMillis) ?? null;
     return heartbeat !== null && heartbeat.accountsUp > 0 ? heartbeat : null;
   }
 }

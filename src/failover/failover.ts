@@ -19,7 +19,8 @@
 //   5. Neither does time in which the cluster did not read our probes.
 //   6. After losing all connections to the cluster, forward again only if the peer cannot have taken over.
 //   7. A silent server is replaced after 2 s, whatever the load.
-//   8. A presence without a valid MAC never makes an active server leave. One account alone decides nothing.
+//   8. Any client can forge a presence subscription, but not its MAC, whose key is in the heartbeats. One
+//      without a valid MAC never makes an active server leave, and neither does a single account.
 //   9. Compare only the regions and accounts that both servers have configured.
 //  10. Peers exchange heartbeats, and neither interest nor messages.
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.

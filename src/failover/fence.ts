@@ -54,7 +54,7 @@ export class Fencing {
     if (this.#rivalsAt(hub, now).some(isCredible)) this.#withhold(hub, now + FORGET_MILLIS, now);
   }
 
-  /** Rule 11: keeps interest from the regions that the cluster may have from them, by way of a rival. */
+  /** Rule 11: does not send the regions their own interest, which a rival has left in the cluster. */
   #withhold(hub: Hub, until: Millis, now: Millis): void {
     const { session, fence } = hub;
     fence.withholdsUntil = until;
@@ -76,13 +76,13 @@ export class Fencing {
       const target = { gateway: replaced.name, presence: { ...replaced.login, hub: "" }, isFenced: false };
       if (!this.#isOut(hub, target, now)) targets.push(target);
     }
-    // A claim that any client can have invented gets one attempt.
+    // Any client can invent a claim. Such a claim counts as fenced after this one attempt.
     for (const claim of rivals) claim.isFenced = !isCredible(claim);
     if (targets.length > 0) this.#fence(hub, targets, now);
   }
 
   /** Rules 1 and 8: fences each second while a rival stays. If the two have each other's key, the election
-   *  ends the conflict sooner. If not, the smaller name fences at once, so that they do not fence each other.
+   *  ends the conflict sooner. If not, only the smaller login name fences at once, or both would be fenced.
    *  The fenced server reconnects, and stays out because the other one replies to its probes. */
   #fenceAgain(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { rivalSince, latest } = hub.fence;
@@ -130,6 +130,6 @@ export class Fencing {
 
   #hasLeft(gateway: string, now: Millis): boolean {
     const { peer } = this.election;
-    return peer?.name === gateway && peer.idle(now) !== null;
+    return peer?.name === gateway && peer.idleHeartbeat(now) !== null;
   }
 }

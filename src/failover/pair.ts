@@ -85,7 +85,9 @@ export class Pair {
     const { role, leader } = this.election;
     if (this.deadline === NEVER) return false;
     return (
-      role === "leaving" || role === "joining" || leader?.heard(this.host.core.now())?.role === "joining"
+      role === "leaving" ||
+      role === "joining" ||
+      leader?.recentHeartbeat(this.host.core.now())?.role === "joining"
     );
   }
 
@@ -111,7 +113,7 @@ export class Pair {
     this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, cluster.count * PAUSE_MILLIS_PER_HUB));
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     const before = election.role;
-    const heard = election.peer?.heard(now) ?? null;
+    const heard = election.peer?.recentHeartbeat(now) ?? null;
     cluster.advanceTimers(election.awakeMillis(now), now);
     this.#switchover?.tick(before === "active" ? null : heard, now);
     this.#ownReach.review(before === "standby" ? (heard?.missing ?? []) : [], now);
@@ -130,7 +132,7 @@ export class Pair {
     if (this.#isSharing) this.stepSoon(SWITCHOVER_STEP_MILLIS);
   }
 
-  /** What holds on one server after each step. test/simulation/region checks what holds between the two. */
+  /** The invariants of one server. test/simulation/region checks those of the pair. */
   #assertInvariants(): void {
     const { role, replaced } = this.election;
     assert(replaced === null || role === "active", "only the active server has replaced its peer");
@@ -142,7 +144,7 @@ export class Pair {
     assert(forwards(role) || this.host.core.switchoverGroups.size === 0, "a standby is in no switchover");
   }
 
-  /** Plans one step for all that happens until then. */
+  /** Schedules a step. Several calls share it. */
   stepSoon(millis: Millis = 0): void {
     const now = this.host.core.now();
     const at = Math.max(now + millis, this.#pausesUntil);
@@ -306,7 +308,7 @@ export class Pair {
   admit(session: Session): void {
     const { role, peer } = this.election;
     if (peer === null || role === "candidate" || role === "active") return;
-    if (role === "standby" && !peer.claims(this.host.core.now())) return;
+    if (role === "standby" && !peer.claimsToForward(this.host.core.now())) return;
     session.close("Standby", `Standby: "${peer.name}" is active`);
   }
 

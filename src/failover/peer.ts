@@ -53,17 +53,17 @@ export class Peer {
   }
 
   /** Returns its latest heartbeat if that is recent and its connection is still open; else null. */
-  heard(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
+  recentHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
     return this.isLinked && now - this.heartbeatAt < withinMillis ? this.heartbeat : null;
   }
 
   /** Whether it has said within the failover timeout that it forwards. */
-  claims(now: Millis): boolean {
+  claimsToForward(now: Millis): boolean {
     return this.isForwarding && now - this.seenAt < FAILOVER_TIMEOUT_MILLIS;
   }
 
   /** Returns its recent heartbeat if that says that it does not forward; else null. */
-  idle(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
-    return this.isForwarding ? null : this.heard(now, withinMillis);
+  idleHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
+    return this.isForwarding ? null : this.recentHeartbeat(now, withinMillis);
   }
 }

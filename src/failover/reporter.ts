@@ -52,7 +52,7 @@ export class Reporter {
     const { leader } = this.election;
     const active = this.#activeAt(now);
     const third = this.election.third(now);
-    const isJoining = leader?.heard(now)?.role === "joining";
+    const isJoining = leader?.recentHeartbeat(now)?.role === "joining";
     if (active !== "" && active !== this.#active && !isJoining) this.#changed(active, now);
     this.#hasSeenPresence ||= showsLeader;
     const ofStandby = third === this.election.name ? null : this.#conditionOf(reach, showsLeader, now);
@@ -68,7 +68,7 @@ export class Reporter {
 
   status(reach: Reach, now: Millis): RegionStatus {
     const { name, role, peer, damping } = this.election;
-    const states = [{ role, ...reach }, peer?.heard(now)];
+    const states = [{ role, ...reach }, peer?.recentHeartbeat(now)];
     const self: RegionServer = { name, role, link: "self", missing: missingOf(reach) };
     const servers = peer === null ? [self] : [self, serverOf(peer, now)];
     const causes = damping
@@ -93,14 +93,15 @@ export class Reporter {
   #activeAt(now: Millis): string {
     const { role, name, leader } = this.election;
     if (role === "active" || role === "leaving") return name;
-    return leader?.claims(now) === true ? leader.name : "";
+    return leader?.claimsToForward(now) === true ? leader.name : "";
   }
 
   #changed(active: string, now: Millis): void {
     const { leader, cause: own } = this.election;
     const before = this.#active;
     // Only a heartbeat says why the peer took over.
-    const said = leader === null ? own : (leader.heard(now)?.cause ?? (before === "" ? "start" : "silent"));
+    const said =
+      leader === null ? own : (leader.recentHeartbeat(now)?.cause ?? (before === "" ? "start" : "silent"));
     const cause = said === "start" && before !== "" ? "conflict" : said;
     this.#active = active;
     this.#since = now;
@@ -114,8 +115,8 @@ export class Reporter {
   /** What a standby finds wrong with its view of the active server. */
   #conditionOf({ accountsUp }: Reach, showsLeader: boolean, now: Millis): Warning | null {
     const { role, leader } = this.election;
-    if (role !== "standby" || leader?.claims(now) !== true) return null;
-    const heartbeat = leader.heard(now);
+    if (role !== "standby" || leader?.claimsToForward(now) !== true) return null;
+    const heartbeat = leader.recentHeartbeat(now);
     if (heartbeat === null) return "unlinked";
     if (showsLeader || accountsUp === 0 || heartbeat.accountsUp === 0) return null;
     return this.#hasSeenPresence ? "lost" : "hidden";
@@ -124,9 +125,9 @@ export class Reporter {
 
 function serverOf(peer: Peer, now: Millis): RegionServer {
   const { name } = peer;
-  const heartbeat = peer.heard(now);
+  const heartbeat = peer.recentHeartbeat(now);
   if (heartbeat !== null) return { name, role: heartbeat.role, link: "up", missing: missingOf(heartbeat) };
-  return { name, role: peer.claims(now) ? "active" : "unknown", link: "down", missing: [] };
+  return { name, role: peer.claimsToForward(now) ? "active" : "unknown", link: "down", missing: [] };
 }
 
 function missingOf({ missing, accountsDown }: Reach): readonly string[] {

@@ -14,10 +14,10 @@ export const DOUBT_MILLIS: Millis = 1_000;
 export const FAILOVER_TIMEOUT_MILLIS: Millis = 2_000;
 
 /** Rule 5: the cluster must have read this many probes in a row that got no reply. They take about 1 s. */
-export const PROBES = 5;
+export const PROBES_MIN = 5;
 
 /** This many probes take about FAILOVER_TIMEOUT_MILLIS. */
-export const TIMEOUT_PROBES = 11;
+export const PROBES_WITH_PRESENCE = 11;
 
 /** Probes that are needed after a pause of this process, in which the peer may have taken over. The first may
  *  be from before the pause; the cluster confirms the second after it has sent the peer's presence. */
@@ -25,7 +25,7 @@ export const AWAKE_PROBES = 2;
 
 /** This many probes are enough in spite of pauses: on a slow machine, each step may be late. They take longer
  *  than FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
-export const PROBES_MAX = 30;
+export const PROBES_DESPITE_STALLS = 30;
 
 /** If more time passes between two steps, this process was stalled for the rest. */
 export const STEP_MILLIS_MAX: Millis = 300;

@@ -49,7 +49,7 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     rule: 5,
     what: "silence counts without the cluster",
     file: "src/failover/election.ts",
-    from: "this.#unansweredProbes >= PROBES && isUpToDate",
+    from: "this.#unansweredProbes >= PROBES_MIN && isUpToDate",
     to: "now - this.since >= DOUBT_MILLIS",
   },
   {
@@ -70,8 +70,8 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     rule: 7,
     what: "fewer probes, to fit into it",
     file: "src/failover/times.ts",
-    from: " PROBES = 5",
-    to: " PROBES = 1",
+    from: " PROBES_MIN = 5",
+    to: " PROBES_MIN = 1",
   },
   {
     rule: 8,
