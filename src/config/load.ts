@@ -57,7 +57,12 @@ function withFiles(
 
 /** "" for what is no regular file: a pipe can be read only once. */
 function digestOf(file: string): string {
-  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return "";
+  try {
+    if (!statSync(file).isFile()) return "";
+  } catch {
+    // The caller reports why.
+    return "";
+  }
   const outcome = readBounded(file, FILE_BYTES_MAX);
   return typeof outcome === "string" ? "" : createHash("sha256").update(outcome).digest("hex");
 }

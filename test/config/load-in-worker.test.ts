@@ -1,6 +1,9 @@
 // Loading on another thread gives the same results, and survives a lack of file descriptors.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadText } from "../../src/config/load.ts";
 import { loadInWorker } from "../../src/config/load-in-worker.ts";
@@ -21,6 +24,24 @@ test("an invalid configuration is rejected with its diagnostics", async () => {
   const error = await loadInWorker({ file: null, text: "\ndebug: x", environment: {} }).catch((each) => each);
   expect(error).toBeInstanceOf(ConfigurationError);
   expect(error.diagnostics).toMatchObject([{ line: 2, path: "debug" }]);
+});
+
+test("a file that cannot be examined is reported at its key", async () => {
+  const text = `tls:\n  cert_file: ${"x".repeat(300)}\n  key_file: "a\\0b"`;
+  const error = await loadInWorker({ file: null, text, environment: {} }).catch((each) => each);
+  expect(error.diagnostics).toMatchObject([{ line: 2 }, { line: 3 }]);
+});
+
+test("a load that waits for a pipe is given up", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-pipe-"));
+  const file = join(dir, "pipe");
+  await Bun.$`mkfifo ${file}`;
+  try {
+    await using _ = await open(file, "r+");
+    await expect(loadInWorker({ file, environment: {} }, 500)).rejects.toThrow("not loaded within 0.5 s");
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
 });
 
 test("the value of every key is plain data, which a copy between threads keeps", async () => {
