@@ -78,8 +78,9 @@ export class Control {
     log.info("Reloading the configuration");
     const result = await attempt(async () => {
       this.server.requireRunning();
+      const before = this.#secrets.states();
       const next = await this.#loadInTurn();
-      this.watchSecrets(next);
+      this.#secrets.watch(next.secretFiles, before);
       return this.server.reload(next);
     });
     this.reloadFailed = !("changes" in result);

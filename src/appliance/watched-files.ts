@@ -12,8 +12,12 @@ export class WatchedFiles {
   /** State of each file at the last check. */
   #last: readonly string[];
 
-  constructor(readonly files: readonly string[]) {
-    this.#read = this.#last = files.map(stateOf);
+  /** `before`: the states of files from before they were read, if that was some time ago. */
+  constructor(
+    readonly files: readonly string[],
+    before?: ReadonlyMap<string, string>,
+  ) {
+    this.#read = this.#last = files.map((file) => before?.get(file) ?? stateOf(file));
   }
 
   /** The next check that finds the files settled returns all of them. */

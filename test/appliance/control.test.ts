@@ -1,4 +1,4 @@
-// A changed password is used although something else prevents the first reload.
+// A changed password is used although the first reload fails, or has read the old one.
 
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -8,6 +8,8 @@ import { Control } from "../../src/appliance/control.ts";
 import type { Loaded } from "../../src/config/read/read.ts";
 import { Log } from "../../src/lib/log.ts";
 import { until } from "../lab/wait.ts";
+
+const IDLE = { requireRunning: () => {}, planOf: () => [], lameDuck: () => {}, reopenLog: () => false };
 
 let dir: string;
 beforeEach(() => {
@@ -22,15 +24,12 @@ test("a reload for a changed password is repeated until it succeeds", async () =
   const log = new Log({ write: (_level, _at, line) => void lines.push(line) }, { now: () => 0 });
   let reloads = 0;
   const server = {
+    ...IDLE,
     log,
     reload: async () => {
       if (++reloads === 1) throw new Error("the private key does not match the certificate");
       return { changes: [] };
     },
-    requireRunning: () => {},
-    planOf: () => [],
-    lameDuck: () => {},
-    reopenLog: () => false,
   };
   const loaded = { secretFiles } as unknown as Loaded;
   const control = new Control(server, async () => loaded);
@@ -40,4 +39,21 @@ test("a reload for a changed password is repeated until it succeeds", async () =
   control.watchSecrets({ secretFiles: [] as readonly string[] } as Loaded);
   expect(lines.filter((line) => line.startsWith("Reload failed"))).toHaveLength(1);
   expect(control.reloadFailed).toBe(false);
+}, 60_000);
+
+test("a password that changes during a load causes another reload", async () => {
+  const file = join(dir, "password");
+  writeFileSync(file, "old");
+  const log = new Log({ write: () => {} }, { now: () => 0 });
+  const server = { ...IDLE, log, reload: async () => ({ changes: [] }) };
+  const loaded = { secretFiles: [file] } as unknown as Loaded;
+  let loads = 0;
+  const control = new Control(server, async () => {
+    if (++loads === 1) writeFileSync(file, "a new one");
+    return loaded;
+  });
+  control.watchSecrets(loaded);
+  await control.reload();
+  await until("it is read again", () => loads === 2, 15_000);
+  control.watchSecrets({ secretFiles: [] as readonly string[] } as Loaded);
 }, 60_000);
