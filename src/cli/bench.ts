@@ -22,6 +22,9 @@ const LOGIN: readonly (readonly [key: keyof ClientLogin, takes: string, variable
   ["tlsca", "file", "NATS_CA", "Certificate authority"],
 ];
 
+/** The flags of each way to log in. */
+const METHODS = [["user", "password"], ["token"], ["creds"], ["nkey", "jwt", "seed"]];
+
 const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?[sm]?$/ };
 const PREFIX = { takes: "prefix", pattern: /^[^\s.*>]+(?:\.[^\s.*>]+)*$/ };
 
@@ -64,21 +67,13 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
     );
   }
   const load = loadOf(flags);
-  const loginOf = (prefix: string): ClientLogin =>
-    Object.fromEntries([
-      ...LOGIN.map(([key, , name]) => [
-        key,
-        flags[prefix + key] ?? flags[key] ?? (environment[name] || undefined),
-      ]),
-      ["tlsfirst", flags["tlsfirst"]],
-    ]);
   // Imported here, so that a server never loads the client library.
   const { openEndpoint } = await import("../load/endpoint.ts");
   const { LoadTest } = await import("../load/load-test.ts");
   const endpoints = [];
   try {
-    endpoints.push(await openEndpoint(from, loginOf(""), load.timeoutMillis));
-    endpoints.push(await openEndpoint(to, loginOf("to-"), load.timeoutMillis));
+    endpoints.push(await openEndpoint(from, loginOf("", flags, environment), load.timeoutMillis));
+    endpoints.push(await openEndpoint(to, loginOf("to-", flags, environment), load.timeoutMillis));
     const test = new LoadTest(endpoints[0]!, endpoints[1]!, load);
     if (flags["json"] !== "true")
       out.line(`${endpoints.map(({ name }) => name).join(" → ")}\n${loadText(load)}`);
@@ -93,6 +88,23 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
   } finally {
     for (const { connection } of endpoints) void connection.close();
   }
+}
+
+/** A flag with the prefix replaces the one without. It also hides those of the other ways to log in. */
+function loginOf(
+  prefix: string,
+  flags: Invocation["flags"],
+  environment: Invocation["environment"],
+): ClientLogin {
+  const others = METHODS.filter((keys) => keys.every((key) => flags[prefix + key] === undefined));
+  const hidden = prefix === "" || others.length === METHODS.length ? [] : others.flat();
+  return Object.fromEntries([
+    ...LOGIN.filter(([key]) => !hidden.includes(key)).map(([key, , name]) => [
+      key,
+      flags[prefix + key] ?? flags[key] ?? (environment[name] || undefined),
+    ]),
+    ["tlsfirst", flags["tlsfirst"]],
+  ]);
 }
 
 function loadOf(flags: Invocation["flags"]): Workload {

@@ -51,6 +51,10 @@ export async function openEndpoint(
   if (url === null || !/^(?:nats|tls|wss?):$/.test(url.protocol)) {
     throw new Error("invalid URL; write nats://host:port, or begin it with tls://, ws:// or wss://");
   }
+  // Otherwise a part of the password would be printed as the host or the path.
+  if (`${url.pathname}${url.search}${url.hash}`.includes("@")) {
+    throw new Error("invalid URL; name one server, and write / ? # in a password as %2F %3F %23");
+  }
   const name = `${url.protocol}//${url.host}${url.pathname === "/" ? "" : url.pathname}`;
   try {
     const [user, password] = [url.username, url.password].map(decodeURIComponent);

@@ -43,6 +43,9 @@ const [TIME_AT, NUMBER_AT, REQUEST_AT, SIZE_BYTES_MIN] = [0, 8, 12, 16];
 const WINDOW_BYTES = 16 << 20;
 const WINDOW_MESSAGES = 50_000;
 
+/** If all of that is lost, only a later message can show it. So one is sent after this silence. */
+const SILENCE_MILLIS = 250;
+
 /** Between two batches the process reads what has arrived. */
 const BATCH_BYTES = 256 << 10;
 const BATCH_MESSAGES = 500;
@@ -147,10 +150,13 @@ export class LoadTest {
     const { rate, seconds, sizeBytes } = this.load;
     const window = Math.min(WINDOW_MESSAGES, Math.ceil(WINDOW_BYTES / sizeBytes));
     const batch = Math.min(BATCH_MESSAGES, Math.ceil(BATCH_BYTES / sizeBytes));
+    let sentAt = start;
     for (let now = start; now - start < seconds * 1000; now = performance.now()) {
       const due = rate === null ? batch : Math.floor(((now - start) * rate) / 1000) + 1 - this.#messages.sent;
       const room = window - Math.max(this.#messages.inFlight, this.#responses.inFlight);
-      const count = Math.min(due, room, batch);
+      const isSilent = now - Math.max(sentAt, this.#lastArrival) >= SILENCE_MILLIS;
+      const count = Math.min(due, Math.max(room, isSilent ? 1 : 0), batch);
+      if (count > 0) sentAt = now;
       for (let i = 0; i < count; i++) this.#send();
       if (this.from.connection.isClosed()) return;
       await (count === batch ? new Promise(setImmediate) : Bun.sleep(1));

@@ -193,6 +193,41 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     expect(await outcome(config, ["--token", "t0ken"], `ws://${listen}`)).toStartWith("OK");
   });
 
+  test("a token for --to replaces the password of --from", async () => {
+    const server = await world.run("server", "2.15", { authorization: { token: "t0ken" } });
+    const ends = ["--from", `t0ken@${server.clientUrl.slice("nats://".length)}`, "--to", server.clientUrl];
+    const run = await bench(...ends, "--rate", "1", "--user", "a", "--password", "b", "--to-token", "t0ken");
+    expect([run.error, run.code]).toEqual(["", 0]);
+  });
+
+  test.each(["u:1/secret@a", "u:secret@a,nats://u:secret@b"])("the URL %s is not printed", async (url) => {
+    const { error } = await bench("--from", `nats://${url}`, "--to", "b");
+    expect(error).toContain("invalid URL");
+    expect(error).not.toContain("secret");
+  });
+
+  test("it goes on after all messages in flight were lost", async () => {
+    // 17 messages of this size fill the window. Only each 19th message arrives.
+    const deny = Array.from({ length: 18 }, (_, i) => `isthmus.bench.*.${i + 1}`);
+    const users = [{ user: "a", password: "b", permissions: { subscribe: { deny } } }];
+    const { clientUrl } = await world.run("server", "2.15", { authorization: { users } });
+    const load = [
+      "--size",
+      "1000000",
+      "--subjects",
+      "19",
+      "--rate",
+      "20",
+      "--duration",
+      "3",
+      "--requests",
+      "0",
+    ];
+    const login = ["--from", clientUrl, "--to", clientUrl, "--user", "a", "--password", "b"];
+    const run = await bench(...login, ...load, "--timeout", "2", "--json");
+    expect(run.json().messages.received).toBeGreaterThan(1);
+  });
+
   test("an NKey", async () => {
     const keys = createUser();
     writeFileSync(join(dir, "seed"), `${Buffer.from(keys.getSeed())}\n`);
