@@ -50,6 +50,7 @@ test("an invalid block is rejected", () => {
     "::/129",
     "x/8",
     "1.2.3.4/-1",
+    "fe80::%eth0/10",
   ];
   expect(wrong.filter((text) => parseBlock(text) !== null)).toEqual([]);
 });

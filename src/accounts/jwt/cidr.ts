@@ -9,9 +9,9 @@ export type AddressBlock = (ip: string) => boolean;
 const MAPPED_BITS = 96;
 
 /** Parses "10.0.0.0/8" or "2001:db8::/32"; null if the text is not a block. As in nats-server, IPv4 and IPv6
- *  never match each other, and IPv4-mapped addresses count as IPv4. */
+ *  never match each other, IPv4-mapped addresses count as IPv4, and a block has no zone. */
 export function parseBlock(text: string): AddressBlock | null {
-  const [, network = "", digits = ""] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
+  const [, network = "", digits = ""] = /^([^/%]+)\/(\d{1,3})$/.exec(text) ?? [];
   const [version, bits] = [isIP(network), Number(digits)];
   if (version === 0 || bits > (version === 4 ? 32 : 128)) return null;
   const isOfIpv4 = version === 4 || (bits >= MAPPED_BITS && isIpv4(network));
