@@ -314,7 +314,8 @@ export class ResumableLink {
   }
 
   #acknowledged(count: number): Ending | null {
-    if (!this.#isEndOfFrame(count)) return "count";
+    // After a resumption, the bytes from #next on are still needed for this connection.
+    if (!this.#isEndOfFrame(count) || (this.isOpen && count > this.#next)) return "count";
     if (count === this.#kept.from && ++this.#idleAcknowledgements > IDLE_ACKNOWLEDGEMENTS_MAX) return "flood";
     if (this.#state === "asking") this.#goOnFrom(count);
     else this.#kept.release(count);

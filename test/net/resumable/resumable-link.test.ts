@@ -58,6 +58,15 @@ test("a peer that is wrong about what it received ends the link", () => {
   expect(sender().feed(acknowledgeFrame(206), ignore)).toBeNull();
 });
 
+test("a peer that asks for bytes again and acknowledges them before they are sent ends the link", () => {
+  const resumable = sender();
+  expect(resumable.accepted(103)).toBe(true);
+  const ending = resumable.feed(acknowledgeFrame(206), ignore);
+  resumable.consumed(resumable.head()!.length);
+  expect(() => resumable.head()).not.toThrow();
+  expect(ending).toBe("count");
+});
+
 test("an unknown frame, a second Open and a chunk before the answer end the connection", () => {
   const asking = sender();
   asking.disconnected();
