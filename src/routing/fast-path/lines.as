@@ -162,8 +162,9 @@ export function readNames(line: u32, p: u32, seed: u64): u32 {
   const names = load<u16>(p) == PLUS ? replyEnd(p + MARK_BYTES) : p + MARK_BYTES;
   if (names == 0) return 0;
   for (p = names; <u32>load<u8>(p) - 0x30 > 9; ) {
+    const name = p;
     while (<u32>load<u8>(p) > SP) p++;
-    if (load<u8>(p++) != SP) return 0;
+    if (p == name || load<u8>(p++) != SP) return 0;
   }
   if (p == names || load<u32>(line, LINE_SUBJECT_BYTES) + BAR_BYTES + p - names - 1 > KEY_BYTES_MAX) return 0;
   store<u32>(line, p, LINE_SIZES);
