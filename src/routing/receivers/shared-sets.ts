@@ -111,7 +111,8 @@ export class SharedSets {
 }
 
 /** Reports whether a change of the group, whose pattern is buf[from, to), must invalidate its whole account.
- *  That is so for all wildcards, except a server's interest in one inbox. */
+ *  That is so for all wildcards, except a server's interest in one inbox. It is also so for the source of a
+ *  mapping, because its cached result has the counter of the new subject. */
 export function affectsAccount(
   store: InterestStore,
   group: number,
@@ -119,7 +120,7 @@ export function affectsAccount(
   from: number,
   to: number,
 ): boolean {
-  if (!store.nodeWild(store.groupNode(group))) return false;
+  if (!store.nodeWild(store.groupNode(group))) return store.groupClass(group) === InterestKind.Service;
   const end = inboxEnd(buf, from, to);
   return end === from || hasWildcard(buf, from, end) || !isOfServers(store, group);
 }
