@@ -245,3 +245,44 @@ test("a permission to respond is counted for each message, also if a mapping lea
   responder.send(...Array<string>(20).fill("PUB old.1 1\r\nx"));
   expect(requester.received().filter((line) => line === "x")).toHaveLength(3);
 });
+
+test.each(["|  ", "+ r  ", "|   "])("a list of groups without a name, %j, is not passed on", (rest) => {
+  const [fast, slow] = [true, false].map((fastPath) => {
+    const { hub, toB, one } = sidecar(fastPath);
+    one.send("SUB orders.* 1");
+    hub.send(...Array<string>(4).fill("LMSG orders.1 1\r\nx"));
+    hub.send("LMSG orders.1 1\r\nx", `LMSG orders.2 ${rest}1\r\nx`);
+    return [one.receivedRaw(), toB.receivedRaw()];
+  });
+  expect(fast).toEqual(slow!);
+});
+
+test("a peer that names other groups in each message leaves a limited number of plans", () => {
+  const { server, hub, toB, toC } = sidecar(true);
+  hub.send(...Array<string>(4).fill("LMSG orders.1 1\r\nx"));
+  for (let i = 0; i < 50; i++) {
+    hub.send(...Array.from({ length: 1_000 }, (_, k) => `LMSG orders.1 | q${i}.${k} 1\r\nx`));
+    for (const peer of [toB, toC]) peer.receivedRaw();
+  }
+  expect(server.core.fastPath!.messages).toBeGreaterThan(49_000);
+  expect(server.core.fastPath!.size).toBeLessThan(40_000);
+}, 30_000);
+
+describe("a reload takes effect for a cached subject", () => {
+  const literal = (to: string) => maps("old.1", [to, 100]);
+  test.each([
+    ["changes its mapping", [literal("new.1")], [literal("orders.1")], "orders.1"],
+    ["removes its mapping", [literal("new.1")], [], "old.1"],
+  ])("if it %s", (_, before, after, subject) => {
+    const server = new TestServer({ fastPath: true, traffic: [traffic("$G", { mappings: before })] });
+    const [publisher, subscriber] = [server.client(), server.client()];
+    subscriber.send("SUB > 1");
+    const publish = () => publisher.send(...Array<string>(20).fill("PUB old.1 1\r\nx"));
+    publish();
+    expect(server.core.fastPath!.messages).toBeGreaterThan(0);
+    subscriber.received();
+    server.core.reconfigure({ ...server.core.options, traffic: [traffic("$G", { mappings: after })] });
+    publish();
+    expect(new Set(subscriber.received())).toEqual(new Set([`MSG ${subject} 1 1`, "x"]));
+  });
+});

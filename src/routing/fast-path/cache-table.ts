@@ -33,6 +33,9 @@ const RESERVE_BYTES = 8 << 20;
 /** A full cache is cleared at most this often, while its reserve lasts. With more subjects than fit, it would
  *  otherwise be filled again and again, and no entry would be used. */
 const CLEAR_MILLIS = 60_000;
+/** A peer may name other groups in each message, and so make a plan of a shared set with each. Such a plan
+ *  takes this much more of the cache, which then limits its key and its objects too. */
+const NAMED_PLAN_BYTES = 1024;
 
 export class CacheTable {
   readonly #layout: Layout;
@@ -126,21 +129,23 @@ export class CacheTable {
   planFor(scope: number, set: TargetSet, use: PlanUse): number {
     const { buf, queuesFrom, queuesTo } = use.list;
     const isShared = set.isShared && use.mapped === null;
-    const key = queuesTo > queuesFrom ? `${scope} ${latin1TextOf(buf, queuesFrom, queuesTo)}` : scope;
+    const isNamed = queuesTo > queuesFrom;
+    const key = isNamed ? `${scope} ${latin1TextOf(buf, queuesFrom, queuesTo)}` : scope;
     const ofSet = isShared ? this.#shared.get(set) : undefined;
     const known = ofSet?.get(key);
     if (known !== undefined) return known;
     const plan = fastPathPlan(set, use);
-    const address = plan === null ? 0 : this.#store(plan, use.account, queuesTo > queuesFrom);
+    const moreBytes = isShared && isNamed ? NAMED_PLAN_BYTES : 0;
+    const address = plan === null ? 0 : this.#store(plan, use.account, isNamed, moreBytes);
     if (address !== 0 && isShared) this.#shared.set(set, (ofSet ?? new Map()).set(key, address));
     return address;
   }
 
   /** Returns the address; 0 if there is no room, or a target has no output buffer record. */
-  #store(plan: FastPathPlan, account: number, isNamed: boolean): number {
+  #store(plan: FastPathPlan, account: number, isNamed: boolean, moreBytes: number): number {
     const { memory, outputs } = this;
     if (allTargets(plan).some(({ session }) => outputs.addressOf(session) === 0)) return 0;
-    const address = this.#allocate(planBytes(this.#layout, plan));
+    const address = this.#allocate(planBytes(this.#layout, plan) + moreBytes);
     if (address === 0) return 0;
     writePlan(memory, outputs, address, plan, isNamed);
     this.releaseOutdated(account);
