@@ -5,7 +5,7 @@
 // conflicting server falls silent, or if both already forward, fence.ts removes one of them like any rival.
 
 import type { Millis } from "../lib/clock.ts";
-import { namesServer, regionOf } from "../lib/region-name.ts";
+import { arePeers, namesServer, regionOf } from "../lib/region-name.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import type { FailoverHost } from "./host.ts";
@@ -103,7 +103,9 @@ export class Conflicts {
     // The servers of a cluster share their name, and reach the hub through the one that forwards.
     const isIntended = gateway === own && this.host.isClustered();
     const region = namesServer(own) || !namesServer(gateway) ? stemOf(own) : regionOf(gateway);
-    const advice = `write gateway.name "${region}/1" on one and "${region}/2" on the other`;
+    const advice = arePeers(own, gateway)
+      ? "stop one of the three sidecars of this region"
+      : `write gateway.name "${region}/1" on one and "${region}/2" on the other`;
     const problem = isIntended ? null : `${fact}, so this server forwards none: ${advice}`;
     const isNew =
       problem !== null && this.hubs.values().every(({ conflict }) => conflict?.problem !== problem);

@@ -86,3 +86,14 @@ test.each([1, 2, 3])("of three that start at once, one is active and one stays o
   expect(all.map(roleOf).sort()).toEqual(["active", "standby", "standby"]);
   expect(new Set(all.flatMap(thirdsAt)).size).toBe(1);
 });
+
+test("if it is active before it meets the pair, it stays so, and nobody is told to change a name", () => {
+  const { world, active, standby, third } = withThird();
+  for (const server of [active, standby]) server.restart(5_000);
+  world.sever(third, [active, standby], 7_000);
+  third.start();
+  world.pass(12_000);
+  passUndisturbed(world, 1_000);
+  expect([active, standby, third].map(roleOf)).toEqual(["candidate", "candidate", "active"]);
+  expect(active.core.failover.conflicts.problem).toEndWith("stop one of the three sidecars of this region");
+});
