@@ -98,6 +98,9 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
   { names: ["-v", "--version"], says: "Show version" },
 ];
 
+/** A pipe or a network file system can block a load, and all later loads wait for it. */
+const LOAD_MILLIS_MAX = 60_000;
+
 /** Runs the server until it is stopped, unless a flag asks for something else. */
 export async function serve(invocation: Invocation, out: Out): Promise<number> {
   const { flags, environment, exit } = invocation;
@@ -109,7 +112,11 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
     if (file === null) throw new Error("-t requires a configuration file; write -c <file>");
     return check(invocation, out, options.overrides);
   } else {
-    const load: Load = (text) => loadInWorker({ file, text, ...options, environment: { ...environment } });
+    const load: Load = (text) =>
+      loadInWorker(
+        { file, text, ...options, environment: { ...environment } },
+        AbortSignal.timeout(LOAD_MILLIS_MAX),
+      );
     await runServer(loadConfiguration(file, options), load, exit);
   }
   return 0;

@@ -1,7 +1,6 @@
 // Loads a configuration on a thread of its own, so that a running server forwards messages meanwhile.
 
 import { closeSync, openSync } from "node:fs";
-import type { Millis } from "../lib/clock.ts";
 import type { LoadRequest, LoadResult } from "./load-worker.ts";
 import type { Loaded } from "./read/read.ts";
 import { ConfigurationError } from "./schema/diagnostic.ts";
@@ -13,27 +12,23 @@ const WORKER_FILE = new URL("./load-worker.ts", import.meta.url);
  *  two, Bun ends the process. */
 const DESCRIPTORS_MIN = 8;
 
-/** A pipe or a network file system can block a load, and all later ones wait for it. */
-const LOAD_MILLIS_MAX: Millis = 60_000;
+const TOO_LONG = "the configuration was not loaded in time; check that its files can be read";
 
 /** The thread ends with the call, or when a blocked read returns. Rejects with ConfigurationError, or with an
- *  Error if the thread fails or takes too long. */
-export async function loadInWorker(request: LoadRequest, millisMax = LOAD_MILLIS_MAX): Promise<Loaded> {
+ *  Error if the thread fails or `timeout` aborts. */
+export async function loadInWorker(request: LoadRequest, timeout?: AbortSignal): Promise<Loaded> {
   if (!hasDescriptors()) throw new Error("too few file descriptors are free; raise the limit (ulimit -n)");
   const worker = new Worker(WORKER_FILE, { smol: true });
-  const tooLong = `the configuration was not loaded within ${millisMax / 1000} s; check that its files can be read`;
-  let timer: Timer | undefined;
   try {
     const result = await new Promise<LoadResult>((resolve, reject) => {
       worker.onmessage = ({ data }) => resolve(data);
       worker.onerror = ({ message }) => reject(new Error(`cannot load the configuration: ${message}`));
-      timer = setTimeout(() => reject(new Error(tooLong)), millisMax);
+      timeout?.addEventListener("abort", () => reject(new Error(TOO_LONG)));
       worker.postMessage(request);
     });
     if ("diagnostics" in result) throw new ConfigurationError(result.diagnostics);
     return result.loaded;
   } finally {
-    clearTimeout(timer);
     worker.terminate();
   }
 }

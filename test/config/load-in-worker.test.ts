@@ -38,7 +38,8 @@ test("a load that waits for a pipe is given up", async () => {
   await Bun.$`mkfifo ${file}`;
   try {
     await using _ = await open(file, "r+");
-    await expect(loadInWorker({ file, environment: {} }, 500)).rejects.toThrow("not loaded within 0.5 s");
+    const loading = loadInWorker({ file, environment: {} }, AbortSignal.timeout(500));
+    await expect(loading).rejects.toThrow("not loaded in time");
   } finally {
     rmSync(dir, { recursive: true });
   }
