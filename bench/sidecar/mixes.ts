@@ -70,6 +70,8 @@ export interface Variant {
   readonly roundTripMillis: number;
   /** The start of a round that is not measured: queues fill, and TCP opens its window. */
   readonly leadMillis: number;
+  /** Data arrives in bursts, one for each round trip, so a rate needs many of them. */
+  readonly roundMillisMin?: number;
   /** The mixes that run unless others are named. */
   readonly mixes: readonly MixName[];
   readonly quickMixes?: readonly MixName[];
@@ -99,9 +101,10 @@ export const VARIANTS = {
   },
   far: {
     ...GUIDE,
-    title: "TLS, 150 ms, default compression",
+    title: "TLS, 150 ms, default compression; rounds of 3 s or more",
     roundTripMillis: 150,
-    leadMillis: 3_000,
+    leadMillis: 2_500,
+    roundMillisMin: 3_000,
     mixes: ["bulk"],
   },
 } as const satisfies Record<string, Variant>;

@@ -117,7 +117,8 @@ export class Rounds {
     for (const pid of pids) resetPeak(pid);
     const earlier = overload && (await this.#round(side, overload, 0, Math.min(OVERLOAD_MILLIS, millis)));
     const [before, wanBefore] = [await received(side), this.network.bytes()];
-    const round = await this.#round(side, traffic, this.variant.leadMillis, millis);
+    const { leadMillis, roundMillisMin = 0 } = this.variant;
+    const round = await this.#round(side, traffic, leadMillis, Math.max(millis, roundMillisMin));
     const wanBytes = this.network.bytes() - wanBefore;
     const after = await received(side);
     const fastShare = (after.fast - before.fast) / (after.all - before.all);
