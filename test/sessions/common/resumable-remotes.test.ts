@@ -65,10 +65,9 @@ test("a resumable link that ends while it waits for the peer's answer is followe
   expect(server.dials).toHaveLength(1);
 });
 
-test("another process at the same address is turned away thirty times, and then accepted", () => {
+test("another server at the same address is accepted at once, and the resumable link ends", () => {
   const { server, disconnected } = cut();
-  const answer = () => server.outbound("B", { server_id: "N2", server_name: "second" }).ended;
-  expect(Array.from({ length: 31 }, answer)).toEqual([...Array(30).fill("Not Resumed"), null]);
+  expect(server.outbound("B", { server_id: "N2", server_name: "second" }).ended).toBeNull();
   expect([disconnected.ended, server.dials]).toEqual(["Not Resumed", []]);
 });
 
