@@ -11,7 +11,7 @@ import { CHANGE_REASONS, type ChangeCause, type RegionServer, type RegionStatus 
 /** `name` is that of the third server, or else of the active one. */
 const WARNINGS = {
   third: (name: string) =>
-    `"${name}" is a third server of this region, and never takes over: a region has two servers. Stop it`,
+    `"${name}" is a third server of this region, and stays out: a region has at most two. Stop it`,
   unlinked: (name: string) =>
     `No gateway connection to "${name}", which is active: it cannot switch over without loss. List this ` +
     "region in gateway.gateways, and open the gateway port between its servers",

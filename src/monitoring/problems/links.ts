@@ -50,7 +50,7 @@ function* thirdServer({ pair }: Core): Iterable<Found> {
   yield {
     kind: "third server",
     about,
-    reason: `"${about}" is a third server of this region, and never takes over`,
+    reason: `"${about}" is a third server of this region, and stays out`,
   };
 }
 
