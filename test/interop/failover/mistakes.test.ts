@@ -44,7 +44,9 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
   });
 
   test("with names without a slash: the later one replaces the other when that freezes", async () => {
-    const except = { "gw-1": { gateways: ["WEST"] }, "gw-2": { gateways: ["WEST"], stopped: true } };
+    // With a gateway between the two, it can take 30 s longer: see the limits in decision 16.
+    const apart = { gateways: ["WEST"], gateway: { reject_unknown: true } };
+    const except = { "gw-1": apart, "gw-2": { ...apart, stopped: true } };
     await using pair = await Pair.start({ east: ["gw-1", "gw-2"], except });
     const { active, standby: later } = pair;
     const staysOut = /so this server forwards none/;
