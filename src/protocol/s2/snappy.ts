@@ -8,7 +8,9 @@ type Compress = (plain: Uint8Array) => Uint8Array;
  *  temporary folder. */
 export function snappy(): Compress | Error {
   try {
-    return (require("@napi-rs/snappy") as typeof import("@napi-rs/snappy")).compressSync;
+    const { compressSync } = require("@napi-rs/snappy") as { compressSync?: Compress };
+    // In an executable only the first attempt throws. Later ones get an empty module.
+    return compressSync ?? new Error("the module did not load");
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
