@@ -86,8 +86,9 @@ describeWith("Isthmus and nats-server 2.15, with the same permissions", ["isthmu
     const told: string[] = [];
     for (const [i, sub] of subs.entries()) {
       told.push(`${sub}: ${await said(own, `SUB ${sub} ${i}\r\n`)}`);
+      const from = own.text.length;
       await said(other, SENT.map((subject) => `PUB ${subject} 1\r\nx\r\n`).join(""));
-      told.push(`${sub} got ${await said(own, `UNSUB ${i}\r\n`)}`);
+      told.push(`${sub} got ${await said(own, `UNSUB ${i}\r\n`, from)}`);
     }
     own.close();
     other.close();
@@ -102,8 +103,7 @@ describeWith("Isthmus and nats-server 2.15, with the same permissions", ["isthmu
 });
 
 /** Everything received up to the answer to this text. */
-async function said(link: RawLink, text: string): Promise<string> {
-  const from = link.text.length;
+async function said(link: RawLink, text: string, from = link.text.length): Promise<string> {
   link.send(`${text}PING\r\n`);
   await until("it is answered", () => link.text.indexOf("PONG\r\n", from) >= 0);
   return link.text.slice(from).replaceAll("PING\r\n", "").replace("PONG\r\n", "");

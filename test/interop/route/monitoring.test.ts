@@ -76,7 +76,11 @@ describeWith("monitoring in a cluster", ["isthmus", "2.15"], () => {
     const clients = await Promise.all([0, 1, 2].map((index) => world.client("M", { index, account: "ONE" })));
     const counted = unique("counted");
     const heard = await Promise.all(clients.map((client) => collect(client, counted)));
+    const last = await Promise.all(clients.map((client) => collect(client, `${counted}.last`)));
     await allReach(...clients);
+    // Probes may still be on the routes. These messages arrive behind them.
+    for (const client of clients) client.publish(`${counted}.last`);
+    await until("the routes are empty", () => last.every(({ count }) => count === clients.length));
     const members = [own, real];
     const before = await Promise.all(members.map(flowsOf));
     for (let i = 0; i < 50; i++) clients[0]!.publish(counted, "0123456789");
