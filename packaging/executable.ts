@@ -3,7 +3,7 @@
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { BuildConfig, BunPlugin, CompileBuildOptions } from "bun";
+import type { BunPlugin, CompileBuildOptions } from "bun";
 import manifest from "../package.json";
 import { buildDashboard } from "../src/monitoring/ui-build.ts";
 
@@ -54,7 +54,7 @@ function installSnappy(system: string, cpu: string, folder: string): string {
 /** Without a `target`, the executable is for this machine. Throws the compiler's errors. */
 export async function compileExecutable(
   output: Pick<CompileBuildOptions, "outfile" | "target">,
-  { bytecode = false, plugins = [] }: Pick<BuildConfig, "bytecode" | "plugins"> = {},
+  { bytecode = false } = {},
 ): Promise<void> {
   const [, system = process.platform, cpu = process.arch] = output.target?.split("-") ?? [];
   const scratch = mkdtempSync(join(tmpdir(), "isthmus-build-"));
@@ -66,7 +66,7 @@ export async function compileExecutable(
       compile: { ...output, execArgv: EXEC_ARGV, autoloadBunfig: false, autoloadDotenv: false },
       format: "esm",
       bytecode,
-      plugins: [dashboard, snappy(system, cpu, scratch), ...plugins],
+      plugins: [dashboard, snappy(system, cpu, scratch)],
       throw: false,
     });
     if (!built.success) throw new Error(`${output.outfile}: ${built.logs.map(String).join("\n")}`);

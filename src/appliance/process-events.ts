@@ -27,8 +27,8 @@ interface Signalled {
   state(): object;
 }
 
-/** Installs the handlers. `exit` ends the process. Signals wait for `warm`, after which the server starts. */
-export function handleSignals(server: Signalled, exit: (code: number) => void, warm: Promise<unknown>): void {
+/** Installs the handlers. `exit` ends the process. */
+export function handleSignals(server: Signalled, exit: (code: number) => void): void {
   const { control } = server;
   const acts: Record<keyof typeof NAMES, () => void> = {
     SIGINT: () => void server.stop(),
@@ -41,8 +41,7 @@ export function handleSignals(server: Signalled, exit: (code: number) => void, w
     SIGUSR2: () => control.lameDuck(),
   };
   for (const [signal, act] of Object.entries(acts)) {
-    process.on(signal, async () => {
-      await warm;
+    process.on(signal, () => {
       server.log.info(`Trapped "${NAMES[signal as keyof typeof NAMES]}" signal`);
       act();
     });

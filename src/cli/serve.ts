@@ -3,7 +3,6 @@
 import { IsthmusServer } from "../appliance/appliance.ts";
 import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
-import { warmUp } from "../appliance/warm-up.ts";
 import { SETTINGS } from "../config/blocks/config.ts";
 import { loadConfiguration } from "../config/load.ts";
 import { loadInWorker } from "../config/load-in-worker.ts";
@@ -125,12 +124,8 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
 /** Signal handlers are installed before the first listener opens, so that every stop is clean. */
 async function runServer(loaded: Loaded, load: Load, exit: Invocation["exit"]): Promise<void> {
   const server = new IsthmusServer(loaded, load);
-  const warm = Promise.resolve().then(() => warmUp());
-  handleSignals(server, exit, warm);
+  handleSignals(server, exit);
   handleUncaughtErrors(server, exit);
-  await warm;
-  // Otherwise the first connections would sweep the garbage of the start, for up to a millisecond each.
-  Bun.gc(true);
   await Promise.race([server.start(), server.ended]);
   server.control.watchSecrets(loaded);
   await server.ended;

@@ -207,7 +207,7 @@ describe("a lame duck", () => {
   });
 });
 
-test.skipIf(process.platform !== "linux")("a reload during the warm-up follows the start", async () => {
+test.skipIf(process.platform !== "linux")("a reload during the start follows it", async () => {
   const log = join(dir, "isthmus.log");
   const child = Bun.spawn([process.execPath, MAIN, "-p", "-1", "-l", log], { cwd: dir });
   try {
