@@ -164,12 +164,13 @@ export class IsthmusServer {
     logMonitoringListeners(log, null, configuration, staged.ports);
     this.#certificates.start();
     this.#credentials.watch(credentials);
-    this.#gcTrigger.start();
-    this.#descriptors.start();
     const problems = new ProblemLog(log);
     this.#problemTimer = setInterval(() => problems.check(problemsOf(core)), PROBLEM_CHECK_MILLIS).unref();
     this.#runFiles.stage(configuration, ports, staged.ports).use();
-    this.#driver.start();
+    this.#driver.start((now) => {
+      this.#gcTrigger.check(now);
+      this.#descriptors.check(now);
+    });
     this.#isReady = true;
     log.info("Server is ready");
   }
@@ -270,8 +271,6 @@ export class IsthmusServer {
     this.#isReady = false;
     this.#certificates.stop();
     this.#credentials.stop();
-    this.#gcTrigger.stop();
-    this.#descriptors.stop();
     clearInterval(this.#problemTimer);
     if (this.#started !== null) {
       await this.switchOver("stop");

@@ -6,13 +6,10 @@ import type { Log } from "../lib/log.ts";
 import type { PortOwner } from "../lib/staged.ts";
 import type { Descriptors } from "../net/descriptors.ts";
 
-const CHECK_MILLIS: Millis = 100;
-
 /** How long descriptors must be available before a port opens again. */
 const RECOVERY_MILLIS: Millis = 1_000;
 
 export class DescriptorWatch {
-  #timer: Timer | undefined;
   /** The closed listeners, and when descriptors were last short. */
   readonly #closed = new Map<PortOwner, Millis>();
 
@@ -23,16 +20,8 @@ export class DescriptorWatch {
     private readonly log: Log,
   ) {}
 
-  start(): void {
-    this.#timer = setInterval(() => this.check(this.log.clock.now()), CHECK_MILLIS);
-    this.#timer.unref();
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
-  }
-
-  /** Closes the ports late, since they are needed for diagnosis: most reserved descriptors are for them. */
+  /** Call it several times a second. Closes the ports late, since they are needed for diagnosis: most
+   *  reserved descriptors are for them. */
   check(now: Millis): void {
     const isShort = this.descriptors.free() <= this.descriptors.reserved / 4;
     const listeners = this.listeners();

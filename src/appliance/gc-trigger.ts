@@ -1,34 +1,32 @@
-// Requests garbage collections when memory has grown. Bun collects less and less often while the heap looks
-// stable, and counts memory reserved by WebAssembly as heap; a busy server would otherwise accumulate a
-// hundred MiB of garbage.
+// Requests garbage collections when memory has grown. Bun gives each read a new buffer, collects less and
+// less often while the heap looks stable, and counts memory reserved by WebAssembly as heap; a busy server
+// would otherwise accumulate a hundred MiB of garbage.
 
 import type { Millis } from "../lib/clock.ts";
 import { residentBytes } from "../monitoring/process-meter.ts";
 
-const CHECK_MILLIS: Millis = 1_000;
-/** Growth in bytes that justifies a collection of a few milliseconds. */
-const GROWTH_BYTES = 24 * 1024 * 1024;
+const CHECK_MILLIS: Millis = 200;
+/** The growth that justifies a collection. That of a large heap takes longer, so it is a share. */
+const GROWTH = 1.1;
 
 export class GcTrigger {
-  #timer: Timer | undefined;
+  #checkedAt: Millis = 0;
   #leastBytes = Number.POSITIVE_INFINITY;
 
-  constructor(private readonly collect: () => void = () => Bun.gc(false)) {}
+  /** `measure` returns the resident memory in bytes; null if it is unknown. */
+  constructor(
+    private readonly collect: () => void = () => Bun.gc(false),
+    private readonly measure = residentBytes,
+  ) {}
 
-  start(): void {
-    this.#timer = setInterval(() => this.check(residentBytes()), CHECK_MILLIS);
-    this.#timer.unref();
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
-  }
-
-  /** Checks the resident memory in bytes; null if unknown. */
-  check(bytes: number | null): void {
+  /** Call it several times a second. */
+  check(now: Millis): void {
+    if (now - this.#checkedAt < CHECK_MILLIS) return;
+    this.#checkedAt = now;
+    const bytes = this.measure();
     if (bytes === null) return;
     this.#leastBytes = Math.min(this.#leastBytes, bytes);
-    if (bytes - this.#leastBytes < GROWTH_BYTES) return;
+    if (bytes < this.#leastBytes * GROWTH) return;
     this.#leastBytes = bytes;
     this.collect();
   }

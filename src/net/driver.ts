@@ -200,18 +200,20 @@ export class Driver implements TurnHost {
     return this.#links.get(session.egress)?.tls ?? null;
   }
 
-  /** Starts the core and its timer. */
-  start(): void {
+  /** Starts the core and its timer. `everyTick` shares that timer: each further one would wake an idle
+   *  process. */
+  start(everyTick: (now: Millis) => void = () => {}): void {
     this.core.start(this.clock.now());
-    this.#planTick();
+    this.#planTick(everyTick);
     this.turn();
   }
 
-  #planTick(): void {
+  #planTick(everyTick: (now: Millis) => void): void {
     this.#cancelTick = after(this.clock, TICK_MILLIS, () => {
-      this.#planTick();
+      this.#planTick(everyTick);
       this.#tick();
       this.turn();
+      everyTick(this.#tickedAt);
     });
   }
 
@@ -281,8 +283,8 @@ export class Driver implements TurnHost {
     // Runs after the flush, so that no message waits for it.
     if (begun !== null) this.#deferred.read(this.clock.now() - begun);
     this.inputBudget.renew();
-    const isTidying = this.core.cleanup.step();
-    const hasMore = isTidying || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
+    const isCleaning = this.core.cleanup.step();
+    const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
     if (hasMore) this.planTurn();
     return hasMore;
   }
