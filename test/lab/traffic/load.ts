@@ -1,6 +1,6 @@
 // Load for a slow link: flows from one region to the other, each at its own rate and for its own time.
 
-import { randomFillSync } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { LinkWorld } from "../topology/link-world.ts";
 import { ageMillis, type Delivery, deliveryOf } from "./delivery.ts";
@@ -90,14 +90,10 @@ export class Load {
   }
 }
 
-const noise = new Uint8Array(1 << 20);
-
 /** Both kinds begin with the number and the time. */
 function bodyOf({ body }: Offer, number: number, at: number): Uint8Array {
   if (body === "event") return Buffer.from(JSON.stringify(eventOf(number, at)));
-  if (noise[0] === 0) randomFillSync(noise);
-  const from = (number * 7_919) % (noise.length - body);
-  const data = Buffer.from(noise.subarray(from, from + body));
+  const data = randomBytes(body);
   data.write(`${number} ${at.toFixed(4)} `, "latin1");
   return data;
 }
