@@ -27,7 +27,7 @@ export interface Figures extends Faults {
   /** Bytes on the WAN ÷ bytes of headers and payloads. */
   readonly wanShare: number | null;
   readonly fastShare: number | null;
-  /** Share of a core that one server in the middle uses. */
+  /** CPU usage of each sidecar, or of each nats-server in its place, as a share of a core. */
   readonly coreShare: Spread;
   readonly peakBytes: number;
   /** Above 1 this system is better than nats-server, round by round. Null for nats-server, and without it. */

@@ -11,7 +11,7 @@ import { type Claim, type Hub, isCredible } from "./hub.ts";
 import { forwards } from "./roles.ts";
 import { DOUBT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
 
-/** Rivals that one connection fences at a time. */
+/** Maximum number of rivals that are fenced at a time in an account. */
 const RIVALS_MAX = 4;
 
 /** A connection to close. */

@@ -3,8 +3,8 @@
 //
 // For a moment both forward, as members of one queue group. So the server at which a message is published
 // chooses one of them, and names the group in the message line. Each of them forwards only messages that name
-// the group. A message that one of them sends into the cluster does not name it, and so does not return
-// through the other. Each account has its own group: a nats-server merges those of an exporter and its
+// the group. A message that a server sends into the cluster names no such group, so it does not return
+// through the peer. Each account has its own group: a nats-server merges those of an exporter and its
 // importers by name.
 //
 // nats-server sends a message to a leaf node once, for the first matching subscription, and drops it if that

@@ -97,8 +97,8 @@ export const REMOTE_URL_MAX = 1_000;
  *  are sent as routed replies. Source: gateway.md §4.3. */
 export const RECENT_SUBSCRIPTION_MILLIS = 2_000;
 
-/** Maximum number of recent subscriptions that are told apart. With a further one, every reply of its account
- *  becomes a routed reply, which the protocol allows. */
+/** Maximum number of recent subscriptions that are tracked. Beyond it, a new subscription makes every reply
+ *  of its account a routed reply, which the protocol allows. */
 export const RECENT_SUBSCRIPTIONS_MAX = 65_536;
 
 /** Time in milliseconds for which a routed reply is stored for the client that must answer it. Source:

@@ -64,8 +64,8 @@ export class ReachedRegions {
     return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, HASHES_MAX).map(hash6);
   }
 
-  /** Call it at each tick. A server of another region that begins to forward may have replaced a silent one,
-   *  which a link without traffic does not show. That one must answer before it gets queue groups again. */
+  /** Call it at each tick. A server of another region that becomes active may have replaced a silent peer,
+   *  which an idle link does not show. So that peer must answer a PING before it gets queue groups again. */
   doubtReplaced(): void {
     const before = this.#forwarding;
     this.#forwarding = this.gateways.outbounds.filter(
