@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: isthmus
 spec:
   ingress:
@@ -32,7 +32,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: isthmus
 spec:
   maxUnavailable: 1
@@ -49,7 +49,7 @@ metadata:
   labels:
     app.kubernetes.io/name: isthmus
     app.kubernetes.io/instance: isthmus
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
 # A file for each pod.
 data:
@@ -141,7 +141,7 @@ metadata:
   labels:
     app.kubernetes.io/name: isthmus
     app.kubernetes.io/instance: isthmus
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -163,7 +163,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: isthmus-0
 spec:
   externalTrafficPolicy: Local
@@ -186,7 +186,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: isthmus-1
 spec:
   externalTrafficPolicy: Local
@@ -206,7 +206,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: isthmus
 spec:
   minReadySeconds: 10
@@ -251,7 +251,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: isthmus:0.4.0
+        image: isthmus:0.5.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6
@@ -343,7 +343,7 @@ metadata:
     app.kubernetes.io/instance: isthmus
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: isthmus
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: isthmus
 spec:
   dnsNames:
