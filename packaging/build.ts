@@ -1,10 +1,9 @@
-// `bun run build`: writes all files of a release to dist/: an executable for each platform, the npm package,
-// the Helm chart, a list of components with their licences, and checksums. Arguments name the platforms to
-// build for, and --to another folder.
+// `bun run build`: writes all files of a release to dist/: an executable for each platform, the Helm chart,
+// a list of components with their licences, and checksums. Arguments name the platforms to build for, and
+// --to another folder.
 
-import { cpSync, linkSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { basename, dirname, join, resolve } from "node:path";
+import { linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { PRODUCT_VERSION } from "../src/lib/version.ts";
 import { componentList } from "./components.ts";
@@ -13,8 +12,6 @@ import { compileExecutable } from "./executable.ts";
 const ROOT = join(import.meta.dir, "..");
 const COMPONENTS = "isthmus.cdx.json";
 const CHECKSUMS = "SHA256SUMS";
-/** Only in the npm package. */
-const DEMO = "examples/demo/demo.js";
 
 /** The platforms, with the names that nats-server and Docker use, and Bun's name of each. */
 const PLATFORMS = {
@@ -29,27 +26,6 @@ function run(cwd: string, ...command: string[]): string {
   const child = Bun.spawnSync(command, { cwd, stdout: "pipe", stderr: "pipe" });
   if (!child.success) throw new Error(`${command.join(" ")}: ${child.stderr}`);
   return `${child.stdout}`.trim();
-}
-
-/** Creates the npm package, and returns the name of its file. It has the `files` of package.json. The demo is
- *  one built file, because it shares its servers with the tests. */
-async function packNpm(folder: string): Promise<string> {
-  const content = mkdtempSync(join(tmpdir(), "isthmus-package-"));
-  try {
-    const { scripts, devDependencies, ...manifest } = await Bun.file(join(ROOT, "package.json")).json();
-    for (const path of ["LICENSE", "README.md", ...manifest.files].filter((file) => file !== DEMO))
-      cpSync(join(ROOT, path), join(content, path), { recursive: true });
-    writeFileSync(join(content, "package.json"), JSON.stringify(manifest, null, 2));
-    await Bun.build({
-      entrypoints: [join(ROOT, DEMO.replace(".js", ".ts"))],
-      outdir: join(content, dirname(DEMO)),
-      target: "bun",
-    });
-    const pack = [process.execPath, "pm", "pack", "--quiet", "--destination", folder];
-    return basename(run(content, ...pack));
-  } finally {
-    rmSync(content, { recursive: true });
-  }
 }
 
 function packChart(folder: string): string {
@@ -82,7 +58,7 @@ async function main(): Promise<void> {
     rmSync(join(folder, "isthmus"), { force: true });
     linkSync(join(folder, name), join(folder, "isthmus"));
   }
-  files.push(await packNpm(folder), packChart(folder), COMPONENTS);
+  files.push(packChart(folder), COMPONENTS);
   writeFileSync(join(folder, COMPONENTS), `${JSON.stringify(componentList(), null, 2)}\n`);
   const sums = await Promise.all(
     files.map(async (name) => `${await checksum(join(folder, name))}  ${name}\n`),

@@ -42,7 +42,7 @@ export function isthmus(path = REPO_ROOT, variables: readonly string[] = []): Sy
   return {
     title: `Isthmus ${version}${path === REPO_ROOT ? "" : ` (${basename(where)})`}`,
     isNats: false,
-    // As in the image, the service and the npm package.
+    // As in the image and the service.
     command: ["env", "BUN_GC_TIMER_INTERVAL=10000", ...variables, ...program],
   };
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Starts all servers of one example on this machine until Ctrl-C: sh examples/patterns/start.sh hybrid
-# Set ISTHMUS and NATS_SERVER to use other commands than `bun src/main.ts` and `nats-server`.
+# Set ISTHMUS and NATS_SERVER to use other commands than `isthmus` and `nats-server`.
 set -eu
 patterns=$(cd "$(dirname "$0")" && pwd)
 folder=$(cd "$patterns" && cd "${1:?usage: start.sh FOLDER}" && pwd)
@@ -15,7 +15,7 @@ for file in "$folder"/*.conf "$folder"/*.yaml; do
   name=$(basename "${file%.*}")
   case $file in
     *.conf) ${NATS_SERVER:-nats-server} -c "$file" -l "$logs/$name.log" & ;;
-    *.yaml) ${ISTHMUS:-bun src/main.ts} -c "$file" -l "$logs/$name.log" & ;;
+    *.yaml) ${ISTHMUS:-isthmus} -c "$file" -l "$logs/$name.log" & ;;
   esac
   pids="$pids $!"
   echo "$name: $logs/$name.log"

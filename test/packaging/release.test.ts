@@ -1,19 +1,10 @@
-// The files of a release: executables, npm package, components and checksums. The executable runs without
-// Bun, node_modules and a writable file system, and the package runs from an empty folder.
+// The files of a release: executables, chart, components and checksums. The executable runs without
+// Bun, node_modules and a writable file system.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { buildDashboard } from "../../src/monitoring/ui-build.ts";
@@ -29,7 +20,6 @@ guardProcesses();
 
 /** The first build also downloads Bun for the other platform. */
 const BUILD_MILLIS = 240_000;
-const INSTALL_MILLIS = 240_000;
 const MESSAGES = 200;
 const PAYLOAD = "the same words again and again, ".repeat(64);
 
@@ -78,7 +68,6 @@ function build(): string | undefined {
   throw new Error(`the build failed: ${said}`);
 }
 
-const PACKAGE = `isthmus-${PRODUCT_VERSION}.tgz`;
 const CHART = `isthmus-chart-${PRODUCT_VERSION}.tgz`;
 /** The machine in the head of an executable for Linux. Source: elf.h, EM_X86_64 and EM_AARCH64. */
 const MACHINES = { "isthmus-linux-amd64": 62, "isthmus-linux-arm64": 183 };
@@ -94,8 +83,8 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
     }
     const sums = readFileSync(join(dir, "SHA256SUMS"), "utf8").trim().split("\n");
     const files = sums.map((line) => line.split("  ")[1]!);
-    expect(files).toEqual([...Object.keys(MACHINES), PACKAGE, CHART, "isthmus.cdx.json"]);
-    const small = files.slice(-3);
+    expect(files).toEqual([...Object.keys(MACHINES), CHART, "isthmus.cdx.json"]);
+    const small = files.slice(-2);
     for (const name of small) {
       const digest = new Bun.CryptoHasher("sha256").update(readFileSync(join(dir, name))).digest("hex");
       expect(sums).toContain(`${digest}  ${name}`);
@@ -125,46 +114,6 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
     const shown = Bun.spawnSync([helm!, "show", "chart", join(dir, CHART)], { stdout: "pipe" });
     expect(`${shown.stdout}`).toContain(`version: ${PRODUCT_VERSION}\n`);
   });
-
-  const npm = Bun.which("npm");
-  if (npm === null) console.error("SKIPPED the npm package: there is no npm");
-  test.skipIf(npm === null)(
-    "the npm package runs from an empty folder, without Bun on the machine",
-    () => {
-      const empty = join(elsewhere, "empty");
-      // Many companies forbid install scripts.
-      const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", "--prefix", empty];
-      const path = process.env["PATH"]!.split(":").filter((folder) => !existsSync(join(folder, "bun")));
-      const run = (command: string[], env = {}) =>
-        Bun.spawnSync(command, {
-          cwd: elsewhere,
-          env: { ...process.env, PATH: path.join(":"), ...env },
-          stdout: "pipe",
-          stderr: "pipe",
-        });
-      const installed = run([npm!, "install", ...flags, join(dir, PACKAGE)]);
-      expect([installed.exitCode, installed.exitCode === 0 ? "" : `${installed.stderr}`]).toEqual([0, ""]);
-      const isthmus = join(empty, "node_modules/.bin/isthmus");
-      expect(`${run([isthmus, "-v"]).stdout}`).toBe(`isthmus: v${PRODUCT_VERSION}\n`);
-      expect(`${run([isthmus, "start", "-t"]).stderr}`).toContain("appliance.yaml is valid");
-      expect(existsSync(join(empty, "node_modules/isthmus/test"))).toBe(false);
-      expect(`${run([isthmus, "demo"]).stdout}`).toContain("results were as expected");
-      expect(run([isthmus, "healthcheck", "--url", `http://127.0.0.1:${freePort()}`]).exitCode).toBe(1);
-      const closed = `127.0.0.1:${freePort()}`;
-      expect(`${run([isthmus, "bench", "--from", closed, "--to", closed]).stderr}`).toContain(
-        "cannot connect",
-      );
-      // npx installs into the cache. This one is removed, and has the packages of the usual one.
-      const cache = join(elsewhere, "npm");
-      mkdirSync(cache);
-      const usual = `${run([npm!, "config", "get", "cache"]).stdout}`.trim();
-      symlinkSync(join(usual, "_cacache"), join(cache, "_cacache"));
-      const file = relative(elsewhere, join(dir, PACKAGE));
-      const npx = [npm!, "exec", "--yes", "--ignore-scripts", "--prefer-offline", "--", file, "-v"];
-      expect(`${run(npx, { npm_config_cache: cache }).stdout}`).toBe(`isthmus: v${PRODUCT_VERSION}\n`);
-    },
-    INSTALL_MILLIS,
-  );
 });
 
 interface MachineCase {
@@ -203,13 +152,16 @@ const MACHINE_CASES: readonly MachineCase[] = [
 ];
 
 describe.skipIf(whyNot !== undefined)("the executable", () => {
-  test("prints its version and checks a configuration", () => {
+  test("prints its version, checks a configuration, and has the tools", () => {
     const run = (...args: string[]) =>
       Bun.spawnSync([binary, ...args], { cwd: elsewhere, env: {}, stdout: "pipe", stderr: "pipe" });
     expect(`${run("-v").stdout}`).toBe(`isthmus: v${PRODUCT_VERSION}\n`);
     const checked = run("-c", join(REPO_ROOT, "appliance.yaml"), "-t");
     expect(`${checked.stderr}`).toContain("is valid");
     expect(checked.exitCode).toBe(0);
+    const closed = `127.0.0.1:${freePort()}`;
+    expect(run("healthcheck", "--url", `http://${closed}`).exitCode).toBe(1);
+    expect(`${run("bench", "--from", closed, "--to", closed).stderr}`).toContain("cannot connect");
   });
 
   const noContainer = whyNoContainer();
