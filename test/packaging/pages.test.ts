@@ -63,6 +63,10 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     expect(said).toMatch(/^isthmus_gateway_up\{gateway="west",region="west",configured="true"\} 1$/m);
   });
 
+  test("a gateway box with clients and an edge server", async () => {
+    await stage.follow(readPage("docs/guide/gateway-box.md"));
+  });
+
   test("replace nats-server's gateways", async () => {
     const said = await stage.follow(readPage("docs/guide/migration.md"));
     expect(said.match(/ is valid /g)?.length).toBe(2);
