@@ -15,6 +15,7 @@ import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } 
 import { LEAFZ_OPTIONS, leafz } from "./endpoints/leafz.ts";
 import { ROUTEZ_OPTIONS, routez } from "./endpoints/routez.ts";
 import { SERVERSZ_OPTIONS, serversz } from "./endpoints/serversz.ts";
+import { statusz } from "./endpoints/statusz.ts";
 import { SUBSZ_OPTIONS, subsz } from "./endpoints/subsz.ts";
 import {
   debugVars,
@@ -74,6 +75,7 @@ export const JSON_TYPE = "application/json";
 
 export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
+  row({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, ({ core }) => statusz(core)),
   row({ path: "/varz", title: "General", server: "VARZ" }, declared({}, "Varz"), (source, _, { listener }) =>
     varz(source, listener),
   ),

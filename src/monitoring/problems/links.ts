@@ -62,12 +62,22 @@ function* switchoversDamped({ pair }: Core): Iterable<Found> {
   }
 }
 
+/** One entry for each region that is not reached, and for each missing server of the others. */
 function* gatewaysDown(core: Core): Iterable<Found> {
+  if (core.routes.bridge?.isActive === false) return;
   const regions = regionStates(core);
-  for (const remote of core.remotes?.all.values() ?? []) {
-    if (!remote.explicit || remoteState(remote) === "connected") continue;
-    const isReached = (regions.get(regionOf(remote.name))?.state ?? "up") === "up";
-    yield { kind: isReached ? "server down" : "region down", ...outageOf(core, remote) };
+  const down = [...(core.remotes?.all.values() ?? [])].filter((each) => remoteState(each) !== "connected");
+  for (const [about, { state, gateways }] of regions) {
+    if (state === "up") continue;
+    const remote = down.find(({ name }) => regionOf(name) === about);
+    const reason = gateways.some((name) => core.remotes?.all.has(name))
+      ? `${about} does not connect to this server, so its messages do not arrive`
+      : `${about} connects to this server, which has no address of it`;
+    yield { kind: "region down", ...(remote === undefined ? { reason } : outageOf(core, remote)), about };
+  }
+  for (const remote of down) {
+    if (remote.explicit && (regions.get(regionOf(remote.name))?.state ?? "up") === "up")
+      yield { kind: "server down", ...outageOf(core, remote) };
   }
 }
 

@@ -116,7 +116,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     await shows("east/2", 'isthmus_region_up{region="west",own_region="east"} 0');
     await scrapeAll();
     expect((await ask("east/1")).regions).toMatchObject({ west: { state: "down" } });
-    expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down" }, { kind: "region down" }]);
+    expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down", about: "west" }]);
   });
 
   test.skipIf(PROMTOOL === undefined)(
