@@ -1,7 +1,7 @@
 // Measures the path that people deploy: application, nats-server, sidecar, WAN, sidecar, nats-server,
 // application. Beside it, in the same run, two nats-servers stand in the sidecars' place.
 
-import { whyNoDelayLine } from "../../test/lab/network.ts";
+import { whyNoWan } from "../../test/lab/wan/wan.ts";
 import { progress } from "../lib/progress.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
 import { figuresOf, type MixResult } from "./figures.ts";
@@ -20,7 +20,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
       failures.push(`${one.variant.title}: ${(error as Error).message}`);
     }
   }
-  const why = whyNoDelayLine();
+  const why = whyNoWan();
   const notes = why === undefined ? [] : [`The WAN is a proxy, not a real round trip: ${why}.`];
   return {
     text: [textOf(results, selection.method, options.markdown), ...notes].join("\n"),

@@ -2,9 +2,8 @@
 // line, in which TCP has a real round trip. Without them it is a proxy, which delays bytes but acknowledges
 // them at once, so that no window or send buffer of TCP limits anything.
 
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { LinkTap } from "./faults/link-tap.ts";
+import { Wan, whyNoWan } from "./wan/wan.ts";
 
 export interface Network {
   readonly kind: "delay line" | "proxy";
@@ -24,39 +23,22 @@ export interface Address {
   readonly port: number;
 }
 
-/** Reserved for benchmarks (RFC 2544). */
-const SUBNET = "198.18.0";
-
 export async function openNetwork(roundTripMillis: number): Promise<Network> {
-  return whyNoDelayLine() === undefined ? await delayLine(roundTripMillis) : proxy(roundTripMillis);
+  return whyNoWan() === undefined ? await delayLine(roundTripMillis) : proxy(roundTripMillis);
 }
 
-/** Why this machine has only the proxy; undefined if it has the delay line. */
-export function whyNoDelayLine(): string | undefined {
-  const missing = ["unshare", "nsenter", "ip"].find((tool) => Bun.which(tool) === null);
-  if (missing !== undefined) return `there is no \`${missing}\``;
-  const trial = Bun.spawnSync(["unshare", "--net", "ip", "tuntap", "add", "mode", "tun"]);
-  return trial.success ? undefined : "a network namespace with a TUN device needs root";
-}
-
-/** The namespace has no name, so the kernel removes it with its last process. */
+/** All servers share one site, so that one process of the load can reach them without a forwarded port. */
 export async function delayLine(roundTripMillis: number): Promise<Network> {
-  const script = join(import.meta.dir, "delay-line.ts");
-  const command = [process.execPath, script, `${SUBNET}.1/24`, `${roundTripMillis / 2}`];
-  const child = Bun.spawn(["unshare", "--net", ...command], { stdin: "pipe", stderr: "pipe" });
-  const { done } = await child.stdout.getReader().read();
-  if (done) throw new Error(`the delay line did not start: ${await child.stderr.text()}`);
+  const wan = await Wan.open(roundTripMillis, "all");
+  const { enter, listenHost, run } = wan.sites.all;
   let hostCount = 1;
   return {
     kind: "delay line",
-    enter: ["nsenter", `--net=/proc/${child.pid}/ns/net`],
-    listenHost: `${SUBNET}.1`,
-    across: (port) => ({ host: `${SUBNET}.${++hostCount}`, port }),
-    bytes: () => Number(/wan:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/net/dev`, "utf8"))![1]),
-    async close() {
-      await child.stdin.end();
-      await child.exited;
-    },
+    enter,
+    listenHost,
+    across: (port) => ({ host: listenHost.replace(/\d+$/, `${++hostCount}`), port }),
+    bytes: () => Number(/wan:\s*(\d+)/.exec(run("cat", "/proc/net/dev"))![1]),
+    close: () => wan.close(),
   };
 }
 

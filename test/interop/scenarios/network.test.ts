@@ -2,10 +2,11 @@
 
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
-import { delayLine, type Network, proxy, whyNoDelayLine } from "../../lab/network.ts";
+import { delayLine, type Network, proxy } from "../../lab/network.ts";
 import { freePort } from "../../lab/ports.ts";
+import { whyNoWan } from "../../lab/wan/wan.ts";
 
-const missing = whyNoDelayLine();
+const missing = whyNoWan();
 if (missing !== undefined) console.log(`skipped, the delay line: ${missing}`);
 
 const ROUND_TRIP_MILLIS = 100;

@@ -3,6 +3,7 @@
 
 import type { Shape } from "../faults/link-direction.ts";
 import type { JsonObject, Kind } from "../member.ts";
+import type { Site } from "../wan/wan.ts";
 
 export interface Description {
   readonly clusters: readonly ClusterSpec[];
@@ -52,6 +53,8 @@ export interface ClusterSpec {
   readonly tapped?: boolean | Shape;
   /** Puts taps into all its connections with other servers, so that faults can cut them. */
   readonly cabled?: boolean;
+  /** Runs in this site of a packet network, where no tap reaches it. Others dial the site's host name. */
+  readonly site?: Site;
   /** Does not start with the others. */
   readonly stopped?: boolean;
 }

@@ -72,8 +72,10 @@ export class Wiring {
     const sites = [...this.#sites.values()].filter(({ spec }) =>
       [spec.name, regionOf(spec.name)].includes(name),
     );
-    const ports = sites.flatMap((site) => dialedPorts(site, "gateway"));
-    return { name, urls: ports.map((port) => urlOf("nats", login, port)) };
+    const urls = sites.flatMap((site) =>
+      dialedPorts(site, "gateway").map((port) => urlOf("nats", login, port, site.spec.site?.hostName)),
+    );
+    return { name, urls };
   }
 
   /** The URLs with which a server of the link's dialing cluster dials. */
@@ -81,13 +83,14 @@ export class Wiring {
     const { scheme = "nats-leaf", path = "", account, only } = link;
     const hasUser = account !== undefined && this.site(link.to).spec.accounts !== undefined;
     const login = link.login ?? (hasUser ? `${account}-user:${account}-pass` : "");
+    const host = this.site(link.to).spec.site?.hostName;
     return acceptorsOf(link)
       .map((name) => this.site(name))
       .flatMap((site) =>
         scheme.startsWith("ws") ? site.ports.map(({ websocket }) => websocket) : dialedPorts(site, "leaf"),
       )
       .filter((_, at) => only === undefined || only(index) === at)
-      .map((port) => urlOf(scheme, login, this.#through(link.from, port)) + path);
+      .map((port) => urlOf(scheme, login, this.#through(link.from, port), host) + path);
   }
 
   /** All keys of a server but its name, and its listeners for clients and monitoring. */
@@ -176,6 +179,10 @@ function dialedPorts({ ports, taps }: Site, listener: Listener): number[] {
 
 function listenerKeys({ spec, ports, taps }: Site, listener: Listener, index: number): JsonObject {
   const tap = taps[LISTENERS[listener]][index];
+  if (spec.site !== undefined && listener !== "route") {
+    const port = ports[index]![listener];
+    return { listen: `${spec.site.listenHost}:${port}`, advertise: `${spec.site.hostName}:${port}` };
+  }
   return {
     listen: loopback(ports[index]![listener]),
     ...(tap === undefined ? {} : { advertise: loopback(tap.port) }),
@@ -201,6 +208,6 @@ function keysAt(keys: PerServer | undefined, index: number): JsonObject {
   return typeof keys === "function" ? keys(index) : (keys ?? {});
 }
 
-function urlOf(scheme: string, login: string, port: number): string {
-  return `${scheme}://${login === "" ? "" : `${login}@`}${loopback(port)}`;
+function urlOf(scheme: string, login: string, port: number, host = "127.0.0.1"): string {
+  return `${scheme}://${login === "" ? "" : `${login}@`}${host}:${port}`;
 }

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection, type NodeConnectionOptions } from "@nats-io/transport-node";
 import type { LinkTap } from "../faults/link-tap.ts";
-import { type Json, type JsonObject, type Kind, Member } from "../member.ts";
+import { commandFor, type Json, type JsonObject, type Kind, Member } from "../member.ts";
 import { gatewaysLinked } from "../monitoring/gatewayz.ts";
 import { leafsLinked } from "../monitoring/leafz.ts";
 import { freePorts, loopback, type Ports } from "../ports.ts";
@@ -45,6 +45,7 @@ export class World {
   /** Starts every server; doesn't wait for their connections. */
   static async start(description: Described): Promise<World> {
     const world = new World(description);
+    await world.orClose(world.#forwardPorts());
     for (const clusters of startOrder(world.#description))
       await world.startAll(clusters.flatMap((name) => world.members(name)));
     return world;
@@ -65,7 +66,9 @@ export class World {
       const kinds = kindsOf(spec);
       const members = this.wiring.site(spec.name).ports.map((ports, i) => {
         const name = kinds.length > 1 || spec.numbered ? `${spec.name}${i + 1}` : spec.name;
-        return this.#memberOf(name, kinds[i]!, this.wiring.configOf(spec.name, i, name), ports);
+        const member = this.#memberOf(name, kinds[i]!, this.wiring.configOf(spec.name, i, name), ports);
+        if (spec.site !== undefined) member.command = [...spec.site.enter, ...commandFor(member.kind)];
+        return member;
       });
       this.#clusters.set(spec.name, members);
     }
@@ -202,6 +205,14 @@ export class World {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Lets the tests reach the servers in the sites of a packet network, as clients and for monitoring. */
+  async #forwardPorts(): Promise<void> {
+    for (const [site, specs] of Map.groupBy(this.#description.clusters, ({ site }) => site)) {
+      const members = specs.flatMap(({ name }) => this.members(name));
+      await site?.forward(members.flatMap(({ ports }) => [ports.client, ports.monitor]));
+    }
   }
 
   /** `INTEROP_LOGS=1` prints the logs. */

@@ -57,7 +57,7 @@ export class Load {
   begunAt = 0;
 
   /** Connects a sender in the east and a receiver in the west for each offer, and waits for the interest. */
-  static async connect(world: LinkWorld, offers: readonly Offer[]): Promise<Load> {
+  static async connect(world: Pick<LinkWorld, "client">, offers: readonly Offer[]): Promise<Load> {
     const load = new Load();
     for (const offer of offers) {
       const [from, to] = [

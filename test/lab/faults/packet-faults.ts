@@ -1,0 +1,47 @@
+// What can happen to the packets between a site and the rest of a WAN, in both directions. Each function
+// begins a fault and returns its repair.
+
+import type { Conditions } from "../wan/uplink.ts";
+import type { Site } from "../wan/wan.ts";
+import type { Repair } from "./faults.ts";
+
+/** Loses this share of the packets, from 0 to 1. */
+export function lose(site: Site, share: number, seed = 1): Repair {
+  return changed(site, { loss: share, seed });
+}
+
+/** A bottleneck. Its buffer holds what it sends in `bufferMillis`, and drops the rest. */
+export function narrow(site: Site, bytesPerSecond: number, bufferMillis: number): Repair {
+  return changed(site, { rate: { bytesPerSecond, bufferBytes: (bytesPerSecond * bufferMillis) / 1_000 } });
+}
+
+/** All packets vanish. */
+export function blackHole(site: Site): Repair {
+  return changed(site, { loss: 1 });
+}
+
+/** Packets over this size vanish, as in a tunnel whose ICMP is filtered. The sites have an MTU of 1,500. */
+export function mtuBlackHole(site: Site, mtuBytes = 1_400): Repair {
+  return changed(site, { mtuBytes });
+}
+
+/** The firewall forgets all connections, and drops their packets or answers with a reset. New ones pass. */
+export function forget(site: Site, how: "drop" | "reset"): Repair {
+  return changed(site, { forgotten: how });
+}
+
+/** The firewall drops attempts to connect to the site. */
+export function dialOutOnly(site: Site): Repair {
+  return changed(site, { dialsOnly: true });
+}
+
+/** The site's NAT gets a new address, and its host name follows. Packets to the old address vanish. */
+export function renumber(site: Site): Repair {
+  return changed(site, { host: site.conditions.host + 1 });
+}
+
+function changed(site: Site, change: Partial<Conditions>): Repair {
+  const before = Object.entries(site.conditions).filter(([key]) => key in change);
+  site.change(change);
+  return () => site.change(Object.fromEntries(before));
+}
