@@ -20,7 +20,7 @@ import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { OwnReach, type Reach } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
 import { forwards, type RegionEvent } from "./roles.ts";
-import type { PlannedCause, RegionRole, RegionStatus } from "./status.ts";
+import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
 import { Switchover } from "./switchover.ts";
 import { DOUBT_MILLIS } from "./times.ts";
 
@@ -72,7 +72,7 @@ export class Pair {
     this.deadline = NEVER;
   }
 
-  get status(): RegionStatus {
+  get status(): PairStatus {
     return this.#reporter.status(this.#reach, this.host.core.now());
   }
 

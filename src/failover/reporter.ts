@@ -6,7 +6,7 @@ import { regionOf } from "../lib/region-name.ts";
 import type { Election } from "./election.ts";
 import type { Peer } from "./peer.ts";
 import type { Reach } from "./reach.ts";
-import { CHANGE_REASONS, type ChangeCause, type RegionServer, type RegionStatus } from "./status.ts";
+import { CHANGE_REASONS, type ChangeCause, type PairStatus, type RegionServer } from "./status.ts";
 
 /** `name` is that of the third server, or else of the active one. */
 const WARNINGS = {
@@ -66,7 +66,7 @@ export class Reporter {
     this.#warning = warning;
   }
 
-  status(reach: Reach, now: Millis): RegionStatus {
+  status(reach: Reach, now: Millis): PairStatus {
     const { name, role, peer, damping } = this.election;
     const states = [{ role, ...reach }, peer?.recentHeartbeat(now)];
     const self: RegionServer = { name, role, link: "self", missing: missingOf(reach) };

@@ -32,7 +32,7 @@ export interface RegionServer {
   readonly missing: readonly string[];
 }
 
-export interface RegionStatus {
+export interface PairStatus {
   readonly name: string;
   /** The role of this server. */
   readonly role: RegionRole;

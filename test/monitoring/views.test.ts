@@ -261,6 +261,7 @@ describe("/healthz", () => {
     const instance = subscribed();
     expect(ask(instance, "")).toEqual({ status: 200, body: { status: "ok" } });
     const began = dateText(instance.now);
+    instance.accepted("EAST");
     instance.core.dialFailed(
       instance.dials.find(({ remote }) => remote === "WEST")!,
       "connection refused",
@@ -285,6 +286,10 @@ describe("/healthz", () => {
     instance.now += 5_000;
     instance.core.tick(instance.now);
     instance.dialed("WEST");
+    expect(ask(instance, "details=true").body["problems"]).toMatchObject([
+      { about: "WEST", reason: "WEST does not connect to this server, so its messages do not arrive" },
+    ]);
+    instance.accepted("WEST");
     expect(ask(instance, "details=true")).toEqual({ status: 200, body: { status: "ok" } });
   });
 

@@ -1,6 +1,6 @@
 // Metrics of whole regions: whether the others can be reached, and which server of ours is active.
 
-import { CHANGE_REASONS, type ChangeCause, type RegionStatus } from "../../failover/status.ts";
+import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../failover/status.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
@@ -20,7 +20,7 @@ export function scrapeRegions(scrape: MetricsWriter, core: Core): void {
   if (core.pair !== null) scrapeOwnRegion(scrape, core.pair.status);
 }
 
-function scrapeOwnRegion(scrape: MetricsWriter, status: RegionStatus): void {
+function scrapeOwnRegion(scrape: MetricsWriter, status: PairStatus): void {
   const own = labelsOf({ region: status.name });
   scrape.add("isthmus_region_standbys", own, status.standbys);
   scrape.add("isthmus_region_cluster_split", own, status.presence === "lost" ? 1 : 0);

@@ -3,7 +3,7 @@
 
 import { rmSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { RegionStatus } from "../../../../src/failover/status.ts";
+import type { PairStatus } from "../../../../src/failover/status.ts";
 import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
@@ -166,7 +166,7 @@ export class Pair {
   }
 }
 
-type RegionView = Pick<RegionStatus, "active" | "reason" | "servers"> & { readonly since: string };
+type RegionView = Pick<PairStatus, "active" | "reason" | "servers"> & { readonly since: string };
 
 /** What a server says of its region in /gatewayz. */
 export async function regionAt(server: Member): Promise<RegionView> {
