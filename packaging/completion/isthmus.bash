@@ -4,7 +4,7 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|-l|--log|-o|--output|--from|--admin|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--to-tlscert|--tlskey|--to-tlskey|--tlsca|--to-tlsca) COMPREPLY=($(compgen -f -- "$current")); return ;;
+    -c|--config|-P|--pid|--admin|-l|--log|-o|--output|--from|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--to-tlscert|--tlskey|--to-tlskey|--tlsca|--to-tlsca) COMPREPLY=($(compgen -f -- "$current")); return ;;
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
@@ -23,7 +23,7 @@ _isthmus() {
     log-level) words="--json --admin -h --help" ;;
     yield) words="--json --admin -h --help" ;;
     rollout) words="--restart --timeout -h --help" ;;
-    *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
+    *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
       if [ "$COMP_CWORD" = 1 ]; then words="check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))

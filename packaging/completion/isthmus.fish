@@ -23,6 +23,7 @@ complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explai
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s P -l pid -r -F -d 'File to store PID'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s m -l http_port -x -d 'Port for HTTP monitoring'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l admin -r -F -d 'Path of the admin socket'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o sl -l signal -x -d 'Signal a running server'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
 complete -c isthmus -n 'not __fish_seen_subcommand_from check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s l -l log -r -F -d 'File for the log'

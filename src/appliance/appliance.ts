@@ -1,5 +1,4 @@
-// One running server: starts, reloads and stops all its parts. Listeners accept before any remote is
-// dialed.
+// One running server: starts, reloads and stops all its parts. Listeners accept before it dials.
 
 import type { Configuration } from "../config/blocks/config.ts";
 import { type AppliedPlan, type Change, planOf, requireReloadable } from "../config/plan.ts";
@@ -42,6 +41,7 @@ import { connectionTls, logMonitoringListeners, monitorOptions } from "./monitor
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
 import { stateOf } from "./state.ts";
+import { notifySystemd } from "./systemd.ts";
 import { TlsContexts } from "./tls-contexts.ts";
 
 /** Maximum time to flush output buffers during shutdown, in milliseconds. */
@@ -173,6 +173,7 @@ export class IsthmusServer {
     });
     this.#isReady = true;
     log.info("Server is ready");
+    notifySystemd(source);
   }
 
   #logWarnings(): void {
@@ -196,7 +197,6 @@ export class IsthmusServer {
     return runAtOnce(stateOf(this));
   }
 
-  /** Whether the server is in lame duck mode. */
   get isLame(): boolean {
     return this.#isLame;
   }

@@ -4,6 +4,7 @@ import { IsthmusServer } from "../appliance/appliance.ts";
 import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
 import { SETTINGS } from "../config/blocks/config.ts";
+import { ADMIN_SOCKET } from "../config/blocks/process.ts";
 import { loadConfiguration } from "../config/load.ts";
 import { loadInWorker } from "../config/load-in-worker.ts";
 import type { Overrides } from "../config/read/overrides.ts";
@@ -67,6 +68,13 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
     says: "Port for HTTPS monitoring",
     sets: ["httpsPort"],
     key: keys.https_port,
+  },
+  {
+    names: ["--admin"],
+    takes: "file",
+    says: "Path of the admin socket",
+    sets: ["adminSocket"],
+    key: ADMIN_SOCKET,
   },
   {
     names: ["-sl", "--signal"],

@@ -120,7 +120,7 @@ test.each(["-h", "--help -p 1", "help"])(
   async (line) => {
     const { exitCode, stdout } = await commandLine(split(line));
     expect(exitCode).toBe(0);
-    expect(stdout.match(/(?<=^ +|, )--?\w+/gm)).toHaveLength(36);
+    expect(stdout.match(/(?<=^ +|, )--?\w+/gm)).toHaveLength(37);
     expect(stdout).toMatch(/^ +explain <account> <subject> +Show who receives/m);
   },
 );

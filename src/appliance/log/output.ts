@@ -9,6 +9,7 @@ import { printable } from "../../lib/printable.ts";
 import { Ring } from "../../lib/ring.ts";
 import type { Staged } from "../../lib/staged.ts";
 import { LogFile, type LogFileOptions, STANDARD_ERROR } from "./file.ts";
+import { journalLine, writesToJournal } from "./journal.ts";
 import { RepeatedLinesSink } from "./repeated-lines.ts";
 import { RepeatedRefusalsSink } from "./repeated-refusals.ts";
 
@@ -90,11 +91,12 @@ export function openLogOutput(options: LogOptions, pid: number, recent = new Log
       : new LogFile(file, { sizeLimit, filesMax }, (message) =>
           target.write(line("info", Date.now(), message)),
         );
+  const isJournal = file === null && writesToJournal();
   const sink: LogSink = {
     write(level, at, message, fields) {
       const text = line(level, at, message, fields);
       if (level !== "trace") recent.push(text);
-      target.write(text);
+      target.write(isJournal ? journalLine(level, text) : text);
     },
   };
   const limited = new RepeatedLinesSink(sink, later);

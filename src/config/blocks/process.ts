@@ -28,15 +28,17 @@ function fileMode() {
   });
 }
 
+export const ADMIN_SOCKET = key(
+  socketPath(),
+  "Path of the socket. A leftover socket file of a stopped server is replaced.",
+  { restart: true, required: "the socket has no path; write socket: /run/isthmus/admin.sock" },
+);
+
 const ADMIN = choice(
   [
     socketPath(),
     block({
-      socket: key(
-        socketPath(),
-        "Path of the socket. A leftover socket file of a stopped server is replaced.",
-        { restart: true, required: "the socket has no path; write socket: /run/isthmus/admin.sock" },
-      ),
+      socket: ADMIN_SOCKET,
       mode: key(fileMode(), "File permissions of the socket.", { default: "0600", restart: true }),
     }),
   ],

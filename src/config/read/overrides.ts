@@ -10,6 +10,7 @@ export interface Overrides {
   readonly port?: number;
   readonly httpPort?: number;
   readonly httpsPort?: number;
+  readonly adminSocket?: string;
   readonly pidFile?: string;
   readonly portsFileDir?: string;
   readonly logFile?: string;
@@ -41,6 +42,11 @@ export function override(settings: Settings, overrides: Overrides, locations: Lo
   if (overrides.httpsPort !== undefined) {
     replaced.https = { host: settings.https?.host ?? null, port: overrides.httpsPort };
     replaced.https_port = undefined;
+  }
+  if (overrides.adminSocket !== undefined) {
+    const { admin } = settings;
+    const socket = overrides.adminSocket;
+    replaced.admin = typeof admin === "object" ? { ...admin, socket } : socket;
   }
   const location = { file: "command line", line: 0, column: 0 };
   for (const key of Object.keys(replaced)) {

@@ -1,0 +1,24 @@
+// Priorities for the lines that go to systemd's journal. Source: sd-daemon(3), systemd.exec(5).
+
+import { fstatSync } from "node:fs";
+import type { Level } from "../../lib/log.ts";
+
+const PRIORITIES: Record<Level, number> = { error: 3, warn: 4, info: 6, debug: 7, trace: 7 };
+
+/** The journal splits a line at 48 KiB, and reads another priority from the rest, which may be a peer's
+ *  text. A character has up to three bytes. */
+const LINE_CHARACTERS_MAX = 16_000;
+
+/** Whether standard error is the journal. The variable alone may be inherited from another service. */
+export function writesToJournal(): boolean {
+  const stream = process.env["JOURNAL_STREAM"];
+  if (stream === undefined) return false;
+  const { dev, ino } = fstatSync(2, { bigint: true });
+  return stream === `${dev}:${ino}`;
+}
+
+/** `line` has one line break, at its end. */
+export function journalLine(level: Level, line: string): string {
+  const cut = line.length > LINE_CHARACTERS_MAX ? `${line.slice(0, LINE_CHARACTERS_MAX)}…\n` : line;
+  return `<${PRIORITIES[level]}>${cut}`;
+}

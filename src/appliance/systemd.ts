@@ -1,0 +1,38 @@
+// Tells systemd that the server has started, that it still runs, and what it does. Source: sd_notify(3).
+
+import { printable } from "../lib/printable.ts";
+import type { MonitorSource } from "../monitoring/common/source.ts";
+import { readyz } from "../monitoring/endpoints/healthz.ts";
+import { openUnixDatagram } from "../net/linux/unix-datagram.ts";
+
+/** Time between two notifications, unless the watchdog needs them sooner. Unit: milliseconds. */
+const NOTIFY_MILLIS = 1_000;
+
+/** systemd ignores a datagram above 4,096 bytes, and a character has up to three. */
+const STATUS_CHARACTERS_MAX = 1_000;
+
+/** Call it when the listeners accept; it does nothing without systemd. The timer runs on the thread that
+ *  forwards, so the watchdog starves if that thread hangs. */
+export function notifySystemd(source: MonitorSource): void {
+  const { NOTIFY_SOCKET: path, WATCHDOG_USEC: watchdogMicros } = process.env;
+  const send = path === undefined ? null : openUnixDatagram(path);
+  if (send === null) return;
+  let isAnnounced = false;
+  const notify = (): void => {
+    // Only once: systemd would take another READY for the end of a reload.
+    if (!isAnnounced) isAnnounced = send("READY=1");
+    send("WATCHDOG=1");
+    send(`STATUS=${printable(statusOf(source)).slice(0, STATUS_CHARACTERS_MAX)}`);
+  };
+  const halfWatchdogMillis = Number(watchdogMicros) / 2_000 || NOTIFY_MILLIS;
+  setInterval(notify, Math.min(NOTIFY_MILLIS, halfWatchdogMillis)).unref();
+  notify();
+}
+
+/** The line of `systemctl status`. Unlike READY, it has the readiness of /readyz. */
+function statusOf(source: MonitorSource): string {
+  const { error } = readyz(source).body;
+  const readiness = error === undefined ? "ready" : `not ready: ${error}`;
+  const role = source.core.pair?.status.role;
+  return role === undefined ? readiness : `${role}, ${readiness}`;
+}
