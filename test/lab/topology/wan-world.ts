@@ -11,7 +11,7 @@ import type { ClusterSpec, Description } from "./description.ts";
 import { NATS } from "./link-world.ts";
 import { World } from "./world.ts";
 
-export const ACCOUNT = "APP";
+const ACCOUNT = "APP";
 
 export type Sites = Readonly<Record<"east" | "west", Site>>;
 
