@@ -1,6 +1,7 @@
 // The admin socket: its file, and the operations that it offers.
 
-import { chmodSync, existsSync, lstatSync, rmSync } from "node:fs";
+import { accessSync, chmodSync, constants, existsSync, lstatSync, rmSync } from "node:fs";
+import { dirname } from "node:path";
 import type { AdminConfiguration } from "../config/blocks/process.ts";
 import type { Log } from "../lib/log.ts";
 import { requestUrl } from "../lib/request-url.ts";
@@ -9,7 +10,7 @@ import { AdminServer, json } from "../monitoring/admin-server.ts";
 import type { TimeBudget } from "../monitoring/common/time-budget.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
 import { UnixPeers } from "../net/linux/unix-peers.ts";
-import { isListening } from "../net/unix-socket.ts";
+import { isListening, SERVICE_SOCKET, usualSockets } from "../net/unix-socket.ts";
 import type { IsthmusServer } from "./appliance.ts";
 import { askerOf } from "./asker.ts";
 import { stateOf } from "./state.ts";
@@ -39,19 +40,22 @@ const LOGGED_GET = "/-/tap";
 /** The socket of an admin server. It logs who sent which command. */
 export class AdminSocket {
   readonly #peers = UnixPeers.open();
+  readonly #path: string;
 
   constructor(
     private readonly configuration: AdminConfiguration,
     private readonly server: AdminServer,
-  ) {}
+  ) {
+    this.#path = socketPathOf(configuration);
+  }
 
   /** Throws an Error with the cause. The path must not exist. */
   start(log: Log): void {
-    const { socket, mode } = this.configuration;
+    const socket = this.#path;
     const umask = process.umask(FIRST_UMASK);
     try {
       this.server.start(socket, (request) => this.#logCommand(request, log));
-      chmodSync(socket, mode);
+      chmodSync(socket, this.configuration.mode);
     } catch (error) {
       throw new Error(`Error opening the admin socket: ${(error as Error).message}`);
     } finally {
@@ -64,13 +68,31 @@ export class AdminSocket {
   #logCommand(request: Request, log: Log): void {
     const { pathname, search } = requestUrl(request);
     if (!pathname.startsWith(ADMIN_PREFIX) || (request.method === "GET" && pathname !== LOGGED_GET)) return;
-    const asker = askerOf(this.#peers?.at(this.configuration.socket) ?? []);
+    const asker = askerOf(this.#peers?.at(this.#path) ?? []);
     log.info(`Admin request ${request.method} ${pathname}${search} from ${asker}`);
   }
 
   async stop(): Promise<void> {
     await this.server.stop();
-    rmSync(this.configuration.socket, { force: true });
+    rmSync(this.#path, { force: true });
+  }
+}
+
+/** For `auto`, the first usual socket whose folder this user may write to. Throws if there is none. */
+export function socketPathOf({ socket }: AdminConfiguration): string {
+  if (socket !== "auto") return socket;
+  const found = usualSockets().find((path) => isWritable(dirname(path)));
+  if (found !== undefined) return found;
+  const folders = `neither ${dirname(SERVICE_SOCKET)} nor the home folder is writable`;
+  throw new Error(`admin: auto has no folder, because ${folders}; write the path of the socket instead`);
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK);
+    return true;
+  } catch {
+    return false;
   }
 }
 

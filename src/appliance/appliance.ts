@@ -25,7 +25,7 @@ import { SYSTEM_SOCKETS } from "../net/link/sockets.ts";
 import { Core } from "../server/core.ts";
 import { wouldInterrupt } from "../server/interruptions.ts";
 import { accountSource } from "./account-source.ts";
-import { AdminSocket, adminServer, removeStaleSocket } from "./admin.ts";
+import { AdminSocket, adminServer, removeStaleSocket, socketPathOf } from "./admin.ts";
 import { switchOverBeforeReload } from "./before-reload.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
 import { Control, type Load } from "./control.ts";
@@ -109,7 +109,7 @@ export class IsthmusServer {
   /** Opens the listeners, then dials. Throws an Error that names the listener that cannot be opened. */
   async start(): Promise<void> {
     const { admin } = this.#loaded.configuration;
-    if (admin !== null) await removeStaleSocket(admin.socket);
+    if (admin !== null) await removeStaleSocket(socketPathOf(admin));
     if (this.#stopped === null) this.#start();
   }
 

@@ -1,16 +1,16 @@
 // HTTP client for a running server, over its admin socket or its monitoring port.
 
 import { causeOf } from "../lib/system-error.ts";
-import { isListening } from "../net/unix-socket.ts";
+import { isListening, SERVICE_SOCKET, usualSockets } from "../net/unix-socket.ts";
 import { CommandError } from "./command.ts";
-
-/** The admin socket in packaging/isthmus.service and in the documentation. */
-export const DEFAULT_SOCKET = "/run/isthmus/admin.sock";
 
 /** The default address of monitoring. */
 export const DEFAULT_URL = "http://127.0.0.1:8222";
 
-const SOCKET_FLAG = `--admin SOCKET (default: ${DEFAULT_SOCKET}, if this user may open it)`;
+/** For help and errors. */
+export const DEFAULT_SOCKETS = `${SERVICE_SOCKET} or ~/.isthmus.sock`;
+
+const SOCKET_FLAG = `--admin SOCKET (default: ${DEFAULT_SOCKETS}, if this user may open it)`;
 
 /** Time limit for a response. Unit: milliseconds. */
 const RESPONSE_MILLIS = 10_000;
@@ -35,13 +35,14 @@ export class ServerClient {
   readonly #unix: { readonly unix: string } | object;
 
   /**
-   * The server that the flags name. If they name none: the default socket, which also answers for monitoring.
-   * Only the user of the server and root may open it, so other users get the default port.
+   * The server that the flags name. If they name none: the first usual socket that answers. Only the user of
+   * the server and root may open it, so other users get the default port.
    */
-  static async find({ admin, url }: ServerAddress, socket = DEFAULT_SOCKET): Promise<ServerClient> {
+  static async find({ admin, url }: ServerAddress, sockets = usualSockets()): Promise<ServerClient> {
     if (admin !== undefined && url !== undefined) throw new Error("--admin and --url cannot be combined");
-    const hasDefaultSocket = (admin ?? url) === undefined && (await isListening(socket));
-    return new ServerClient(hasDefaultSocket ? { admin: socket } : { admin, url });
+    if ((admin ?? url) !== undefined) return new ServerClient({ admin, url });
+    for (const socket of sockets) if (await isListening(socket)) return new ServerClient({ admin: socket });
+    return new ServerClient({});
   }
 
   constructor({ admin, url = DEFAULT_URL }: ServerAddress) {

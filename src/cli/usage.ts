@@ -3,7 +3,7 @@
 import { COMMANDS } from "./commands.ts";
 import { HELP } from "./flags.ts";
 import { table } from "./output.ts";
-import { DEFAULT_SOCKET, DEFAULT_URL } from "./server-client.ts";
+import { DEFAULT_SOCKETS, DEFAULT_URL } from "./server-client.ts";
 
 const NOTES = `isthmus <command> --help lists the options of a command.
 
@@ -11,7 +11,7 @@ Options override the configuration file. They can be written with one dash or tw
 space or = before the value. -T=false turns an option off.
 
 Commands that ask a running server use its admin socket (--admin); those that only read also work
-with its monitoring port (--url). Default: ${DEFAULT_SOCKET} if this user may open it,
+with its monitoring port (--url). Default: ${DEFAULT_SOCKETS},
 else ${DEFAULT_URL}. Exit code: 0 on success, 1 if the server reports a problem, 2 if the
 server cannot be reached.
 `;

@@ -122,12 +122,12 @@ describe("Isthmus", () => {
 
   test("without an address, commands use the default socket if it answers, else the monitoring port", async () => {
     server = await IsthmusProcess.start(dir);
-    const found = await ServerClient.find({}, server.socket);
+    const found = await ServerClient.find({}, [join(dir, "none.sock"), server.socket]);
     expect([found.isAdmin, found.address]).toEqual([true, server.socket]);
     expect(await found.get("/-/log-level")).toEqual({ level: "info" });
     await server.process.kill();
     expect(existsSync(server.socket)).toBe(true);
-    const left = await ServerClient.find({}, server.socket);
+    const left = await ServerClient.find({}, [server.socket]);
     expect([left.isAdmin, left.address]).toEqual([false, "http://127.0.0.1:8222"]);
     expect(() => left.requireAdmin()).toThrow("write --admin SOCKET");
   });

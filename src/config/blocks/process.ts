@@ -30,7 +30,7 @@ function fileMode() {
 
 export const ADMIN_SOCKET = key(
   socketPath(),
-  "Path of the socket. A leftover socket file of a stopped server is replaced.",
+  "Path of the socket. auto: /run/isthmus/admin.sock if its folder is writable, else ~/.isthmus.sock.",
   { restart: true, required: "the socket has no path; write socket: /run/isthmus/admin.sock" },
 );
 
@@ -42,7 +42,7 @@ const ADMIN = choice(
       mode: key(fileMode(), "File permissions of the socket.", { default: "0600", restart: true }),
     }),
   ],
-  { wants: "the path of a socket, or socket and mode", example: "/run/isthmus/admin.sock" },
+  { wants: "auto, the path of a socket, or socket and mode", example: "/run/isthmus/admin.sock" },
 );
 
 /** Minimum lame duck duration that nats-server accepts, so that clients have time to reconnect elsewhere. */
