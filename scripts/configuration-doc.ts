@@ -11,6 +11,7 @@ import {
   type UnsupportedKeys,
   type ValueKind,
 } from "../src/config/schema/schema.ts";
+import { EXAMPLES } from "./configuration-examples.ts";
 
 export const CONFIGURATION_PAGE = new URL("../docs/reference/configuration.md", import.meta.url).pathname;
 
@@ -18,8 +19,8 @@ const HEAD = `# Configuration
 
 <!-- Written by \`bun run generate\` from src/config. -->
 
-All keys of the file that \`isthmus -c FILE\` reads. [\`appliance.yaml\`](../../appliance.yaml) has the same
-keys with example values. Editors can use the [JSON schema](appliance.schema.json). \`isthmus check -c
+All keys of the file that \`isthmus -c FILE\` reads. [\`appliance.yaml\`](../../appliance.yaml) is a short
+file to begin with. Editors can use the [JSON schema](appliance.schema.json). \`isthmus check -c
 FILE\` reports errors and risky settings.
 
 - **Format**: YAML or JSON. A file with the extension \`.conf\` is read in nats-server's format. Keys are
@@ -87,7 +88,8 @@ class Page {
   }
 
   #section(block: Block): string {
-    return `\n### \`${block.path}\`\n\n${this.#table(block)}${this.#below(block.path, block.keys)}`;
+    const example = EXAMPLES[block.path]?.replace(/.*/s, "```yaml$&```\n\n") ?? "";
+    return `\n### \`${block.path}\`\n\n${example}${this.#table(block)}${this.#below(block.path, block.keys)}`;
   }
 
   #table({ path, keys, unsupported }: Block): string {

@@ -3,9 +3,12 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { CONFIGURATION_PAGE, configurationPage } from "../../scripts/configuration-doc.ts";
+import { EXAMPLES } from "../../scripts/configuration-examples.ts";
 import { CHAPTERS, SETTINGS } from "../../src/config/blocks/config.ts";
+import { alternative, type Key, type ValueKind } from "../../src/config/schema/schema.ts";
 
 const PAGE = configurationPage();
+const ROWS = PAGE.split("\n");
 
 test("the page is up to date; bun run generate writes it", () => {
   expect(readFileSync(CONFIGURATION_PAGE, "utf8")).toBe(PAGE);
@@ -14,6 +17,33 @@ test("the page is up to date; bun run generate writes it", () => {
 test("the chapters contain every key of the file once", () => {
   const keys = Object.values(CHAPTERS).flatMap((chapter) => Object.keys(chapter));
   expect(keys.sort()).toEqual(Object.keys(SETTINGS.keys).sort());
+});
+
+/** The keys of a kind, and of all blocks in it. */
+function keysOf(kind: ValueKind): [name: string, key: Key][] {
+  const inner = alternative(kind, "map");
+  if (inner.is === "table" || inner.is === "list") return keysOf(inner.entry);
+  if (inner.is !== "block") return [];
+  return Object.entries(inner.keys).flatMap((entry) => [entry, ...keysOf(entry[1].kind)]);
+}
+
+test("every key has a row with its other names, and its help is one short sentence or two", () => {
+  const keys = keysOf(SETTINGS);
+  expect(keys.length).toBeGreaterThan(180);
+  for (const [name, { help, aliases = [] }] of keys) {
+    expect(help).toMatch(/^[^\n]{10,110}\.$/);
+    const words = [`</a>\`${name}\``, help.split(/ \(default|\|/)[0]!, ...aliases.map((one) => `\`${one}\``)];
+    expect([name, help, ROWS.some((row) => words.every((word) => row.includes(word)))]).toEqual([
+      name,
+      help,
+      true,
+    ]);
+  }
+});
+
+test("every example is in its section", () => {
+  for (const [path, text] of Object.entries(EXAMPLES))
+    expect(PAGE).toContain(`\`${path}\`\n\n\`\`\`yaml${text}`);
 });
 
 test("anchors are unique, and every link within the page has a target", () => {
@@ -38,6 +68,6 @@ test.each([
   ["key-leafnodes.remotes.credentials", "Also: `creds`."],
   ["key-gateway.gateways.accounts.name.allow", "a subject or a list of subjects | all | yes"],
 ])("the row of %s contains %p", (id, words) => {
-  const row = PAGE.split("\n").find((line) => line.startsWith(`| <a id="${id}">`));
+  const row = ROWS.find((line) => line.startsWith(`| <a id="${id}">`));
   expect(row).toContain(words);
 });

@@ -5,6 +5,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { parse } from "yaml";
 import { SCHEMA_FILE, schemaText } from "../../scripts/schema-file.ts";
+import { SETTINGS } from "../../src/config/blocks/config.ts";
+import { changes } from "./reload-changes.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const schema = JSON.parse(readFileSync(SCHEMA_FILE, "utf8")) as Json;
@@ -78,7 +80,6 @@ function isOf(value: unknown, type: unknown): boolean {
   return type === "integer" ? Number.isInteger(value) : typeof value === type;
 }
 
-const reference = readFileSync(join(ROOT, "appliance.yaml"), "utf8");
 const patterns = readdirSync(join(ROOT, "examples/patterns"), { recursive: true, encoding: "utf8" })
   .filter((name) => name.endsWith(".yaml"))
   .map((name) => join("examples/patterns", name));
@@ -100,10 +101,21 @@ describe.each(["appliance.yaml", ...patterns])("%s", (name) => {
   test("is valid", () => expect(refusals(parse(text), schema)).toEqual([]));
 });
 
-test("the reference file with every key on is valid", () => {
-  const everything: unknown = parse(reference.replaceAll(/^( *)#(?=[^ \n])/gm, "$1"));
-  expect(Object.keys(everything as object).length).toBeGreaterThan(30);
-  expect(refusals(everything, schema)).toEqual([]);
+test("a configuration with any key is valid", async () => {
+  for (const { key, after } of await changes()) expect([key, refusals(after, schema)]).toEqual([key, []]);
+});
+
+test("every key of the top level is there, with its help", () => {
+  const { properties, additionalProperties } = schema as { properties: Json; additionalProperties: boolean };
+  expect(additionalProperties).toBe(false);
+  expect(Object.keys(properties).sort()).toEqual(Object.keys(SETTINGS.keys).sort());
+  expect(properties["max_payload"]).toMatchObject({
+    default: "1MB",
+    type: ["string", "number"],
+    description: "Maximum size of a message from a client, including headers.",
+    "x-unit": "bytes",
+    "x-reload": true,
+  });
 });
 
 test.each([
