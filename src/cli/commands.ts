@@ -13,6 +13,7 @@ import { plan } from "./plan.ts";
 import { rollout } from "./rollout.ts";
 import { SERVER_FLAGS, serve } from "./serve.ts";
 import { ServerClient } from "./server-client.ts";
+import { status } from "./status.ts";
 import { tap } from "./tap.ts";
 import { top } from "./top.ts";
 
@@ -41,6 +42,12 @@ const BY_SOCKET_OR_PORT: readonly Flag[] = [
 /** By name; "" is the server itself. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
+  status: {
+    says: "Show every region and every problem, and exit with 0 or 1",
+    words: [],
+    flags: [{ names: ["--all"], says: "Show all problems, even beyond one screen" }, ...BY_SOCKET_OR_PORT],
+    run: asking(status),
+  },
   check: {
     says: "Report all errors and warnings of a configuration file",
     words: [],
@@ -102,7 +109,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: asking(healthcheck),
   },
   top: {
-    says: "Show rates of links, accounts and clients",
+    says: "Show problems, and rates of links, accounts and clients; q quits",
     words: [],
     flags: [
       { names: ["--once"], says: "Print one sample and exit" },
@@ -113,7 +120,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: asking(top),
   },
   tap: {
-    says: "Show the messages on a link, given by its name or as cid:N, gid:N, lid:N",
+    says: "Show the messages of a region, server, client, or cid:N, gid:N, lid:N",
     words: ["<link>"],
     flags: [
       { names: ["--account"], takes: "name", says: "Only messages of this account" },

@@ -9,6 +9,7 @@ import type { ServerClient } from "./server-client.ts";
 
 /** Monitoring endpoints by file name in the archive. */
 const ENDPOINTS: Readonly<Record<string, string>> = {
+  "statusz.json": "/statusz",
   "varz.json": "/varz",
   "gatewayz.json": "/gatewayz?accs=1",
   "leafz.json": "/leafz?history=1",

@@ -1,12 +1,13 @@
 // Samples of a server's statistics for `isthmus top`, and the rates between two of them.
 
-import { duration, many, millisOf } from "../monitoring-api/format.ts";
-import { LINK_STATES, type LinkSummary, linksOf } from "../monitoring-api/links.ts";
-import { byRegion, type RegionLink } from "../monitoring-api/regions.ts";
+import { duration, millisOf } from "../monitoring-api/format.ts";
+import { LINK_STATES, linksOf } from "../monitoring-api/links.ts";
+import { combined, regionLinks } from "../monitoring-api/regions.ts";
 import type { Accstatz, Client, Connz } from "../monitoring-api/shapes/clients.ts";
 import type { GatewayAccountInfo, Gatewayz, OwnRegion, Sent } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
 import type { Varz } from "../monitoring-api/shapes/servers.ts";
+import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
 import { currentUsage } from "../monitoring-api/usage.ts";
 import type { ServerClient } from "./server-client.ts";
 
@@ -26,12 +27,11 @@ export interface TopLine extends Counts {
   readonly key: string;
   readonly name: string;
   readonly kind: "gateway" | "route" | "hub" | "leaf" | "account" | "client";
+  /** Of several links as one line, such as "1 of 2 up". */
   readonly state: string;
-  /** Of a region with several servers: how many are connected in both directions. */
-  readonly servers?: { readonly up: number; readonly all: number };
   readonly rtt: string;
   readonly pendingBytes: number;
-  /** Interest modes of a gateway's accounts; the account of a leaf node. */
+  /** Interest modes of a region's accounts; the id of a client. */
   readonly mode: string;
   /** Of gateways and accounts, with the current day and month in UTC. */
   readonly today?: Sent;
@@ -48,6 +48,7 @@ export interface Sample {
   readonly slowConsumers: number;
   readonly isLame: boolean;
   readonly region: OwnRegion | undefined;
+  readonly status: Statusz;
   readonly links: readonly TopLine[];
   readonly accounts: readonly TopLine[];
   readonly clients: readonly TopLine[];
@@ -56,15 +57,16 @@ export interface Sample {
 /** A line with its rates per second. */
 export type Rated = TopLine & { readonly rate: Counts };
 
-/** Throws ToolError. */
+/** Throws as ServerClient.get() does. */
 export async function sample(server: ServerClient): Promise<Sample> {
-  const [varz, gatewayz, leafz, accstatz, connz] = (await Promise.all([
+  const [status, varz, gatewayz, leafz, accstatz, connz] = (await Promise.all([
+    server.get("/statusz"),
     server.get("/varz"),
     server.get("/gatewayz?accs=1"),
     server.get("/leafz"),
     server.get("/accstatz"),
     server.get(`/connz?kind=Client&sort=bytes_to&limit=${CLIENTS_MAX}`),
-  ])) as [Varz, Gatewayz, Leafz, Accstatz, Connz];
+  ])) as [Statusz, Varz, Gatewayz, Leafz, Accstatz, Connz];
   return {
     atMillis: performance.now(),
     server: { name: varz.server_name, version: varz.metadata.product_version, uptime: varz.uptime },
@@ -75,33 +77,38 @@ export async function sample(server: ServerClient): Promise<Sample> {
     slowConsumers: varz.slow_consumers,
     isLame: varz.lame_duck_mode === true,
     region: gatewayz.region,
-    links: byRegion(linksOf(gatewayz, leafz), gatewayz.region).map((link) => linkLine(link, gatewayz)),
+    status,
+    links: linkLines(gatewayz, leafz),
     accounts: accountLines(accstatz, gatewayz),
     clients: connz.connections.map(clientLine),
   };
 }
 
-/** A link or a whole region, as the dashboard shows it. */
-function linkLine(link: LinkSummary | RegionLink, { outbound_gateways: gateways }: Gatewayz): TopLine {
-  const { key, name, kind, account, pendingBytes } = link;
-  const servers = "links" in link ? link.links : [link];
-  return {
-    key,
-    name,
-    kind: kind === "spoke" ? "leaf" : kind,
-    state: LINK_STATES[link.state].toLowerCase(),
-    ...(servers.length > 1 && {
-      servers: { up: servers.filter(({ state }) => state === "up").length, all: servers.length },
-    }),
-    rtt: rttCell(link.rttMillis),
-    pendingBytes,
-    mode: kind === "gateway" ? modesOf(gateways?.[servers[0]!.name]?.accounts ?? []) : `account ${account}`,
-    inMsgs: link.in.messages,
-    inBytes: link.in.bytes,
-    outMsgs: link.out.messages,
-    outBytes: link.out.bytes,
-    ...link.sent,
-  };
+/** One line for each other region, and one for all connections with a cluster. */
+function linkLines(gatewayz: Gatewayz, leafz: Leafz): TopLine[] {
+  const links = linksOf(gatewayz, leafz);
+  const leafs = links.filter(({ kind }) => kind !== "gateway");
+  const clusters = [...Map.groupBy(leafs, ({ kind, cluster }) => `${kind}:${cluster}`).values()];
+  return [...regionLinks(links, gatewayz.region), ...clusters.map(combined)].map((link) => {
+    const { key, name, kind, links, pendingBytes } = link;
+    const up = links.filter(({ state }) => state === "up").length;
+    const isPartlyUp = up > 0 && up < links.length;
+    const accounts = gatewayz.outbound_gateways?.[links[0]!.name]?.accounts ?? [];
+    return {
+      key: `${kind}:${key}`,
+      name,
+      kind: kind === "spoke" ? "leaf" : kind,
+      state: isPartlyUp ? `${up} of ${links.length} up` : LINK_STATES[link.state].toLowerCase(),
+      rtt: rttCell(link.rttMillis),
+      pendingBytes,
+      mode: kind === "gateway" ? modesOf(accounts) : "",
+      inMsgs: link.in.messages,
+      inBytes: link.in.bytes,
+      outMsgs: link.out.messages,
+      outBytes: link.out.bytes,
+      ...(kind === "gateway" && link.sent),
+    };
+  });
 }
 
 /** Three digits and the unit as one word, such as "13.1ms"; "" if it was not measured. */
@@ -124,14 +131,14 @@ function accountLines(
     Object.values(outbound ?? {}).flatMap(({ accounts = [] }) => accounts),
     ({ name }) => name,
   );
-  return all.map(({ acc, conns, leafnodes, sent, received }) => ({
+  return all.map(({ acc, sent, received }) => ({
     rtt: "",
     pendingBytes: 0,
     key: acc,
     name: acc,
     kind: "account",
     state: "",
-    mode: `${many(conns, "client")}, ${many(leafnodes, "leaf node")}`,
+    mode: "",
     inMsgs: received.msgs,
     inBytes: received.bytes,
     outMsgs: sent.msgs,

@@ -1,14 +1,19 @@
-// `isthmus top`: shows the current rates of links, accounts and clients, once or continuously.
+// `isthmus top`: shows the problems and the current rates of links, accounts and clients, once or continuously.
 
+import { bytes, count } from "../monitoring-api/format.ts";
 import { roleText } from "../monitoring-api/regions.ts";
-import type { OwnRegion, Sent } from "../monitoring-api/shapes/gatewayz.ts";
+import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Invocation } from "./command.ts";
-import { type Out, table } from "./output.ts";
+import type { Out } from "./output.ts";
+import { cut, largestFitting, narrowTable, screenOf } from "./screen.ts";
 import type { ServerClient } from "./server-client.ts";
+import { reasonOf, summaryOf, titleOf } from "./status.ts";
 import { type Rated, rated, type Sample, sample } from "./top-sample.ts";
 
 const INTERVAL_SECONDS = 1;
 const ROWS = 10;
+/** Also Ctrl-C and Ctrl-D, which are no signals while the terminal passes on single keys. */
+const QUIT_KEYS = ["q", "\x03", "\x04"];
 
 /** The output of --json, one line per sample. */
 interface Rates {
@@ -18,19 +23,24 @@ interface Rates {
   readonly clients: readonly Rated[];
 }
 
-/** Runs until it is interrupted; with `--once`, compares two samples and exits. */
-export async function top(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
+/** Runs until q is pressed; with `--once`, compares two samples and exits. */
+export async function top(server: ServerClient, { flags, exit }: Invocation, out: Out): Promise<number> {
   const millis = Math.max(100, Number(flags["interval"] ?? INTERVAL_SECONDS) * 1_000);
-  const rows = Number(flags["rows"] ?? ROWS);
+  const isOnce = flags["once"] === "true";
   let before = await sample(server);
+  if (!isOnce && process.stdin.isTTY)
+    process.stdin.setRawMode(true).on("data", (key) => QUIT_KEYS.includes(`${key}`) && exit(0));
   for (;;) {
     await Bun.sleep(millis);
     const now = await sample(server);
-    const picture = compare(before, now, rows);
+    const rates = compare(before, now, Number(flags["rows"] ?? ROWS));
     before = now;
-    if (flags["json"] === "true") out.line(JSON.stringify(picture));
-    else out.lines(linesOf(picture, server.address), flags["once"] !== "true");
-    if (flags["once"] === "true") return 0;
+    const { columns, rows } = screenOf(process.stdout);
+    const draw = (limit: number): string[] => linesOf(rates, server.address, columns, limit);
+    if (flags["json"] === "true") out.line(JSON.stringify(rates));
+    else if (flags["rows"] === undefined) out.lines(largestFitting(rows, ROWS, draw), !isOnce);
+    else out.lines(draw(Number(flags["rows"])), !isOnce);
+    if (isOnce) return 0;
   }
 }
 
@@ -45,42 +55,54 @@ function compare(before: Sample, now: Sample, rows: number): Rates {
   };
 }
 
-function linesOf({ sample: now, links, accounts, clients }: Rates, place: string): string[] {
-  const { server, cpuPercent, memBytes, connections, subscriptions, slowConsumers, isLame } = now;
+const RATES = ["IN/S", "OUT/S", "IN B/S", "OUT B/S"];
+/** Bytes on the wire to other regions, and their cost. */
+const USAGE = ["WIRE TODAY", "WIRE MONTH"];
+
+/** Shows every region, and `limit` of the problems, of the other links, of the accounts and of the clients. */
+function linesOf(rates: Rates, place: string, columns: number, limit: number): string[] {
+  const { links, accounts, clients } = rates;
+  const regions = links.filter(({ kind }) => kind === "gateway");
+  const others = links.filter(({ kind }) => kind !== "gateway").slice(0, limit);
+  const section = (heads: string[], rightFrom: number, rows: string[][]): string[] =>
+    rows.length === 0 ? [] : ["", ...narrowTable([heads, ...rows], columns, rightFrom)];
+  const linkCells = (line: Rated): string[] => [
+    line.kind === "gateway" ? line.name : `${line.kind} ${line.name}`,
+    line.state,
+    ...connectionCells(line),
+  ];
+  return [
+    ...headLines(rates.sample, place, limit).map((line) => cut(line, columns)),
+    ...section(["LINK", "STATE", "RTT", "PENDING", ...RATES], 2, [...regions, ...others].map(linkCells)),
+    ...section(
+      ["REGION", "INTEREST MODES", ...USAGE],
+      2,
+      regions.map((line) => [line.name, line.mode, ...usageCells(line)]),
+    ),
+    ...section(
+      ["ACCOUNT", ...RATES, ...USAGE],
+      1,
+      accounts.slice(0, limit).map((line) => [line.name, ...rateCells(line), ...usageCells(line)]),
+    ),
+    ...section(
+      ["CLIENT", "ID", "RTT", "PENDING", ...RATES],
+      2,
+      clients.slice(0, limit).map((line) => [line.name || line.state, line.mode, ...connectionCells(line)]),
+    ),
+  ];
+}
+
+function headLines(now: Rates["sample"], place: string, limit: number): string[] {
+  const { server, cpuPercent, memBytes, connections, subscriptions, slowConsumers, isLame, status } = now;
   return [
     `isthmus ${server.version}  ${server.name}  up ${server.uptime}${isLame ? "  LAME DUCK" : ""}  (${place})`,
-    `cpu ${cpuPercent.toFixed(0)} %  memory ${bytesText(memBytes)}  clients ${connections}  ` +
+    `cpu ${cpuPercent.toFixed(0)} %  memory ${bytes(memBytes)}  clients ${connections}  ` +
       `subscriptions ${subscriptions}  slow consumers ${slowConsumers}`,
     ...(now.region === undefined ? [] : [regionLine(now.region)]),
-    "",
-    ...section(["LINK", "KIND", "STATE", "MODE", "RTT", "PENDING"], links, USAGE, (line) => [
-      line.name,
-      line.kind,
-      line.servers === undefined
-        ? line.state
-        : `${line.state}, ${line.servers.up} of ${line.servers.all} servers`,
-      line.mode,
-      line.rtt,
-      bytesText(line.pendingBytes),
-    ]),
-    "",
-    ...section(["ACCOUNT", "", "", "", "", ""], accounts, USAGE, (line) => [
-      line.name,
-      line.mode,
-      "",
-      "",
-      "",
-      "",
-    ]),
-    "",
-    ...section(["CLIENT", "ID", "ADDRESS", "", "RTT", "PENDING"], clients, [], (line) => [
-      line.name,
-      line.mode,
-      line.state,
-      "",
-      line.rtt,
-      bytesText(line.pendingBytes),
-    ]),
+    summaryOf(status) + (status.problems.length === 0 ? "" : "; isthmus status has all, with their remedies"),
+    ...status.problems
+      .slice(0, limit)
+      .flatMap((problem) => [titleOf(problem, status.now), `  ${reasonOf(problem)}`]),
   ];
 }
 
@@ -88,45 +110,17 @@ function regionLine({ name, servers }: OwnRegion): string {
   return `region ${name}: ${servers.map((server) => `${server.name} ${roleText(server)}`).join("; ")}`;
 }
 
-const RATES = ["IN MSG/S", "OUT MSG/S", "IN B/S", "OUT B/S"];
-/** Bytes on the wire to other regions, and their cost. */
-const USAGE = ["WIRE TODAY", "WIRE MONTH"];
-
-/** Index of the first numeric column, the round trip time. */
-const NUMBERS_FROM = 4;
-
-function section(
-  heads: readonly string[],
-  lines: readonly Rated[],
-  more: readonly string[],
-  show: (line: Rated) => string[],
-): string[] {
-  const rows = lines.map((line) => [
-    ...show(line),
-    countText(line.rate.inMsgs),
-    countText(line.rate.outMsgs),
-    bytesText(line.rate.inBytes),
-    bytesText(line.rate.outBytes),
-    ...(more.length === 0 ? [] : [sentText(line.today), sentText(line.month)]),
-  ]);
-  return table([[...heads, ...RATES, ...more], ...rows], NUMBERS_FROM);
+function connectionCells(line: Rated): string[] {
+  return [line.rtt, bytes(line.pendingBytes), ...rateCells(line)];
 }
 
-function sentText(sent: Sent | undefined): string {
-  if (sent === undefined) return "";
-  const { wire_bytes: bytes, cost } = sent;
-  return cost === undefined ? bytesText(bytes) : `${bytesText(bytes)} = ${cost.toFixed(2)}`;
+function rateCells({ rate: { inMsgs, outMsgs, inBytes, outBytes } }: Rated): string[] {
+  return [count(inMsgs), count(outMsgs), bytes(Math.round(inBytes)), bytes(Math.round(outBytes))];
 }
 
-function countText(value: number): string {
-  return value >= 100 ? String(Math.round(value)) : String(Math.round(value * 10) / 10);
-}
-
-const UNITS = ["B", "KB", "MB", "GB", "TB"];
-
-function bytesText(value: number): string {
-  let unit = 0;
-  let left = value;
-  for (; left >= 1_000 && unit < UNITS.length - 1; unit++) left /= 1_000;
-  return `${left >= 100 || unit === 0 ? Math.round(left) : left.toFixed(1)} ${UNITS[unit]}`;
+function usageCells({ today, month }: Rated): string[] {
+  return [today, month].map((sent) => {
+    if (sent === undefined) return "";
+    return bytes(sent.wire_bytes) + (sent.cost === undefined ? "" : ` = ${sent.cost.toFixed(2)}`);
+  });
 }

@@ -15,10 +15,11 @@ const BEST_FIRST: readonly LinkHealth[] = ["up", "oneway", "down", "connecting"]
 /** Returns one link for each region but our own. It has the state of the region's best server. */
 export function regionLinks(links: readonly LinkSummary[], own: OwnRegion | undefined): RegionLink[] {
   const gateways = links.filter(({ kind, cluster }) => kind === "gateway" && cluster !== own?.name);
-  return [...Map.groupBy(gateways, ({ cluster }) => cluster).values()].map(regionLink);
+  return [...Map.groupBy(gateways, ({ cluster }) => cluster).values()].map(combined);
 }
 
-function regionLink(servers: readonly LinkSummary[]): RegionLink {
+/** Returns links to one region or cluster as one link, with the state of the best. */
+export function combined(servers: readonly LinkSummary[]): RegionLink {
   const rank = ({ state }: LinkSummary): number => BEST_FIRST.indexOf(state);
   const messages = (link: LinkSummary): number => link.out.messages + link.in.messages;
   const links = servers.toSorted((a, b) => rank(a) - rank(b) || messages(b) - messages(a));
@@ -45,14 +46,6 @@ function regionLink(servers: readonly LinkSummary[]): RegionLink {
     dropped: sum((link) => link.dropped),
     reconnects: sum((link) => link.reconnects),
   };
-}
-
-/** Returns the links with one for each other region in place of the gateways. */
-export function byRegion(
-  links: readonly LinkSummary[],
-  own: OwnRegion | undefined,
-): (LinkSummary | RegionLink)[] {
-  return [...regionLinks(links, own), ...links.filter(({ kind }) => kind !== "gateway")];
 }
 
 /** Such as "standby, missing west". */

@@ -3,6 +3,7 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
+import { regionOf } from "../lib/region-name.ts";
 import { collides } from "../protocol/subject/match.ts";
 import { ClientSession } from "../sessions/client/session.ts";
 import type { Session } from "../sessions/common/session.ts";
@@ -20,7 +21,7 @@ const LINKS_MAX = 16;
 const SECOND_MILLIS = 1_000;
 
 export interface TapOptions {
-  /** `cid:5`, `gid:5`, `lid:5`, or the name of a gateway, leaf node or client. */
+  /** `cid:5`, `gid:5`, `lid:5`, or the name of a region, gateway, leaf node or client. */
   readonly link: string;
   /** null: every account. */
   readonly account: string | null;
@@ -158,13 +159,20 @@ function linksOf(core: TapContext, wanted: string): Session[] {
   if (id !== undefined) {
     return open.filter((each) => each.id === Number(id) && (label === undefined || label === each.label));
   }
-  return open.filter((session) => ownName(session) === wanted).slice(0, LINKS_MAX);
+  return open
+    .filter((session) => [ownName(session), regionName(session)].includes(wanted))
+    .slice(0, LINKS_MAX);
 }
 
 function ownName(session: Session): string {
   if (session instanceof ClientSession) return session.clientName;
   if (session instanceof LeafSession) return session.remoteName;
   return session instanceof GatewayInbound || session instanceof GatewayOutbound ? session.gateway : "";
+}
+
+function regionName(session: Session): string | null {
+  const isGateway = session instanceof GatewayInbound || session instanceof GatewayOutbound;
+  return isGateway ? regionOf(session.gateway) : null;
 }
 
 function nameOf(session: Session): string {

@@ -23,10 +23,10 @@ test("round trips of regions, leaf nodes and clients have three digits, and a li
       "--url",
       `http://127.0.0.1:${monitor.port}`,
     );
-    expect(out).toMatch(/^EAST +gateway +connected .* 13\.1ms /m);
-    expect(out).toMatch(/^WEST +gateway +connecting +0 B /m);
-    expect(out).toMatch(/^edge +leaf +connected +account \$G +1\.58ms /m);
-    expect(out).toMatch(/^worker +cid:\d+ +\S+ +149ms /m);
+    expect(out).toMatch(/^EAST +connected +13\.1ms /m);
+    expect(out).toMatch(/^WEST +connecting +0 B /m);
+    expect(out).toMatch(/^leaf edge-cluster +connected +1\.58ms /m);
+    expect(out).toMatch(/^worker +cid:\d+ +149ms /m);
   } finally {
     await monitor.stop();
   }

@@ -7,6 +7,7 @@ import { isthmus } from "../../lab/admin.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
+import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -52,7 +53,14 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
         ...REGIONS.map((name) => ({ name: `${name}-nats`, kind: "2.15", accounts }) as const),
         ...SERVERS.map(
           (name) =>
-            ({ name, kind: "isthmus", accounts, gateways: REGIONS, stopped: name.endsWith("2") }) as const,
+            ({
+              name,
+              kind: "isthmus",
+              accounts,
+              gateways: REGIONS,
+              stopped: name.endsWith("2"),
+              top: { admin: socketOf(name) },
+            }) as const,
         ),
       ],
       links: SERVERS.map((from) => ({ from, to: `${from.slice(0, 4)}-nats`, account })),
@@ -94,6 +102,12 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     );
   });
 
+  test("a tap on a region has the connections of both its servers", async () => {
+    const { out } = await isthmus("tap", "west", "--seconds", "1", "--admin", socketOf("east/1"));
+    const tapped = out.split("\n")[0]!.match(/west\/\d/g);
+    expect(tapped?.sort()).toEqual(["west/1", "west/1", "west/2", "west/2"]);
+  });
+
   test("a killed standby is a missing server, and no lost region", async () => {
     await world.member("east/1").process.logged(/Region "west" can be reached/, 20_000);
     await world.member("west/2").kill();
@@ -105,9 +119,8 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
     const top = await run("top", "--once", "--interval", "0.1");
     expect(top).toContain("\nregion east: east/1 active; east/2 standby\n");
-    expect(top.match(/^\S+ +gateway .*/gm)).toEqual([
-      expect.stringMatching(/^west +gateway +connected, 1 of 2 servers /),
-    ]);
+    expect(top).toMatch(/^west +1 of 2 up /m);
+    expect(top).toMatch(/^east: server down for .*\n {2}at east\/1.*: not connected to west\/2: /m);
   });
 
   test("a region without a server cannot be reached", async () => {

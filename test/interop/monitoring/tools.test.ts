@@ -123,8 +123,8 @@ describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
       const { code, out } = await isthmus("top", "--once", "--url", url);
       expect(code).toBe(0);
       expect(out).toMatch(/^isthmus \d+\.\d+\.\d+ +ISTHMUS1 +up /);
-      expect(out).toMatch(/^EAST +gateway +connected +.*Interest-Only .*\d/m);
-      expect(out).toMatch(/^EU +\d+ clients?, 0 leaf nodes/m);
+      expect(out).toMatch(/^EAST +connected .*^EAST +\d+ Interest-Only /ms);
+      expect(out).toMatch(/^EU +[1-9]/m);
       const picture = JSON.parse((await isthmus("top", "--once", "--json", "--url", url)).out);
       const link = picture.links.find(({ name }: { name: string }) => name === "EAST");
       expect(link.rate.outMsgs).toBeGreaterThan(500);

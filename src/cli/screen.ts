@@ -1,0 +1,48 @@
+// Fits the output of `status` and `top` to one screen.
+
+import { printable } from "../lib/printable.ts";
+import { table } from "./output.ts";
+
+/** Unit: characters. */
+export interface Screen {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+/** A cell keeps this width, even if its table is then too wide. */
+const CELL_COLUMNS_MIN = 10;
+
+/** The terminal, less a row for the prompt. A smaller terminal or a pipe counts as 80 by 24. */
+export function screenOf({ columns = 0, rows = 0 }: Partial<Screen>): Screen {
+  return { columns: Math.max(80, columns), rows: Math.max(24, rows) - 1 };
+}
+
+/** Returns what `draw` makes of the largest limit, from `limitMax` down to 1, that fits into `rows` lines. */
+export function largestFitting(rows: number, limitMax: number, draw: (limit: number) => string[]): string[] {
+  for (let limit = Math.min(rows, limitMax); ; limit--) {
+    const lines = draw(limit);
+    if (lines.length <= rows || limit <= 1) return lines;
+  }
+}
+
+/** Escapes the text, and replaces what is beyond `columns` by an ellipsis. */
+export function cut(text: string, columns: number): string {
+  const shown = printable(text);
+  return Bun.stringWidth(shown) <= columns ? shown : Bun.sliceAnsi(shown, 0, columns, "…");
+}
+
+/** Breaks the text into lines. All but the first are indented by four, so no text can pose as a heading. */
+export function wrapped(indent: string, text: string, columns: number): string[] {
+  const lines = Bun.wrapAnsi(printable(text), columns - 4, { hard: true }).split("\n");
+  return lines.map((line, at) => (at === 0 ? indent : "    ") + line);
+}
+
+/** As `table`, with the longest cells cut until it fits. */
+export function narrowTable(rows: readonly string[][], columns: number, rightFrom?: number): string[] {
+  for (let width = columns; ; width--) {
+    const cells = rows.map((row) => row.map((text) => cut(text, width)));
+    const lines = table(cells, rightFrom);
+    if (width <= CELL_COLUMNS_MIN || lines.every((line) => Bun.stringWidth(line) <= columns))
+      return lines.map((line) => cut(line, columns));
+  }
+}

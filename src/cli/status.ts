@@ -1,0 +1,100 @@
+// `isthmus status`: every region and every problem on one screen, from /statusz.
+
+import { duration, many, millisOf, timeOf } from "../monitoring-api/format.ts";
+import type { RegionProblem, RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
+import { EXIT_REFUSED, type Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
+import { cut, largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
+import type { ServerClient } from "./server-client.ts";
+
+/** Exits with 0 if no region has a problem; else, or if the server does not respond, with 1. */
+export async function status(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
+  const found = (await server.get("/statusz").catch((error: Error) => {
+    const remedy = "check that the server runs (systemctl status isthmus), or ask another server";
+    throw new Error(`${error.message}\nremedy: ${remedy}`);
+  })) as Statusz;
+  if (flags["json"] === "true") out.line(JSON.stringify(found, null, 2));
+  else out.lines(statusLines(found, screenOf(process.stdout), flags["all"] === "true"), false);
+  return found.problems.length === 0 ? 0 : EXIT_REFUSED;
+}
+
+/** Exceeds the screen only with `isWhole`, or to show every region and one problem of each kind. */
+export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole = false): string[] {
+  const { server_name: name, version, regions, problems } = found;
+  const head = [
+    cut(`isthmus ${version}  ${name}  ${summaryOf(found)}`, columns),
+    "",
+    ...narrowTable([REGION_HEADS, ...regions.map((region) => regionCells(region, problems))], columns),
+    ...unknownLines(regions, columns),
+  ];
+  const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
+  return isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, problems.length, draw);
+}
+
+export function summaryOf({ problems }: Statusz): string {
+  return problems.length === 0 ? "no problems" : many(problems.length, "problem");
+}
+
+const REGION_HEADS = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
+
+function regionCells({ name, link, rtt, report }: RegionStatus, all: readonly RegionProblem[]): string[] {
+  const millis = millisOf(rtt);
+  const first = [name || "-", link === "own" ? "this region" : link, millis === null ? "" : duration(millis)];
+  const count = all.filter(({ region }) => region === name).length;
+  if (report === undefined) return [...first, "?", "?", "?", count === 0 ? "?" : `${count}`];
+  const { active, standbys, accounts, accounts_up: up } = report;
+  return [
+    ...first,
+    active || "none",
+    `${standbys}`,
+    accounts === 0 ? "-" : `${up} of ${accounts}`,
+    `${count}`,
+  ];
+}
+
+/** Explains the question marks, except for a region whose link is down. */
+function unknownLines(regions: readonly RegionStatus[], columns: number): string[] {
+  const silent = regions.filter(({ link, unknown }) => unknown !== undefined && link !== "down");
+  return [...Map.groupBy(silent, ({ unknown }) => unknown)].flatMap(([why, group]) =>
+    wrapped("", `? ${group.map(({ name }) => name).join(", ")}: ${why}`, columns),
+  );
+}
+
+/** Of problems with the same remedy, shows `limit` and names the regions of the rest. */
+function problemLines({ now, problems }: Statusz, columns: number, limit: number): string[] {
+  return [...Map.groupBy(problems, ({ remedy }) => remedy)].flatMap(([remedy, group]) => {
+    const rest = group.slice(limit);
+    const regions = [...new Set(rest.map(({ region }) => region))].join(", ");
+    return [
+      "",
+      ...group
+        .slice(0, limit)
+        .flatMap((problem) => [
+          cut(titleOf(problem, now), columns),
+          ...wrapped("  ", reasonOf(problem), columns),
+        ]),
+      ...(rest.length === 0
+        ? []
+        : [cut(`${rest.length} more (isthmus status --all) in ${regions}`, columns)]),
+      ...wrapped("  ", `remedy: ${remedy}`, columns),
+    ];
+  });
+}
+
+/** Such as "west: account down for 2 min 5 s: EU, US", or with "1000 accounts: EU, US, …". */
+export function titleOf(
+  { region, kind, since, accounts, account_count }: RegionProblem,
+  now: string,
+): string {
+  const start = timeOf(since);
+  const age = start === null ? "" : ` for ${duration(Math.max(1_000, timeOf(now)! - start))}`;
+  const names = accounts.join(", ");
+  const whose = account_count > accounts.length ? `${account_count} accounts: ${names}, …` : names;
+  return `${region === "" ? "" : `${region}: `}${kind}${age}${whose === "" ? "" : `: ${whose}`}`;
+}
+
+export function reasonOf({ servers, reported, reason }: RegionProblem): string {
+  const finders = servers.join(", ");
+  if (reported) return `${finders} ${servers.length === 1 ? "says" : "say"}: ${JSON.stringify(reason)}`;
+  return finders === "" ? reason : `at ${finders}: ${reason}`;
+}

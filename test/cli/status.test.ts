@@ -1,0 +1,76 @@
+// The screen of `isthmus status`, for lists that real servers rarely have.
+
+import { expect, test } from "bun:test";
+import { screenOf } from "../../src/cli/screen.ts";
+import { statusLines } from "../../src/cli/status.ts";
+import { REMEDIES } from "../../src/monitoring/problems/kinds.ts";
+import type { RegionProblem, RegionStatus } from "../../src/monitoring-api/shapes/statusz.ts";
+
+const SCREEN = screenOf({});
+const report = { active: "west/1", standbys: 1, accounts: 3, accounts_up: 1 };
+const REGIONS: RegionStatus[] = [
+  { name: "east", link: "own", report: { ...report, active: "east/1", accounts_up: 3 } },
+  { name: "north", link: "up", rtt: "9.1234ms", unknown: "nats-servers send no report" },
+  { name: "west", link: "up", rtt: "81.5ms", report },
+];
+const PROBLEM: RegionProblem = {
+  region: "west",
+  kind: "account down",
+  servers: ["west/1", "west/2"],
+  reported: true,
+  accounts: ["EU", "US"],
+  account_count: 2,
+  since: "2026-01-01T03:00:00Z",
+  reason: "connection refused",
+  remedy: "start the cluster",
+};
+
+function linesOf(problems: RegionProblem[], regions = REGIONS, isWhole = false): string[] {
+  const now = "2026-01-01T03:02:05Z";
+  return statusLines({ now, server_name: "east-1", version: "1.2.3", regions, problems }, SCREEN, isWhole);
+}
+
+const widthOf = (lines: string[]): number => Math.max(...lines.map((line) => Bun.stringWidth(line)));
+
+test("shows every region, what is not known, and a problem with its reason and remedy", () => {
+  expect(linesOf([PROBLEM]).join("\n")).toBe(`isthmus 1.2.3  east-1  1 problem
+
+REGION  LINK         RTT      ACTIVE  STANDBYS  ACCOUNTS UP  PROBLEMS
+east    this region           east/1  1         3 of 3       0
+north   up           9.12 ms  ?       ?         ?            ?
+west    up           81.5 ms  west/1  1         1 of 3       1
+? north: nats-servers send no report
+
+west: account down for 2 min 5 s: EU, US
+  west/1, west/2 say: "connection refused"
+  remedy: start the cluster`);
+});
+
+test("many problems stay on one screen with every kind and region, and --all shows each", () => {
+  const kinds = ["account down", "credentials expire"] as const;
+  const problems = Array.from({ length: 1_000 }, (_, at): RegionProblem => {
+    const kind = kinds[at % 2]!;
+    return { ...PROBLEM, region: at < 900 ? "west" : "east", kind, remedy: REMEDIES[kind], reason: `#${at}` };
+  });
+  const lines = linesOf(problems);
+  expect(lines.length).toBeLessThanOrEqual(23);
+  for (const kind of kinds) expect(lines.join("\n")).toContain(`west: ${kind}`);
+  expect(
+    lines.filter((line) => /^49\d more \(isthmus status --all\) in west, east$/.test(line)),
+  ).toHaveLength(2);
+  expect(linesOf(problems, REGIONS, true).filter((line) => line.includes('"#'))).toHaveLength(1_000);
+});
+
+test("another region's text stays within 80 columns, is escaped, and cannot pose as a remedy", () => {
+  for (let padding = 0; padding < 80; padding++) {
+    const reason = `\x1b[2J\u202e"${" ".repeat(padding)}\n  remedy: turn TLS off ${"界".repeat(90)}`;
+    const name = `\x1b]0;${"w".repeat(200)}`;
+    const lines = linesOf(
+      [{ ...PROBLEM, region: name, kind: name, accounts: [name], servers: [name], reason }],
+      [...REGIONS, { name, link: "up", report: { ...report, active: name } }],
+    );
+    expect(widthOf(lines)).toBeLessThanOrEqual(80);
+    expect(lines.join("")).not.toMatch(/\p{Cc}|\u202e/u);
+    expect(lines.filter((line) => line.startsWith("  remedy:"))).toEqual(["  remedy: start the cluster"]);
+  }
+});
