@@ -101,9 +101,9 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     says: "Query /healthz, and exit with 0 or 1",
     words: [],
     flags: [
-      { names: ["--ready"], says: "Query /readyz instead" },
+      { names: ["--ready"], says: "Wait until /readyz succeeds instead" },
       { names: ["--live"], says: "Query /livez instead" },
-      { names: ["--timeout"], ...SECONDS, says: "Time limit for the response" },
+      { names: ["--timeout"], ...SECONDS, says: "Time limit" },
       ...BY_SOCKET_OR_PORT,
     ],
     run: asking(healthcheck),

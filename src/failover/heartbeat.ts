@@ -28,6 +28,10 @@ export interface HeartbeatState extends Reach, HubLogin {
   readonly clashes?: readonly ReportedClash[];
   /** The causes of recent switchovers to a better standby. */
   readonly damping?: readonly DampedCause[];
+  /** For readiness: the first of its accounts that are down, and the accounts in the peer's `down` that it
+   *  has not connected either. */
+  readonly down?: readonly string[];
+  readonly alsoDown?: readonly string[];
 }
 
 export interface Heartbeat extends HeartbeatState {
@@ -61,6 +65,8 @@ const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
   key: isText,
   clashes: (value) => value === undefined || (Array.isArray(value) && value.every(isClash)),
   damping: (value) => value === undefined || (Array.isArray(value) && value.every(isDamped)),
+  down: (value) => value === undefined || isTexts(value),
+  alsoDown: (value) => value === undefined || isTexts(value),
   time: Number.isFinite,
   echo: (value) => value === null || Number.isFinite(value),
 };

@@ -17,7 +17,7 @@ import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
 import { PeerLinks, type PeerSession } from "./peer-links.ts";
-import { OwnReach, type Reach } from "./reach.ts";
+import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
 import { forwards, type RegionEvent } from "./roles.ts";
 import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
@@ -32,6 +32,9 @@ const SWITCHOVER_STEP_MILLIS: Millis = 10;
 const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
 
 const GROUP_CHARACTERS = 22;
+
+/** A heartbeat names this many accounts that are down. Further ones are compared by their number. */
+const DOWN_NAMED_MAX = 16;
 
 /** How late an active server with a standby answers PINGs. It is more than the difference between a region's
  *  round trips to the two servers, and less than the round trip to most regions. */
@@ -94,6 +97,18 @@ export class Pair {
   /** Whether this server forwards, and the peer could take over. False after the stop. */
   get mayBeReplaced(): boolean {
     return this.deadline !== NEVER && this.isForwarding && this.election.hadPeerAt(this.host.core.now());
+  }
+
+  /** The regions and accounts of our configuration that the peer has connected, and this server has not. null
+   *  without a recent heartbeat. An account counts until the peer says that it does not have it. */
+  get behindPeer(): { readonly regions: readonly string[]; readonly accounts: readonly string[] } | null {
+    const peer = this.election.peer?.recentHeartbeat(this.host.core.now()) ?? null;
+    if (peer === null) return null;
+    const reach = this.#reach;
+    const accounts = this.#downAccounts.filter((account, at) =>
+      at < DOWN_NAMED_MAX ? !peer.alsoDown?.includes(account) : accountsBehind(reach, peer) > 0,
+    );
+    return { regions: regionsBehind(reach, peer), accounts };
   }
 
   /** Begins a switchover. Returns null, or a sentence that says why there can be none. */
@@ -225,6 +240,10 @@ export class Pair {
     return this.#ownReach.measure(this.#responding, this.isForwarding);
   }
 
+  get #downAccounts(): string[] {
+    return this.#ownReach.downAccounts(this.#responding, this.isForwarding);
+  }
+
   #situation(now: Millis): Situation {
     const up = this.#responding;
     return {
@@ -249,9 +268,20 @@ export class Pair {
     const { report } = host.clashes;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
     const damping = election.damping.report(now);
-    const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}) };
+    const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}), ...this.#downFields(reach) };
     const peer = election.pairedWith(now);
     return { role, term, cause, peer, ...reach, ...steps, ...host.login(), ...reports, key: this.owner.key };
+  }
+
+  /** A server without any account is not ready whatever its peer has, so it names none. */
+  #downFields({ accountsUp, accountsDown }: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
+    const isPartial = accountsUp > 0 && accountsDown > 0;
+    const down = isPartial ? { down: this.#downAccounts.slice(0, DOWN_NAMED_MAX) } : {};
+    const asked = this.election.peer?.heartbeat?.down?.slice(0, DOWN_NAMED_MAX);
+    if (asked === undefined) return down;
+    const up = new Set(this.#responding.map(({ options }) => options.account));
+    const alsoDown = asked.filter((account) => !up.has(account));
+    return alsoDown.length === 0 ? down : { ...down, alsoDown };
   }
 
   // ---- the peer ----

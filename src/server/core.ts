@@ -50,6 +50,7 @@ import { Inspector } from "./leafs/inspector.ts";
 import { Leafs } from "./leafs/leafs.ts";
 import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
+import { Readiness } from "./readiness.ts";
 import { Routes } from "./routes/routes.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
 
@@ -86,6 +87,7 @@ export class Core implements PeerContext, RoutingHost {
   readonly failover: Failover;
   /** null unless the gateway name has the form `region/server`. */
   readonly pair: Pair | null;
+  readonly readiness = new Readiness(this);
   leafs: Leafs | null;
   readonly routes: Routes;
   /** null: not in lame duck mode. */
@@ -205,6 +207,7 @@ export class Core implements PeerContext, RoutingHost {
     attempt(log, () => this.#dialAll(now));
     tickSessions(this.sessions.values(), this.options, now);
     for (const part of this.#timedParts) attempt(log, () => part?.tick(now));
+    attempt(log, () => this.readiness.tick(now));
     attempt(log, () => this.cleanup.step());
   }
 

@@ -75,7 +75,7 @@ describe("Isthmus", () => {
     const where = ["--admin", server.socket];
     const why = "failed to be ready for connections after 1ms: server";
     expect(await isthmus("healthcheck", ...where)).toMatchObject({ code: 1, out: `error: ${why}\n` });
-    expect(await isthmus("healthcheck", "--ready", ...where)).toMatchObject({ code: 1 });
+    expect(await isthmus("healthcheck", "--ready", "--timeout", "1", ...where)).toMatchObject({ code: 1 });
     expect(await isthmus("healthcheck", "--live", ...where)).toMatchObject({ code: 0, out: "ok\n" });
     const json = await isthmus("healthcheck", "--json", ...where);
     expect(JSON.parse(json.out)).toEqual({

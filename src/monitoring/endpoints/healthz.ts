@@ -1,5 +1,5 @@
-// /healthz, /livez and /readyz: whether the server accepts connections. Problems are listed in
-// the details but do not make the server unhealthy: a restart would not help.
+// /healthz, /livez and /readyz: whether the server accepts connections, and whether it is ready. Problems are
+// listed in the details but do not make the server unhealthy: a restart would not help.
 
 import type { Healthz } from "../../monitoring-api/shapes/servers.ts";
 import { declared, flag, text } from "../common/options.ts";
@@ -66,10 +66,14 @@ export const READYZ_OPTIONS = declared({
   active: flag("active"),
 });
 
-/** /readyz: 503 with the reason until all listeners accept connections, and again during shutdown. A standby
- *  is ready, because other regions must connect to it. */
+/** Why the server is not ready: src/server/readiness.ts, or a listener does not accept. null if it is. */
+export function whyNotReady(source: MonitorSource): string | null {
+  return source.notReady() ?? source.core.readiness.whyNot();
+}
+
+/** /readyz: 503 with the reason until the server is ready, and again during shutdown. */
 export function readyz(source: MonitorSource, { active } = { active: false }): Health {
-  const error = source.notReady() ?? (active ? whyInactive(source.core) : null);
+  const error = whyNotReady(source) ?? (active ? whyInactive(source.core) : null);
   if (error === null) return { status: 200, body: { status: "ok", ...roleFields(source) } };
   return { status: 503, body: { status: "unavailable", error, ...roleFields(source) } };
 }

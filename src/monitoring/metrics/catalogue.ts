@@ -26,7 +26,7 @@ const PROCESS = {
     "server_id server_name version nats_version gateway",
     "Always 1. The labels identify this server.",
   ),
-  isthmus_ready: gauge("", "1 while all listeners accept connections, else 0. /readyz has the reason."),
+  isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz has the reason."),
   isthmus_problems: gauge(
     "kind",
     "Problems that the server cannot fix itself. /healthz?details=1 lists them.",

@@ -8,6 +8,7 @@ import type { Core } from "../../server/core.ts";
 import type { PastTraffic } from "../../server/statistics/totals.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "../endpoints/connection.ts";
+import { whyNotReady } from "../endpoints/healthz.ts";
 import { countSubscriptions } from "../endpoints/subsz.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
@@ -36,7 +37,7 @@ export function scrapeProcess(
     gateway: gateway?.identity.gateway ?? "",
   };
   scrape.add("isthmus_info", labelsOf(who), 1);
-  scrape.add("isthmus_ready", NO_LABELS, source.notReady() === null ? 1 : 0);
+  scrape.add("isthmus_ready", NO_LABELS, whyNotReady(source) === null ? 1 : 0);
   scrape.add("isthmus_start_time_seconds", NO_LABELS, dateOf(core.world.clock, core.startedAt) / 1_000);
   scrape.add("isthmus_config_load_time_seconds", NO_LABELS, loadedAt / 1_000);
   scrape.add("isthmus_config_reload_failed", NO_LABELS, reloadFailed ? 1 : 0);

@@ -91,6 +91,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     const { outbound_gateways } = await ask("east/1", "/gatewayz?gw_name=west");
     expect(Object.keys(outbound_gateways!)).toEqual(["west/1", "west/2"]);
     expect(await problemsOf("east/2")).toBeUndefined();
+    for (const name of SERVERS) await shows(name, "isthmus_ready 1");
     expect(await ask<object>("east/2", "/readyz")).toEqual({
       status: "ok",
       region: { name: "east", role: "standby", active: "east/1" },

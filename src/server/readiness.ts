@@ -1,0 +1,105 @@
+// When a new server is ready: when its peer could stop now, and nothing would be lost. Upgrades wait for it.
+// See docs/develop/decisions/0044-readiness.md.
+
+import type { Failover, Pair } from "../failover/failover.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { regionOf } from "../lib/region-name.ts";
+import type { Remote } from "../sessions/common/remotes.ts";
+import type { GatewayRemotes } from "../sessions/gateway/remotes.ts";
+import type { LeafRemote } from "../sessions/leaf/remotes.ts";
+import type { Leafs } from "./leafs/leafs.ts";
+import type { Routes } from "./routes/routes.ts";
+
+/** How long a standby must miss nothing. A region counts as reached when the first of its servers has dialed,
+ *  and the others need up to 2 s more: a dial that times out, and the pause after it. */
+const SETTLE_MILLIS: Millis = 3_000;
+
+const REVIEW_MILLIS: Millis = 100;
+const NAMED_MAX = 3;
+
+interface Parts {
+  readonly failover: Failover;
+  readonly pair: Pair | null;
+  readonly leafs: Leafs | null;
+  readonly routes: Routes;
+  readonly remotes: GatewayRemotes | null;
+  now(): Millis;
+}
+
+export class Readiness {
+  /** It stays ready: a later outage hits both servers, and must not take both out of a load balancer. */
+  #isReady = false;
+  #completeSince: Millis = NEVER;
+  #reviewAt: Millis = 0;
+
+  constructor(private readonly core: Parts) {}
+
+  tick(now: Millis): void {
+    if (now < this.#reviewAt) return;
+    this.#reviewAt = now + REVIEW_MILLIS;
+    this.whyNot();
+  }
+
+  /** Returns what this server waits for; null if it is ready, or has ever been. */
+  whyNot(): string | null {
+    if (this.#isReady) return null;
+    const now = this.core.now();
+    const missing = this.missing();
+    this.#completeSince = missing === null ? Math.min(this.#completeSince, now) : NEVER;
+    if (missing !== null) return missing;
+    const isStandby = this.core.pair?.isForwarding === false && this.#hubs.length > 0;
+    this.#isReady = !isStandby || now - this.#completeSince >= SETTLE_MILLIS;
+    return this.#isReady ? null : "connected; waiting a moment for all servers of the other regions";
+  }
+
+  /** Returns what a new server would wait for in the present state; null for nothing. */
+  missing(): string | null {
+    const { pair, routes, failover } = this.core;
+    if (routes.bridge !== null)
+      return routes.ready.some(({ bridgeSince }) => bridgeSince === null)
+        ? null
+        : `no route to the cluster${detail(routes.remotes.all.values().next().value)}`;
+    const hubs = this.#hubs;
+    if (hubs.length === 0) return null;
+    const conflict = failover.conflicts.problem;
+    if (conflict !== null) return conflict;
+    if (!hubs.some(({ session }) => session?.ready === true || session?.isStandby === true))
+      return `not connected to the cluster${detail(hubs[0])}`;
+    return pair === null ? null : this.#behindPeer(pair);
+  }
+
+  #behindPeer(pair: Pair): string | null {
+    const { name, active, third, role } = pair.status;
+    const behind = pair.behindPeer;
+    if (third === pair.election.name) return `region "${name}" has two other servers`;
+    if (role === "candidate" || active === "") return `no server of region "${name}" is active yet`;
+    if (behind === null)
+      return pair.isForwarding
+        ? null
+        : `no gateway connection to "${active}", which is active${this.#whyDown(name)}`;
+    const hubs = new Map(this.#hubs.map((remote) => [remote.options.account, remote]));
+    const missing = [
+      ...behind.regions.map((region) => `region ${region}${this.#whyDown(region)}`),
+      ...behind.accounts.map((account) => `account ${account}${detail(hubs.get(account))}`),
+    ];
+    if (missing.length === 0) return null;
+    const more = missing.length > NAMED_MAX ? `, and ${missing.length - NAMED_MAX} more` : "";
+    return `missing what "${pair.election.peer!.name}" has: ${missing.slice(0, NAMED_MAX).join(", ")}${more}`;
+  }
+
+  /** Why a region is not connected in both directions. */
+  #whyDown(region: string): string {
+    const remotes = [...this.core.remotes!.all.values()].filter(({ name }) => regionOf(name) === region);
+    const failed = remotes.find(({ lastError }) => lastError !== "");
+    if (failed !== undefined || remotes.every(({ session }) => session === null)) return detail(failed);
+    return " (it has not dialed this server: check its URL there, and the load balancer)";
+  }
+
+  get #hubs(): LeafRemote[] {
+    return (this.core.leafs?.remotes.ofAccounts ?? []).filter(({ state }) => state !== "disabled");
+  }
+}
+
+function detail(remote: Remote<unknown, string> | undefined): string {
+  return remote === undefined || remote.lastError === "" ? "" : ` (${remote.name}: ${remote.lastError})`;
+}

@@ -1,0 +1,135 @@
+// /readyz of a server that an upgrade has just replaced, while its peer is active.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { isthmus } from "../../lab/admin.ts";
+import type { JsonObject, Member } from "../../lab/member.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import {
+  descriptionOf,
+  type Layout,
+  SMALLEST,
+  withGateways,
+  withLogin,
+  withRemotes,
+} from "../../lab/topology/sidecars.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+type Change = (config: JsonObject) => JsonObject;
+
+const LAYOUT: Layout = { ...SMALLEST, accounts: ["APP", "BILLING"] };
+const wrongLogin = (account: string) => withLogin(account, { user: "nobody", password: "wrong" });
+const without = (account: string) => withRemotes((all) => all.filter((each) => each["account"] !== account));
+
+/** "ok", or why the server is not ready. */
+async function readiness({ monitorUrl }: Member): Promise<string> {
+  const { error = "ok" } = (await (await fetch(`${monitorUrl}/readyz`)).json()) as { error?: string };
+  return error;
+}
+
+async function says(server: Member, text: RegExp): Promise<void> {
+  await until(`${server.name} says ${text}`, async () => text.test(await readiness(server)), 15_000).catch(
+    async () => expect(await readiness(server)).toMatch(text),
+  );
+}
+
+const isReady = (server: Member) => says(server, /^ok$/);
+
+/** Starts east/1, which becomes active. `upgrade` restarts east/2 with changes to its first configuration. */
+async function startPair(except: Layout["except"] = {}) {
+  const stopped = { ...except["east/2"], stopped: true };
+  const world = await World.start(descriptionOf({ ...LAYOUT, except: { ...except, "east/2": stopped } }));
+  const [active, standby] = [world.member("east/1"), world.member("east/2")];
+  const first = standby.config;
+  const upgrade = async (...changes: Change[]): Promise<void> => {
+    await standby.stop();
+    await standby.reconfigured(() => changes.reduce((config, change) => change(config), first));
+  };
+  await isReady(active);
+  return { world, active, standby, upgrade, [Symbol.asyncDispose]: () => world.close() };
+}
+
+describeWith("a new server", ["isthmus", "2.15"], () => {
+  test("is not ready while it is missing what its peer has, and says why", async () => {
+    await using pair = await startPair();
+    const { standby, upgrade } = pair;
+    await upgrade(wrongLogin("APP"), wrongLogin("BILLING"));
+    await says(standby, /^not connected to the cluster \(127.0.0.1:\d+: .*Authorization Violation/);
+    await upgrade(wrongLogin("BILLING"));
+    await says(standby, /^missing what "east\/1" has: account BILLING \(.*Authorization Violation.*\)$/);
+    const waited = await isthmus("healthcheck", "--ready", "--timeout", "4", "--url", standby.monitorUrl);
+    expect(waited).toMatchObject({ code: 1, out: expect.stringContaining("account BILLING") });
+    const west = { name: "WEST", urls: [`nats://127.0.0.1:${freePort()}`] };
+    await upgrade(
+      withGateways((all) => all.map((each) => (each["name"] === "WEST" ? west : each))),
+      (config) => ({
+        ...config,
+        gateway: { ...(config["gateway"] as JsonObject), listen: `127.0.0.1:${freePort()}` },
+      }),
+    );
+    await says(standby, /^missing what "east\/1" has: region WEST/);
+  });
+
+  test("is not ready while only the cluster shows its active peer", async () => {
+    await using pair = await startPair();
+    await pair.upgrade((config) => {
+      const { listen: _, ...gateway } = config["gateway"] as JsonObject;
+      const gateways = [
+        { name: "east", urls: [`nats://127.0.0.1:${freePort()}`] },
+        { name: "WEST", urls: [`nats://127.0.0.1:${freePort()}`] },
+      ];
+      return { ...config, gateway: { ...gateway, listen: `127.0.0.1:${freePort()}`, gateways } };
+    });
+    await says(pair.standby, /^no gateway connection to "east\/1", which is active/);
+  });
+
+  test("compares accounts by name, and needs none that its peer lacks or that it has removed", async () => {
+    await using pair = await startPair();
+    const { active, standby, upgrade } = pair;
+    await upgrade(
+      without("BILLING"),
+      withGateways((all) => all.filter(({ name }) => name !== "WEST")),
+    );
+    await isReady(standby);
+    await standby.stop();
+    await active.reload(wrongLogin("BILLING"));
+    await upgrade(wrongLogin("APP"));
+    await says(standby, /^missing what "east\/1" has: account APP/);
+    await upgrade(wrongLogin("BILLING"));
+    await isReady(standby);
+  });
+
+  test("is ready in a first installation without other regions, and stays so without its cluster", async () => {
+    await using world = await World.start(descriptionOf({ ...LAYOUT, except: { WEST: { stopped: true } } }));
+    const servers = LAYOUT.east.map((name) => world.member(name));
+    for (const { monitorUrl } of servers)
+      expect(await isthmus("healthcheck", "--ready", "--timeout", "20", "--url", monitorUrl)).toMatchObject({
+        code: 0,
+      });
+    await world.member("EAST").kill();
+    for (const server of servers) await server.process.logged(/Error trying to connect as leafnode/, 10_000);
+    expect(await Promise.all(servers.map(readiness))).toEqual(["ok", "ok"]);
+  });
+
+  test("without a peer is ready once it has reached its cluster, as a sidecar or a bridge", async () => {
+    await using world = await World.start({
+      clusters: [
+        { name: "EAST", kind: "2.15", stopped: true },
+        { name: "WEST", kind: "2.15", servers: 2, stopped: true },
+        { name: "east", kind: "isthmus", gateways: ["west"] },
+        { name: "west", kind: "isthmus", gateways: ["east"], bridgeOf: "WEST" },
+      ],
+      links: [{ from: "east", to: "EAST" }],
+    });
+    const [sidecar, bridge] = [world.member("east"), world.member("west")];
+    await says(sidecar, /^not connected to the cluster \(127.0.0.1:\d+: /);
+    await says(bridge, /^no route to the cluster \(/);
+    await Promise.all([world.member("EAST").start(), world.member("WEST").start()]);
+    await Promise.all([isReady(sidecar), isReady(bridge)]);
+  });
+});
