@@ -22,7 +22,7 @@ export async function status(server: ServerClient, { flags }: Invocation, out: O
 export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole = false): string[] {
   const { server_name: name, version, regions, problems } = found;
   const head = [
-    cut(`isthmus ${version}  ${name}  ${summaryOf(found)}`, columns),
+    cut(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns),
     "",
     ...narrowTable([REGION_HEADS, ...regions.map((region) => regionCells(region, problems))], columns),
     ...unknownLines(regions, columns),
@@ -81,16 +81,15 @@ function problemLines({ now, problems }: Statusz, columns: number, limit: number
   });
 }
 
-/** Such as "west: account down for 2 min 5 s: EU, US", or with "1000 accounts: EU, US, …". */
-export function titleOf(
-  { region, kind, since, accounts, account_count }: RegionProblem,
-  now: string,
-): string {
+/** Such as "region down for 5 s: west", or "account down in west for 5 s: 1000 accounts: EU, US, …". */
+export function titleOf(problem: RegionProblem, now: string): string {
+  const { region, kind, about = region, since, accounts, account_count: count } = problem;
   const start = timeOf(since);
   const age = start === null ? "" : ` for ${duration(Math.max(1_000, timeOf(now)! - start))}`;
+  if (count === 0) return `${kind}${age}${about === "" ? "" : `: ${about}`}`;
   const names = accounts.join(", ");
-  const whose = account_count > accounts.length ? `${account_count} accounts: ${names}, …` : names;
-  return `${region === "" ? "" : `${region}: `}${kind}${age}${whose === "" ? "" : `: ${whose}`}`;
+  const whose = count > accounts.length ? `${count} accounts: ${names}, …` : names;
+  return `${kind}${region === "" ? "" : ` in ${region}`}${age}: ${whose}`;
 }
 
 export function reasonOf({ servers, reported, reason }: RegionProblem): string {

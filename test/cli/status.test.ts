@@ -33,7 +33,7 @@ function linesOf(problems: RegionProblem[], regions = REGIONS, isWhole = false):
 const widthOf = (lines: string[]): number => Math.max(...lines.map((line) => Bun.stringWidth(line)));
 
 test("shows every region, what is not known, and a problem with its reason and remedy", () => {
-  expect(linesOf([PROBLEM]).join("\n")).toBe(`isthmus 1.2.3  east-1  1 problem
+  expect(linesOf([PROBLEM]).join("\n")).toBe(`1 problem, as seen by isthmus 1.2.3 at east-1
 
 REGION  LINK         RTT      ACTIVE  STANDBYS  ACCOUNTS UP  PROBLEMS
 east    this region           east/1  1         3 of 3       0
@@ -41,7 +41,7 @@ north   up           9.12 ms  ?       ?         ?            ?
 west    up           81.5 ms  west/1  1         1 of 3       1
 ? north: nats-servers send no report
 
-west: account down for 2 min 5 s: EU, US
+account down in west for 2 min 5 s: EU, US
   west/1, west/2 say: "connection refused"
   remedy: start the cluster`);
 });
@@ -54,7 +54,7 @@ test("many problems stay on one screen with every kind and region, and --all sho
   });
   const lines = linesOf(problems);
   expect(lines.length).toBeLessThanOrEqual(23);
-  for (const kind of kinds) expect(lines.join("\n")).toContain(`west: ${kind}`);
+  for (const kind of kinds) expect(lines.join("\n")).toContain(`${kind} in west`);
   expect(
     lines.filter((line) => /^49\d more \(isthmus status --all\) in west, east$/.test(line)),
   ).toHaveLength(2);

@@ -40,7 +40,7 @@ describeWith("a sidecar with 1,000 accounts", ["isthmus", "2.15"], () => {
   afterAll(() => world?.close());
 
   test("without a problem, status exits with 0, and says what it cannot know", async () => {
-    const { code, out } = await screenWith(/no problems\n[\s\S]* 1000 of 1000 +0\n/, "status");
+    const { code, out } = await screenWith(/^no problems,[\s\S]* 1000 of 1000 +0\n/, "status");
     expect(code).toBe(0);
     expect(out).toMatch(/^WEST +up .* \? +\? +\? +\?\n\? WEST: \w/m);
     await screenWith(/^no problems$[\s\S]*^hub EAST +connected /m, "top", "--once");
@@ -61,7 +61,7 @@ describeWith("a sidecar with 1,000 accounts", ["isthmus", "2.15"], () => {
   test("without its cluster, both show the problem, and status its remedy", async () => {
     await world.member("EAST").kill();
     const problem =
-      /^east: account down for .*: 1000 accounts: TENANT_0, .*\n {2}at east: not connected to /m;
+      /^account down in east for .*: 1000 accounts: TENANT_0, .*\n {2}at east: not connected to /m;
     const { code, out } = await screenWith(problem, "status");
     expect(code).toBe(1);
     expect(out).toContain("\n  remedy: ");
