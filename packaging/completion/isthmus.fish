@@ -119,7 +119,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from bench' -l tlsca -r -F -d 'Ce
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l to-tlsca -r -F -d '  for --to, if it differs'
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l tlsfirst -d 'Begin with the TLS handshake'
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -s h -l help -d 'Show this message'
-complete -c isthmus -n '__fish_seen_subcommand_from diag' -s o -l output -r -F -d 'File to write'
+complete -c isthmus -n '__fish_seen_subcommand_from diag' -s o -l output -r -F -d 'File to write; - is standard output'
 complete -c isthmus -n '__fish_seen_subcommand_from diag' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from diag' -l admin -r -F -d 'Admin socket of the server'
 complete -c isthmus -n '__fish_seen_subcommand_from diag' -l url -x -d 'Its monitoring port'

@@ -142,7 +142,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   diag: {
     says: "Write an archive for a bug report, without secrets",
     words: [],
-    flags: [{ names: ["-o", "--output"], takes: "file", says: "File to write" }, ...BY_SOCKET_OR_PORT],
+    flags: [
+      { names: ["-o", "--output"], takes: "file", says: "File to write; - is standard output" },
+      ...BY_SOCKET_OR_PORT,
+    ],
     run: asking(diagnose),
   },
   reload: {

@@ -43,6 +43,12 @@ export async function diagnose(server: ServerClient, { flags }: Invocation, out:
   files.set("about.json", pretty(about(server, missing)));
   const entries = [...files].map(([name, text]) => [`${folder}/${name}`, withoutSecrets(text)] as const);
   const archive = await new Bun.Archive(Object.fromEntries(entries), { compress: "gzip" }).bytes();
+  // A container has no shell or tar with which a file could be copied out.
+  if (file === "-") {
+    out.write("stdout", archive);
+    out.write("stderr", `${summary(folder, files.size, missing, server)}\n`);
+    return 0;
+  }
   try {
     writeFileSync(file, archive, { flag: "wx", mode: MODE });
   } catch (error) {

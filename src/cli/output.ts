@@ -13,8 +13,8 @@ export class Out {
 
   constructor(private readonly sink = print) {}
 
-  /** Prints the text as it is. */
-  write(to: OutputStream, text: string): void {
+  /** Prints text or bytes as they are. */
+  write(to: OutputStream, text: string | Uint8Array): void {
     this.#lastWrites[to] = this.sink(to, text);
   }
 
@@ -39,7 +39,7 @@ export class Out {
  * is not an error. Does not use Bun.write: with an empty text, it truncates a file to which the output is
  * appended.
  */
-function print(to: OutputStream, text: string): Promise<void> {
+function print(to: OutputStream, text: string | Uint8Array): Promise<void> {
   return new Promise((resolve) => process[to].write(text, () => resolve()));
 }
 

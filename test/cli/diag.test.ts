@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
 import { connect } from "@nats-io/transport-node";
 import { IsthmusProcess, isthmus } from "../lab/admin.ts";
+import { ISTHMUS_COMMAND } from "../lab/member.ts";
 import { guardProcesses } from "../lab/process.ts";
 
 setDefaultTimeout(30_000);
@@ -93,14 +94,14 @@ test("the archive from the admin socket is complete and has no secrets", async (
   const { code, out } = await isthmus("diag", "-o", file, "--admin", server.socket);
   expect([code, out]).toEqual([
     0,
-    `${file}: 18 files, without secrets; check the content before you send it\n`,
+    `${file}: 19 files, without secrets; check the content before you send it\n`,
   ]);
   expect(statSync(file).mode & 0o777).toBe(0o600);
   const files = await filesOf(file);
   expect([...files.keys()].sort()).toEqual([
     ...["about.json", "accountz.json", "accstatz.json", "config.json", "connz-closed.json", "connz.json"],
     ...["gatewayz.json", "healthz.json", "leafz.json", "livez.json", "log.txt", "metrics.txt", "readyz.json"],
-    ...["routez.json", "serversz.json", "state.json", "subsz.json", "varz.json"],
+    ...["routez.json", "serversz.json", "state.json", "statusz.json", "subsz.json", "varz.json"],
   ]);
   const whole = [...files.values()].join("\n");
   for (const secret of SECRETS) expect(whole).not.toContain(secret);
@@ -136,4 +137,12 @@ test("the archive from the monitoring port lists missing parts, and no file is o
   expect([...(await filesOf(file)).keys()]).not.toContain("config.json");
   const again = await isthmus("diag", "-o", file, "--url", url);
   expect(again).toEqual({ code: 1, out: "", err: `isthmus diag: ${file}: already exists\n` });
+});
+
+test("with -o -, standard output has the archive and nothing else", async () => {
+  server = await IsthmusProcess.start(dir);
+  const file = join(dir, "piped.tar.gz");
+  await Bun.$`${ISTHMUS_COMMAND} diag -o - --admin ${server.socket} > ${file}`.quiet();
+  await Bun.$`gzip --test ${file}`;
+  expect((await filesOf(file)).get("log.txt")).toContain("Server is ready");
 });
