@@ -48,7 +48,7 @@ export interface LeafBinding {
  * them as one JetStream: it sends its Raft messages to this server, and a cluster that dialed this server
  * waits forever for a leader here. Source: addLeafNodeConnection in leafnode.go of nats-server.
  */
-const NO_JETSTREAM = "no.jetstream";
+export const NO_JETSTREAM = "no.jetstream";
 
 const line = (word: string, document: object): string => `${word} ${JSON.stringify(document)}\r\n`;
 

@@ -151,6 +151,7 @@ table("single-url", [
     "1:29",
     "leafnodes: {remotes: [{url: nats://hub, urls: [nats://hub2]}]}",
   ],
+  ["leafnodes: {remotes: [{url: nats://hub}]}", "1:29", "leafnodes: {remotes: [{url: nats://h, hub: true}]}"],
   // Two regions, and two servers beside the cluster of one region.
   [
     "gateway: {name: a, gateways: [{name: us-1, url: nats://gw.us-1.h}, {name: us-2, url: nats://gw.us-2.h}]}",

@@ -115,9 +115,13 @@ const INTEREST = {
   ),
   deny_imports: key(subjects(), "Subjects that are not accepted from the hub.", { aliases: ["deny_import"] }),
   deny_exports: key(subjects(), "Subjects that are not sent to the hub.", { aliases: ["deny_export"] }),
-  hub: key(flag(), "Takes the hub role on this link, although this server opens the connection.", {
-    default: false,
-  }),
+  hub: key(
+    flag(),
+    "Takes the hub role, although this server dials. Each server of a cluster then needs its own remote.",
+    {
+      default: false,
+    },
+  ),
   isolate_leafnode_interest: key(flag(), "Sends no interest or messages of other leaf nodes on this link.", {
     default: false,
     aliases: ["isolate"],

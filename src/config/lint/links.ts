@@ -273,7 +273,8 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: 
     if (others.includes(remote) && isOnlyEntry) take(remote, urlsOf(remote), ["gateway", "gateways", at]);
   }
   for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {
-    if (!remote.disabled) take(remote, leafUrlsOf(remote), ["leafnodes", "remotes", at]);
+    // With hub: true, each server of a cluster needs a remote of its own.
+    if (!remote.disabled && !remote.hub) take(remote, leafUrlsOf(remote), ["leafnodes", "remotes", at]);
   }
   const write = "write urls with several servers";
   const region = `only one URL: if that server is down, the region is not reachable; ${write}`;

@@ -20,6 +20,8 @@ export const REMEDIES = {
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",
+  "hubs not joined": "write hub: true in the remotes for the nats-servers of this region",
+  "cluster partly reached": "give each server of the cluster a remote of its own, with hub: true",
   "duplicate link": "remove one of the two connections",
   "link too slow": "send less, or give the link more bandwidth",
   loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",

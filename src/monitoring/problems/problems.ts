@@ -4,6 +4,7 @@
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import { CLUSTER_CHECKS } from "./cluster.ts";
+import { HUB_CHECKS } from "./hubs.ts";
 import { type Found, REMEDIES } from "./kinds.ts";
 import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
@@ -12,6 +13,7 @@ import { LINK_CHECKS } from "./links.ts";
  *  entries for each. Those that stop messages come first. */
 const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
   ...LINK_CHECKS,
+  ...HUB_CHECKS,
   ...LIMIT_CHECKS,
   ...CLUSTER_CHECKS,
 ];

@@ -9,6 +9,8 @@ import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 export class HubUrls {
   /** The URLs that the hub announced last. */
   discovered: readonly LeafUrl[] = [];
+  /** The number of URLs that it announced, with configured and ignored ones: at most one for each server. */
+  announcedCount = 0;
   /** All URLs. The next one to dial is first, unless that is `current`. */
   order: readonly LeafUrl[];
   /** The URL of the last attempt. */
@@ -37,6 +39,7 @@ export class HubUrls {
    *  REMOTE_URL_MAX. Returns whether anything changed. */
   announced(texts: readonly string[]): boolean {
     const { options } = this;
+    this.announcedCount = texts.length;
     if (options.ignoreDiscovered) return false;
     const known = new Map(this.discovered.map((url) => [leafUrlKey(url), url]));
     const configured = new Set(options.urls.map(leafUrlKey));

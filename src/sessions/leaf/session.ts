@@ -47,6 +47,8 @@ export abstract class LeafSession extends CompressibleSession {
   remoteName = "";
   remoteServerId = "";
   remoteVersion = "";
+  /** The server that we dialed is an Isthmus server. */
+  isIsthmus = false;
   /** The origin of messages from the peer: its cluster. */
   cluster = "";
   remoteAccount = "";

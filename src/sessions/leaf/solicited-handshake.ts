@@ -7,7 +7,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { FENCE_LOGIN_MILLIS, HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
-import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
+import { leafCompressionInfoLine, leafConnectLine, NO_JETSTREAM } from "../../protocol/leaf-writer.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
@@ -177,6 +177,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     session.remoteServerId = info.serverId;
     if (session.fence?.isFor(info.serverId) === false) return session.close("Client Closed");
     session.remoteVersion = info.version;
+    session.isIsthmus = info.domain === NO_JETSTREAM;
     session.cluster = info.cluster;
     if (info.domain !== "") session.ownApi = bytesOf(`$JS.${info.domain}.API.`);
     session.setOrigin();

@@ -46,8 +46,8 @@ export class WanWorld {
     ({ east: this.east, west: this.west } = wan.sites);
   }
 
-  /** Starts every server and waits until all links are up. */
-  static async up(layout: WanLayout = {}): Promise<WanWorld> {
+  /** Starts every server; doesn't wait for their connections. */
+  static async start(layout: WanLayout = {}): Promise<WanWorld> {
     const {
       roundTripMillis = 100,
       prepare,
@@ -56,13 +56,25 @@ export class WanWorld {
     const wan = await Wan.open(roundTripMillis, "east", "west");
     try {
       prepare?.(wan.sites);
-      const world = await World.up((dir) => {
+      const world = await World.start((dir) => {
         const authority = new Authority(dir, "wan");
         return describe(wan.sites, ({ hostName }) => authority.tls(hostName, { names: `DNS:${hostName}` }));
       });
       return new WanWorld(wan, world);
     } catch (error) {
       await wan.close();
+      throw error;
+    }
+  }
+
+  /** Starts every server and waits until all links are up. */
+  static async up(layout?: WanLayout): Promise<WanWorld> {
+    const regions = await WanWorld.start(layout);
+    try {
+      await regions.world.linked();
+      return regions;
+    } catch (error) {
+      await regions[Symbol.asyncDispose]();
       throw error;
     }
   }
