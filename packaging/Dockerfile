@@ -8,7 +8,7 @@
 # have a second server, send USR2 instead (docker stop --signal USR2 --timeout 150), which closes them one by one.
 FROM gcr.io/distroless/base-debian12:nonroot
 ARG TARGETARCH
-COPY --chmod=0755 dist/isthmus-linux-$TARGETARCH /usr/local/bin/isthmus
+COPY --chmod=0755 dist/isthmus-*-linux-$TARGETARCH /usr/local/bin/isthmus
 COPY appliance.yaml /etc/isthmus/appliance.yaml
 WORKDIR /etc/isthmus
 # Bun would collect garbage every second, and each collection delays messages by 1 to 3 ms.

@@ -1,6 +1,6 @@
-// `bun run build`: writes all files of a release to dist/: an executable for each platform, the Helm chart,
-// a list of components with their licences, and checksums. Arguments name the platforms to build for, and
-// --to another folder.
+// `bun run build`: writes all files of a release to dist/: for each platform an executable, a .deb and an .rpm;
+// the Helm chart, a list of components with their licences, and checksums. Arguments name the platforms to
+// build for, and --to another folder.
 
 import { linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -8,15 +8,16 @@ import { parseArgs } from "node:util";
 import { PRODUCT_VERSION } from "../src/lib/version.ts";
 import { componentList } from "./components.ts";
 import { compileExecutable } from "./executable.ts";
+import { writePackages } from "./packages.ts";
 
 const ROOT = join(import.meta.dir, "..");
 const COMPONENTS = "isthmus.cdx.json";
 const CHECKSUMS = "SHA256SUMS";
 
-/** The platforms, with the names that nats-server and Docker use, and Bun's name of each. */
+/** The platforms, with the names that nats-server and Docker use. `target` is Bun's name. */
 const PLATFORMS = {
-  "linux-amd64": "bun-linux-x64",
-  "linux-arm64": "bun-linux-arm64",
+  "linux-amd64": { target: "bun-linux-x64", architecture: "amd64" },
+  "linux-arm64": { target: "bun-linux-arm64", architecture: "arm64" },
 } as const;
 type Platform = keyof typeof PLATFORMS;
 
@@ -50,9 +51,10 @@ async function main(): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const files: string[] = [];
   for (const platform of platforms) {
-    const name = `isthmus-${platform}`;
-    await compileExecutable({ target: PLATFORMS[platform], outfile: join(folder, name) });
-    files.push(name);
+    const { target, architecture } = PLATFORMS[platform];
+    const name = `isthmus-${PRODUCT_VERSION}-${platform}`;
+    await compileExecutable({ target, outfile: join(folder, name) });
+    files.push(name, ...(await writePackages(join(folder, name), architecture, folder)));
     if (platform !== HERE) continue;
     // The documents call the executable for this machine dist/isthmus.
     rmSync(join(folder, "isthmus"), { force: true });

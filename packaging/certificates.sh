@@ -1,7 +1,7 @@
 #!/bin/sh
 # Creates certificates for gateways and leaf nodes, for those who have no certificate authority of their own:
 #
-#   packaging/certificates.sh FOLDER NAME[,HOST]... ...
+#   certificates.sh FOLDER NAME[,HOST]... ...
 #
 # FOLDER/NAME gets tls.crt, tls.key and ca.crt, which are valid for the host NAME and each HOST for a year. To renew them,
 # delete them and run the same command. The authority, FOLDER/ca.crt and FOLDER/ca.key, is created once: all regions need

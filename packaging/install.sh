@@ -1,23 +1,28 @@
 #!/bin/sh
-# Installs what `isthmus import --sidecar` wrote, by ssh as root; see docs/guide/sidecar.md:
+# Installs what `isthmus import --sidecar` wrote, and upgrades it, by ssh as root; see docs/guide/sidecar.md:
 #
-#   packaging/install.sh nats-server FOLDER HOST...
-#   packaging/install.sh sidecar FOLDER HOST...
+#   install.sh nats-server FOLDER HOST...
+#   install.sh sidecar FOLDER HOST...
+#   install.sh upgrade HOST...
 #
 # nats-server: FOLDER is a copy of /etc/nats. Each host gets its certificate, as /etc/nats/leaf-tls, and the lines by which
 # each FILE.new differs from FILE; its old file stays as FILE.orig. You restart the nats-servers.
 #
-# sidecar: each host gets the executable, a user and a service of systemd, and in /etc/isthmus the files of FOLDER and its
+# sidecar: each host gets the package unless it has one, and in /etc/isthmus the files of FOLDER and its
 # certificate. Then Isthmus starts. A file that exists stays as it is, so a second run adds only new credentials.
 #
-# The certificates are those of certificates.sh, in the folder $CERTIFICATES (default: certificates).
+# upgrade: name the servers of one region, the standby first. Each gets the package and is restarted while the others are
+# ready. The script stops at the first one that is not ready again within $READY_SECONDS (default: 60).
+#
+# The certificates are those of certificates.sh, in the folder $CERTIFICATES (default: certificates). The .deb or .rpm is in
+# the folder $PACKAGES (default: the working folder, or dist).
 set -eu
-usage='write install.sh nats-server|sidecar FOLDER HOST...'
-kind=${1:?$usage} folder=${2:?$usage}
-: "${3:?$usage}"
-shift 2
+usage='write install.sh nats-server|sidecar FOLDER HOST..., or install.sh upgrade HOST...'
+kind=${1:?$usage}
+shift
+[ "$kind" = upgrade ] || { folder=${1:?$usage}; shift; }
+: "${1:?$usage}"
 certificates=${CERTIFICATES:-certificates}
-root=$(cd "$(dirname "$0")/.." && pwd)
 umask 077
 files=$(mktemp -d)
 trap 'rm -r "$files"' EXIT
@@ -27,6 +32,20 @@ there() { ssh "root@$host" "$@"; }
 # Copies the contents of $files into a folder of the host.
 send() { (cd "$files" && tar -cf - -- *) | there "tar -C $1 --skip-old-files --no-same-owner -xf -"; }
 change() { patch --force --silent --fuzz=1 "$@" "$files/conf" "$files/changes"; }
+check() { there 'set -a; [ ! -e /etc/default/isthmus ] || . /etc/default/isthmus; cd /etc/isthmus/ && isthmus check -c appliance.yaml'; }
+
+# Installs the package, also over a newer one. It keeps the configuration, and restarts nothing.
+package() {
+  if architecture=$(there 'dpkg --print-architecture 2>/dev/null'); then
+    pattern="isthmus_*_$architecture.deb" install='dpkg --force-confold --install'
+  else
+    pattern="isthmus-*.$(there uname -m).rpm" install='rpm --upgrade --oldpackage --replacepkgs'
+  fi
+  set -- "${PACKAGES:-.}"/$pattern
+  [ -e "$1" ] || set -- "${PACKAGES:-dist}"/$pattern
+  [ -e "$1" ] && [ $# = 1 ] || fail "$host needs $pattern; set PACKAGES to a folder with exactly one such file"
+  there "file=\$(mktemp) && trap 'rm \$file' EXIT && cat >\$file && $install \$file >/dev/null" <"$1"
+}
 
 nats_server() {
   cp -R "$certificates/$host" "$files/leaf-tls"
@@ -47,11 +66,9 @@ sidecar() {
   if grep -q 'credentials: creds/' "$folder/appliance.yaml" && [ ! -d "$folder/creds" ]; then
     fail "$folder has no credentials; run sh $folder/users.sh ACCOUNT... first"
   fi
-  case $(there uname -m) in aarch64) platform=linux-arm64 ;; *) platform=linux-amd64 ;; esac
-  there 'test -e /usr/local/bin/isthmus' || scp "$root/dist/isthmus-$platform" "root@$host:/usr/local/bin/isthmus"
-  there 'test -e /etc/systemd/system/isthmus.service' || scp "$root/packaging/isthmus.service" "root@$host:/etc/systemd/system/"
-  there 'id isthmus >/dev/null 2>&1 || useradd --system --user-group --no-create-home --shell /usr/sbin/nologin isthmus'
-  there 'mkdir -p /etc/isthmus/'
+  there 'test -d /usr/share/isthmus/' || package
+  # The package's own configuration is replaced, unless it was edited.
+  there '! cmp -s /usr/share/isthmus/appliance.yaml /etc/isthmus/appliance.yaml || { systemctl stop isthmus; rm /etc/isthmus/appliance.yaml; }'
   cp -R "$folder/." "$files"
   cp -R "$certificates/$host" "$files/tls"
   cp "$certificates/password" "$files/tls"
@@ -62,16 +79,35 @@ sidecar() {
   done
   # Only new files: Isthmus takes a change of the owner for a new password.
   there 'find /etc/isthmus/ \( ! -perm -g=r -o -perm -o=r \) -exec chown root:isthmus {} + -exec chmod u=rwX,g=rX,o= {} +'
-  there 'set -a; [ ! -e /etc/default/isthmus ] || . /etc/default/isthmus; cd /etc/isthmus/ && isthmus check -c appliance.yaml'
+  check
   there 'systemctl enable --now isthmus'
 }
 
+upgrade() {
+  for other in "$@"; do
+    [ "$other" = "$host" ] || ssh "root@$other" isthmus healthcheck --ready >/dev/null ||
+      fail "$other is not ready, so $host stays as it is; see isthmus status there"
+  done
+  package
+  undo='To go back, run this command with the old packages.'
+  check || fail "$host: the new version refuses the configuration, and the old one still runs. $undo"
+  there 'systemctl restart isthmus' || fail "$host does not start; see journalctl -u isthmus there. $undo"
+  deadline=$(($(date +%s) + ${READY_SECONDS:-60}))
+  until said=$(there isthmus healthcheck --ready 2>&1); do
+    [ "$(date +%s)" -lt $deadline ] || fail "$host is not ready, so the upgrade stops here: $said. $undo"
+    sleep 1
+  done
+  echo "$host is ready: $(there isthmus --version)"
+}
+
 for host in "$@"; do
-  [ -d "$certificates/$host" ] || fail "no certificate for $host; run packaging/certificates.sh $certificates $host"
+  [ "$kind" = upgrade ] || [ -d "$certificates/$host" ] ||
+    fail "no certificate for $host; run $(dirname "$0")/certificates.sh $certificates $host"
   case $kind in
     nats-server) nats_server ;;
     sidecar) sidecar ;;
+    upgrade) upgrade "$@" ;;
     *) fail "$usage" ;;
   esac
-  rm -r "${files:?}"/*
+  rm -rf "${files:?}"/*
 done

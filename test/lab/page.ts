@@ -68,8 +68,11 @@ const SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus.servic
 /** What systemd starts for each service. `systemctl` leaves a file with its name on the machine. */
 const SERVICES = { isthmus: SERVICE, "nats-server": "nats-server -c nats.conf" };
 
+/** The scripts of the package. Each machine seems to have it; `bun run test systemd` installs it. */
+const [SCRIPTS, SCRIPTS_HERE] = ["/usr/share/isthmus/", join(REPO_ROOT, "packaging/")];
+
 /** An expression of sed that turns the folders of a machine into its working folder. */
-const FOLDERS = "s#/(etc/(isthmus|nats|default|systemd/system)|run/isthmus|usr/local/bin)/#./#g";
+const FOLDERS = `s#/(etc/(isthmus|nats|default)|run/isthmus)/#./#g; s#${SCRIPTS}#${SCRIPTS_HERE}#g`;
 
 /** A sidecar finds itself by its certificate, so each has an address that no other certificate has. */
 const SIDECAR = /^gw-\d\./;
@@ -96,14 +99,11 @@ export class Stage {
       nats: `exec ${findNatsCli()} --no-context "$@"`,
       "nats-server": `exec ${findNatsServer("2.15")?.path} "$@"`,
       nsc: `exec ${findNsc()} --all-dirs ${this.dir}/nsc "$@"`,
-      "isthmus-linux-amd64": "",
-      "isthmus-linux-arm64": "",
       scp: `exec cp $(echo "$*" | sed -E '${FOLDERS}; s#root@([^:]*):#${this.dir}/\\1/#')`,
       ssh: `at=${this.dir}/\${1#root@}; shift; mkdir -p $at; cd $at; exec sh -c "$(echo "$*" | sed -E '${FOLDERS}')"`,
       systemctl: `for last; do :; done; touch ${HERE}-$last`,
       // This machine has no user for the service.
       chown: "exit 0",
-      useradd: "exit 0",
     })) {
       writeFileSync(join(programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     }
@@ -184,7 +184,8 @@ export class Stage {
     return text
       .replace(ASKING, "$& --admin /run/isthmus/admin.sock")
       .replace(/^systemctl .*\bisthmus$/, SERVICE)
-      .replace(/^packaging\/certificates\.sh .*/, (line) =>
+      .replaceAll(SCRIPTS, SCRIPTS_HERE)
+      .replace(/^\S+\/certificates\.sh .*/, (line) =>
         line.replace(
           /(gw-\d\.\w+)\.example\.com/g,
           (host, name: string) => `${host},${this.#addressOf(name)}`,

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { parseArguments } from "../../src/cli/flags.ts";
+import { DEFAULT_SOCKET } from "../../src/cli/server-client.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
 
@@ -38,7 +39,7 @@ test("the image opens the ports of the product, and has files that the build sen
   expect(/^EXPOSE (.*)$/m.exec(dockerfile)![1]!.split(" ").map(Number)).toEqual(PORTS);
   const copied = [...dockerfile.matchAll(/^COPY (?:--\S+ )*(\S+) \S+$/gm)].map(([, file]) => file!);
   const sent = read("packaging/Dockerfile.dockerignore").split("\n");
-  expect(copied).toEqual(["dist/isthmus-linux-$TARGETARCH", "appliance.yaml"]);
+  expect(copied).toEqual(["dist/isthmus-*-linux-$TARGETARCH", "appliance.yaml"]);
   for (const file of copied) expect(sent).toContain(`!${file.replace("$TARGETARCH", "*")}`);
   expect(/^USER (\d+):\d+$/m.exec(dockerfile)![1]).not.toBe("0");
   const probe = JSON.parse(/^HEALTHCHECK [^\n]*\n +CMD (\[.*\])$/m.exec(dockerfile)![1]!) as string[];
@@ -102,23 +103,18 @@ test("alerts and the dashboard of Grafana ask for metrics and labels that there 
   }
 });
 
-test("the unit of systemd leaves the JIT alive, reloads by HUP and restarts after a failure", () => {
+test("the unit of systemd leaves the JIT alive, has a valid command line, and restarts after a failure", () => {
   const unit = read("packaging/isthmus.service");
   const lines = unit.split("\n").filter((line) => !line.startsWith("#"));
   expect(lines.filter((line) => line.includes("MemoryDenyWriteExecute"))).toEqual([]);
-  for (const line of [
-    "ExecReload=/bin/kill -HUP $MAINPID",
-    "Restart=on-failure",
-    "User=isthmus",
-    "KillSignal=SIGTERM",
-  ]) {
+  for (const line of ["Restart=on-failure", "User=isthmus", "KillSignal=SIGTERM"]) {
     expect(lines).toContain(line);
   }
-  for (const [, , rest] of unit.matchAll(/^(ExecStart|ExecStartPre)=\/usr\/local\/bin\/isthmus (.*)$/gm)) {
-    expect(parseArguments(COMMANDS[""]!, rest!.split(" ")).flags).toMatchObject({
-      config: "/etc/isthmus/appliance.yaml",
-    });
-  }
+  const [, rest] = /^ExecStart=\/usr\/bin\/isthmus (.*)$/m.exec(unit)!;
+  expect(parseArguments(COMMANDS[""]!, rest!.split(" ")).flags).toEqual({
+    config: "/etc/isthmus/appliance.yaml",
+    admin: DEFAULT_SOCKET,
+  });
 });
 
 const analyze = Bun.which("systemd-analyze");
@@ -127,7 +123,7 @@ test.skipIf(analyze === null)("systemd-analyze finds no error in the unit", () =
   const dir = mkdtempSync(join(tmpdir(), "isthmus-unit-"));
   try {
     // The executable is not installed on this machine; any existing one is enough for the check.
-    const text = read("packaging/isthmus.service").replaceAll("/usr/local/bin/isthmus", process.execPath);
+    const text = read("packaging/isthmus.service").replaceAll("/usr/bin/isthmus", process.execPath);
     const file = join(dir, "isthmus.service");
     writeFileSync(file, text);
     const run = Bun.spawnSync([analyze!, "verify", file], { stdout: "pipe", stderr: "pipe" });

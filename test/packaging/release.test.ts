@@ -6,6 +6,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
+import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { buildDashboard } from "../../src/monitoring/ui-build.ts";
 import { freePort } from "../lab/ports.ts";
@@ -70,12 +71,21 @@ function build(): string | undefined {
 
 const CHART = `isthmus-chart-${PRODUCT_VERSION}.tgz`;
 /** The machine in the head of an executable for Linux. Source: elf.h, EM_X86_64 and EM_AARCH64. */
-const MACHINES = { "isthmus-linux-amd64": 62, "isthmus-linux-arm64": 183 };
+const MACHINES = { amd64: 62, arm64: 183 };
+const executableOf = (cpu: string): string => `isthmus-${PRODUCT_VERSION}-linux-${cpu}`;
+const debOf = (cpu: string): string => `isthmus_${PRODUCT_VERSION}_${cpu}.deb`;
+const rpmOf = (cpu: string): string =>
+  `isthmus-${PRODUCT_VERSION}-1.${cpu === "amd64" ? "x86_64" : "aarch64"}.rpm`;
+
+const [hasDeb, hasRpm] = ["dpkg-deb", "rpmbuild"].map((tool) => Bun.which(tool) !== null);
+if (!hasDeb) console.error("SKIPPED the .deb: there is no dpkg-deb");
+if (!hasRpm) console.error("SKIPPED the .rpm: there is no rpmbuild");
 
 if (whyNot !== undefined) console.error(`SKIPPED the release: ${whyNot}`);
 describe.skipIf(whyNot !== undefined)("the release", () => {
   test("has an executable for each platform, and the checksums of all files", () => {
-    for (const [name, machine] of Object.entries(MACHINES)) {
+    for (const [cpu, machine] of Object.entries(MACHINES)) {
+      const name = executableOf(cpu);
       const file = readFileSync(join(dir, name));
       expect([name, file.readUInt16LE(18)]).toEqual([name, machine]);
       const embeds = (cpu: string): boolean => file.includes(`snappy.linux-${cpu}-gnu-`);
@@ -83,12 +93,46 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
     }
     const sums = readFileSync(join(dir, "SHA256SUMS"), "utf8").trim().split("\n");
     const files = sums.map((line) => line.split("  ")[1]!);
-    expect(files).toEqual([...Object.keys(MACHINES), CHART, "isthmus.cdx.json"]);
+    const ofPlatforms = Object.keys(MACHINES).flatMap((cpu) => [
+      executableOf(cpu),
+      ...(hasDeb ? [debOf(cpu)] : []),
+      ...(hasRpm ? [rpmOf(cpu)] : []),
+    ]);
+    expect(files).toEqual([...ofPlatforms, CHART, "isthmus.cdx.json"]);
     const small = files.slice(-2);
     for (const name of small) {
       const digest = new Bun.CryptoHasher("sha256").update(readFileSync(join(dir, name))).digest("hex");
       expect(sums).toContain(`${digest}  ${name}`);
     }
+  });
+
+  test.skipIf(!hasDeb)(
+    "a .deb has its executable, its configuration, and what its documents name",
+    async () => {
+      const [deb, root] = [join(dir, debOf("arm64")), join(dir, "unpacked")];
+      await $`dpkg-deb --raw-extract ${deb} ${root} && cmp ${root}/usr/bin/isthmus ${dir}/${executableOf("arm64")}`;
+      const read = (path: string): string => readFileSync(join(root, path), "utf8");
+      expect(read("DEBIAN/control")).toContain(`Version: ${PRODUCT_VERSION}\nArchitecture: arm64\n`);
+      const inEtc = await $`find etc -type f`.cwd(root).text();
+      expect(read("DEBIAN/conffiles").match(/etc.*/g)!.sort()).toEqual(inEtc.trim().split("\n").sort());
+      const pages = [...new Bun.Glob("usr/share/doc/isthmus/**/*.md").scanSync(root)];
+      const texts = [...pages, "usr/lib/systemd/system/isthmus.service"].map(read).join("\n");
+      const named = texts.match(/\/usr\/(?:bin|share|share\/doc)\/isthmus[\w/.-]*\w/g)!;
+      expect(named).toContain("/usr/share/isthmus/install.sh");
+      expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+    },
+  );
+
+  test.skipIf(!hasRpm)("an .rpm keeps an edited configuration, which other users cannot read", async () => {
+    const format =
+      "%{VERSION} %{ARCH}\n[%{FILENAMES} %{FILEMODES:perms} %{FILEGROUPNAME} %{FILEFLAGS:fflags}\n]";
+    const lines = (await $`rpm -qp --queryformat ${format} ${dir}/${rpmOf("arm64")}`.text()).split("\n");
+    expect(lines.slice(0, 4)).toEqual([
+      `${PRODUCT_VERSION} aarch64`,
+      "/etc/isthmus drwxr-x--- isthmus ",
+      "/etc/isthmus/appliance.yaml -rw-r--r-- root cn",
+      "/usr/bin/isthmus -rwxr-xr-x root ",
+    ]);
   });
 
   test("lists its components, each with a licence", () => {

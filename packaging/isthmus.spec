@@ -1,0 +1,56 @@
+# The .rpm. packages.ts defines `version` and `tree`, a folder with the files.
+Name: isthmus
+Version: %{version}
+Release: 1
+Summary: Gateway between NATS regions
+License: Apache-2.0
+AutoReqProv: no
+Requires: glibc >= 2.18, libgcc
+Requires(pre): /usr/sbin/useradd
+Provides: user(isthmus), group(isthmus)
+
+# Stripping would remove the program from the executable.
+%global __os_install_post %{nil}
+%global _build_id_links none
+%global _binary_payload w6.gzdio
+
+%description
+Isthmus runs beside a cluster of nats-servers, and connects it to the clusters
+of other regions. Begin with /usr/share/doc/isthmus/docs/guide/install.md.
+
+%install
+cp -a '%{tree}/.' '%{buildroot}'
+
+%pre
+getent passwd isthmus >/dev/null ||
+  useradd --system --user-group --no-create-home --home-dir / --shell /usr/sbin/nologin isthmus
+
+# Neither starts nor restarts the service; see docs/develop/decisions/0045-packages-and-systemd.md.
+%post
+[ -d /run/systemd/system ] || exit 0
+systemctl daemon-reload || true
+if systemctl --quiet is-active isthmus; then
+  echo "Isthmus still runs the old version. Run 'systemctl restart isthmus', on the standby first."
+fi
+
+%preun
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+  systemctl disable --now isthmus || true
+fi
+
+%postun
+if [ -d /run/systemd/system ]; then
+  systemctl daemon-reload || true
+fi
+
+%files
+%dir %attr(0750, root, isthmus) /etc/isthmus
+%config(noreplace) /etc/isthmus/appliance.yaml
+/usr/bin/isthmus
+/usr/lib/systemd/system/isthmus.service
+/usr/share/bash-completion/completions/isthmus
+/usr/share/fish/vendor_completions.d/isthmus.fish
+/usr/share/zsh/site-functions/_isthmus
+/usr/share/isthmus
+%doc /usr/share/doc/isthmus
+%license /usr/share/licenses/isthmus

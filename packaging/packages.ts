@@ -1,0 +1,130 @@
+// The .deb and the .rpm: copies their files into a tree, which dpkg-deb or rpmbuild packs.
+
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { $ } from "bun";
+import { PRODUCT_VERSION } from "../src/lib/version.ts";
+import { componentList } from "./components.ts";
+
+const ROOT = join(import.meta.dir, "..");
+const DOC = "usr/share/doc/isthmus";
+const SHARE = "usr/share/isthmus";
+
+/** Debian's name of each processor, and RPM's. */
+const ARCHITECTURES = { amd64: "x86_64", arm64: "aarch64" } as const;
+export type Architecture = keyof typeof ARCHITECTURES;
+
+/** The source in the repository, by the path in the package. */
+type Files = Readonly<Record<string, string>>;
+
+const DOCUMENTS = ["README.md", "guide", "images", "operate", "reference"].map((name) => `docs/${name}`);
+const SHARED = ["certificates.sh", "install.sh", "compose/alerts.yaml", "grafana"];
+
+const COMMON: Files = {
+  "etc/isthmus/appliance.yaml": "appliance.yaml",
+  "usr/lib/systemd/system/isthmus.service": "packaging/isthmus.service",
+  "usr/share/bash-completion/completions/isthmus": "packaging/completion/isthmus.bash",
+  "usr/share/fish/vendor_completions.d/isthmus.fish": "packaging/completion/isthmus.fish",
+  // install.sh tells by this copy whether the configuration was edited.
+  [`${SHARE}/appliance.yaml`]: "appliance.yaml",
+  ...Object.fromEntries(SHARED.map((path) => [`${SHARE}/${path}`, `packaging/${path}`])),
+  ...Object.fromEntries(
+    ["README.md", "CHANGELOG.md", "SECURITY.md", ...DOCUMENTS].map((path) => [`${DOC}/${path}`, path]),
+  ),
+};
+
+interface Format {
+  readonly tool: string;
+  readonly files: Files;
+  /** Writes the package into `folder`, and returns its name. The parent of `tree` is for temporary files. */
+  pack(tree: string, architecture: Architecture, folder: string): Promise<string>;
+}
+
+const FORMATS: readonly Format[] = [
+  {
+    tool: "dpkg-deb",
+    files: {
+      "etc/needrestart/conf.d/isthmus.conf": "packaging/needrestart.conf",
+      "usr/share/zsh/vendor-completions/_isthmus": "packaging/completion/_isthmus",
+      [`${DOC}/copyright`]: "packaging/copyright",
+      DEBIAN: "packaging/deb",
+    },
+    pack: packDeb,
+  },
+  {
+    tool: "rpmbuild",
+    files: {
+      "usr/share/zsh/site-functions/_isthmus": "packaging/completion/_isthmus",
+      "usr/share/licenses/isthmus/LICENSE": "LICENSE",
+    },
+    pack: packRpm,
+  },
+];
+
+/** Writes the packages of an executable into `folder`, and returns their names. Leaves out, with a warning,
+ *  a format whose tool is not installed. Throws the errors of the tools. */
+export async function writePackages(
+  executable: string,
+  architecture: Architecture,
+  folder: string,
+): Promise<string[]> {
+  const names = FORMATS.map(async ({ tool, files, pack }) => {
+    if (Bun.which(tool) === null) {
+      console.error(`build: a package for ${architecture} is left out, because ${tool} is not installed`);
+      return [];
+    }
+    const scratch = mkdtempSync(join(tmpdir(), "isthmus-package-"));
+    try {
+      const tree = join(scratch, "tree");
+      await writeTree(tree, { ...COMMON, ...files, "usr/bin/isthmus": executable });
+      return [await pack(tree, architecture, folder)];
+    } catch (error) {
+      throw error instanceof $.ShellError ? new Error(`${tool}: ${error.stderr}`) : error;
+    } finally {
+      rmSync(scratch, { recursive: true });
+    }
+  });
+  return (await Promise.all(names)).flat();
+}
+
+async function writeTree(tree: string, files: Files): Promise<void> {
+  for (const [path, source] of Object.entries(files))
+    cpSync(resolve(ROOT, source), join(tree, path), { recursive: true });
+  writeFileSync(join(tree, DOC, "isthmus.cdx.json"), JSON.stringify(componentList(), null, 2));
+  // The links of the documents lead here.
+  symlinkSync("../../isthmus", join(tree, DOC, "packaging"));
+  symlinkSync("../../isthmus/appliance.yaml", join(tree, DOC, "appliance.yaml"));
+  await $`chmod -R u=rwX,go=rX ${tree}`.quiet();
+}
+
+async function packDeb(tree: string, architecture: Architecture, folder: string): Promise<string> {
+  const name = `isthmus_${PRODUCT_VERSION}_${architecture}.deb`;
+  const control = join(tree, "DEBIAN/control");
+  const text = readFileSync(control, "utf8")
+    .replace("@VERSION@", PRODUCT_VERSION)
+    .replace("@ARCHITECTURE@", architecture)
+    .replace("@KIBIBYTES@", `${Number.parseInt(await $`du -sk ${tree}`.text(), 10)}`);
+  writeFileSync(control, text);
+  await $`sh -c ${"find usr -type f -exec md5sum {} + >DEBIAN/md5sums; chmod 644 DEBIAN/md5sums"}`
+    .cwd(tree)
+    .quiet();
+  // Every dpkg reads gzip, and xz would take a minute.
+  await $`dpkg-deb --build --root-owner-group -Zgzip -z6 ${tree} ${join(folder, name)}`.quiet();
+  return name;
+}
+
+async function packRpm(tree: string, architecture: Architecture, folder: string): Promise<string> {
+  const target = ARCHITECTURES[architecture];
+  const name = `isthmus-${PRODUCT_VERSION}-1.${target}.rpm`;
+  const macros = {
+    version: PRODUCT_VERSION,
+    tree,
+    _topdir: `${tree}.rpm`,
+    _rpmdir: folder,
+    _rpmfilename: name,
+  };
+  const defines = Object.entries(macros).flatMap((macro) => ["--define", macro.join(" ")]);
+  await $`rpmbuild -bb --target ${target}-linux ${defines} ${ROOT}/packaging/isthmus.spec`.quiet();
+  return name;
+}
