@@ -145,7 +145,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
       const hosts = `gw-1.${region}.example.com gw-2.${region}.example.com`;
       await run(
         `sh ${region}/sidecar/users.sh NEW`,
-        `packaging/install.sh sidecar ${region}/sidecar ${hosts}`,
+        `/usr/share/isthmus/install.sh sidecar ${region}/sidecar ${hosts}`,
       );
     }
     await stage.follow(check!.replaceAll("SHOP.creds", "NEW.creds"));
@@ -165,7 +165,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     const file = join(stage.folderOf("nats-2.east"), "nats.conf");
     const own = (text: string) => text.replace("$HOSTNAME", "two\nserver_tags: [b]");
     writeFileSync(file, own(readFileSync(file, "utf8")));
-    const install = block("sh run", "packaging/install.sh nats-server east nats-2.east.example.com");
+    const install = block("sh run", "/usr/share/isthmus/install.sh nats-server east nats-2.east.example.com");
     await stage.follow(install + install);
     const changed = readFileSync(join(stage.folderOf(""), "east/nats.conf.new"), "utf8");
     expect(readFileSync(file, "utf8")).toBe(own(changed));

@@ -196,14 +196,14 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChange
       `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_AUTHORITY}.`,
     hasChanges &&
       `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, as ` +
-        "`packaging/install.sh nats-server` does, and restart them one after the other.",
+        "`install.sh nats-server` does, and restart them one after the other.",
     root.get("jetstream").isOn &&
       "A stream will store the messages of all regions on its subjects. If regions have streams with the same " +
         "subjects, keep those apart before the next step; see docs/guide/jetstream.md.",
     variables.size > 0 &&
       `On each sidecar, set ${[...variables].join(", ")} in /etc/default/isthmus.` +
         (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
-    `Install and start Isthmus on ${sidecars.join(", ")}, as \`packaging/install.sh sidecar\` does.`,
+    `Install and start Isthmus on ${sidecars.join(", ")}, as \`install.sh sidecar\` does.`,
     root.get("gateway").exists &&
       "The remotes are disabled, because beside gateways every message would arrive twice. Continue with " +
         "docs/guide/migration.md#replace-gateways-by-a-sidecar.",
