@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { parseArguments } from "../../src/cli/flags.ts";
-import { DEFAULT_SOCKET } from "../../src/cli/server-client.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
 
@@ -113,7 +112,7 @@ test("the unit of systemd leaves the JIT alive, has a valid command line, and re
   const [, rest] = /^ExecStart=\/usr\/bin\/isthmus (.*)$/m.exec(unit)!;
   expect(parseArguments(COMMANDS[""]!, rest!.split(" ")).flags).toEqual({
     config: "/etc/isthmus/appliance.yaml",
-    admin: DEFAULT_SOCKET,
+    admin: "/run/isthmus/admin.sock",
   });
 });
 
