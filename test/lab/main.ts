@@ -4,17 +4,20 @@ import { styleText } from "node:util";
 import { failuresCommand } from "./scenarios/failures/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
 import { soakCommand } from "./scenarios/soak/command.ts";
+import { machinesCommand } from "./systemd/command.ts";
 
 const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
   failures  causes failures between regions, and prints where an operator sees each
-  soak      causes random faults in five regions for an hour`;
+  soak      causes random faults in five regions for an hour
+  machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
 
 /** Each returns whether all its checks have passed. */
 const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
   ["pair", pairCommand],
   ["failures", failuresCommand],
   ["soak", soakCommand],
+  ["machines", machinesCommand],
 ]);
 
 const [name = "", ...args] = process.argv.slice(2);

@@ -1,0 +1,113 @@
+// Debian machines with a real systemd, as containers in a network of their own. They know each other by name,
+// and stand-ins for ssh and scp reach them.
+
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { $ } from "bun";
+import { ServerProcess } from "../process.ts";
+import { findNatsCli } from "../tools/nats-cli.ts";
+import { findNatsServer } from "../tools/nats-server.ts";
+import { until } from "../wait.ts";
+import { debianRoot } from "./debian-root.ts";
+
+const BOOT_MILLIS = 60_000;
+const PATH = "/usr/local/bin:/usr/sbin:/usr/bin";
+
+/** An interrupted test kills its children. The command behind these words gets SIGTERM then, and cleans up. */
+const GUARD = ["timeout", "12h", "setpriv", "--pdeathsig", "TERM"];
+
+/** Why there can be no machines here; undefined if there can. */
+export function whyNoMachines(): string | undefined {
+  const missing = ["unshare", "nsenter", "setpriv", "ip", "apt-get"].find((tool) => Bun.which(tool) === null);
+  if (missing !== undefined) return `there is no ${missing}`;
+  const tried = Bun.spawnSync(["unshare", "--net", "--mount", "ip", "link", "add", "lan", "type", "bridge"]);
+  return tried.success ? undefined : `they need root and namespaces: ${`${tried.stderr}`.trim()}`;
+}
+
+export interface Machine {
+  readonly host: string;
+  /** Its root folder on this machine. /run and /tmp are not in it. */
+  readonly root: string;
+  /** Runs a shell command as root, and returns both outputs. Throws them if the command fails. */
+  run(command: string): Promise<string>;
+}
+
+export class Machines {
+  readonly dir = mkdtempSync(join(tmpdir(), "isthmus-machines-"));
+  /** The folder with `ssh root@HOST COMMAND` and `scp`. */
+  readonly programs = join(this.dir, "bin");
+  readonly #machines: Machine[] = [];
+  readonly #processes: ServerProcess[] = [];
+
+  constructor() {
+    process.once("exit", () => rmSync(this.dir, { recursive: true, force: true }));
+    mkdirSync(this.programs);
+    const enter = `nsenter --all --target "$(cat ${this.dir}/$host.pid)" env -i HOME=/root TERM=$TERM PATH=${PATH}`;
+    const path = `s#^root@([^:]*):#${this.dir}/\\1#`;
+    for (const [name, script] of Object.entries({
+      ssh: `host=\${1#root@}; shift; exec ${enter} sh -c "cd; \${*:-bash}"`,
+      scp: `for word; do shift; set -- "$@" "$(echo "$word" | sed -E '${path}')"; done; exec cp "$@"`,
+    }))
+      writeFileSync(join(this.programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  }
+
+  /** Starts a fresh machine, with nats-server and nats in /usr/local/bin. One call at a time. */
+  async boot(host: string): Promise<Machine> {
+    const lan = this.#processes[0] ?? (await this.#openLan());
+    const root = join(this.dir, host);
+    const tools = [findNatsServer("2.15")?.path, findNatsCli()].filter((path) => path !== undefined);
+    await $`cp -a --reflink=auto ${await debianRoot()} ${root}`;
+    for (const tool of tools) await $`cp --reflink=auto ${tool} ${root}/usr/local/bin/`;
+    const enter = [...GUARD, "nsenter", `--net=/proc/${lan.pid}/ns/net`, "unshare", "--mount"];
+    await this.#start(host, [...enter, join(import.meta.dir, "boot.sh"), root, host], /runs systemd/);
+    const machine = { host, root, run: (command: string) => this.run("ssh", `root@${host}`, command) };
+    this.#machines.push(machine);
+    const hosts = this.#machines.map((each, index) => `${addressOf(index)} ${each.host}\n`).join("");
+    for (const each of this.#machines)
+      writeFileSync(join(each.root, "etc/hosts"), `127.0.0.1 localhost\n${hosts}`);
+    await machine.run(
+      `ip address add ${addressOf(this.#machines.length - 1)}/24 dev host0 && ip link set host0 up`,
+    );
+    await until(
+      `${host} has booted`,
+      () => machine.run("systemctl is-active multi-user.target"),
+      BOOT_MILLIS,
+    );
+    return machine;
+  }
+
+  /** Runs a command of this machine in `dir`, with the stand-ins in its PATH. Returns and throws as
+   *  `Machine.run` does. */
+  async run(...command: string[]): Promise<string> {
+    const environment = { ...process.env, PATH: `${this.programs}:${process.env["PATH"]}` };
+    const { exitCode, stdout } = await $`env ${command} 2>&1`
+      .cwd(this.dir)
+      .env(environment)
+      .nothrow()
+      .quiet();
+    if (exitCode !== 0) throw new Error(`${command.join(" ")}: exit ${exitCode}: ${stdout}`);
+    return `${stdout}`;
+  }
+
+  async close(): Promise<void> {
+    for (const each of this.#processes.splice(0).reverse()) await each.stop();
+    rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  /** The process that holds the network namespace with the bridge. */
+  #openLan(): Promise<ServerProcess> {
+    const script = "ip link add lan up type bridge && echo bridged && exec sleep infinity";
+    return this.#start("lan", ["unshare", "--net", "sh", "-c", script], /bridged/);
+  }
+
+  async #start(name: string, command: readonly string[], ready: RegExp): Promise<ServerProcess> {
+    const started = await ServerProcess.start({ name, command, cwd: this.dir, ready });
+    this.#processes.push(started);
+    return started;
+  }
+}
+
+function addressOf(index: number): string {
+  return `192.0.2.${index + 1}`;
+}
