@@ -114,7 +114,7 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
       const read = (path: string): string => readFileSync(join(root, path), "utf8");
       expect(read("DEBIAN/control")).toContain(`Version: ${PRODUCT_VERSION}\nArchitecture: arm64\n`);
       const inEtc = await $`find etc -type f`.cwd(root).text();
-      expect(read("DEBIAN/conffiles").match(/etc.*/g)!.sort()).toEqual(inEtc.trim().split("\n").sort());
+      expect([...read("DEBIAN/conffiles").match(/etc.*/g)!].sort()).toEqual(inEtc.trim().split("\n").sort());
       const pages = [...new Bun.Glob("usr/share/doc/isthmus/**/*.md").scanSync(root)];
       const texts = [...pages, "usr/lib/systemd/system/isthmus.service"].map(read).join("\n");
       const named = texts.match(/\/usr\/(?:bin|share|share\/doc)\/isthmus[\w/.-]*\w/g)!;
