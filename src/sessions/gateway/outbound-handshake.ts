@@ -98,8 +98,6 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     const isResumable = info.resumableVersion > 0 && !isPlain(session.host.resumableOptions(session.gateway));
     const earlier = session.host.remotes.earlierSession(session, isResumable, now);
     if (earlier === "elsewhere") return;
-    if (earlier === null && !session.host.outboundReady(session, info))
-      return session.close("Duplicate Remote Gateway");
     const { url, options } = session;
     session.egress.text(connectLine(options.identity, ...loginFor(url, options), isResumable));
     if (isResumable) this.#requestResumable(earlier);
@@ -115,6 +113,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
 
   introduce(now: Millis): void {
     const { session } = this;
+    // Only now may messages be routed to it: one behind CONNECT would be read as the link's first frame.
+    if (!session.host.outboundReady(session, this.#info!)) return session.close("Duplicate Remote Gateway");
     session.egress.bytes(session.host.info.plain);
     session.ready = true;
     for (const account of session.host.accountsToAskFor()) session.askForInterest(account);

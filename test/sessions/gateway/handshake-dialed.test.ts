@@ -1,7 +1,9 @@
 // The dialing end of a gateway handshake, from the first byte: gateway.md §1.2–§1.4, §5.10, §6.
 
 import { expect, test } from "bun:test";
+import { resumableField } from "../../../src/protocol/resumable-field.ts";
 import { Outage } from "../../../src/sessions/common/outage.ts";
+import { PLAIN_LINK } from "../../../src/sessions/common/resumable.ts";
 import { infoOf, SERVER_ID, SERVER_NAME, start, TestServer } from "../../support/test-server.ts";
 
 test("the dialer waits for INFO, then sends CONNECT and INFO together", () => {
@@ -167,4 +169,17 @@ test("PING is answered before INFO has arrived", () => {
   remote.send("PING");
   expect(remote.received()).toEqual(["PONG"]);
   expect(remote.ended).toBeNull();
+});
+
+test("no message is written between CONNECT and the beginning of a resumable link", () => {
+  const resumable = { others: { ...PLAIN_LINK, resumeMillisMax: 30_000 }, remotes: new Map() };
+  const server = new TestServer({ gateway: { resumable } });
+  const [client, remote] = [server.client(), server.rawOutbound("B")];
+  const verbs = (): string[] => remote.received().map((line) => line.split(" ")[0]!);
+  remote.send(infoOf("B", { ...resumableField(true), gateway_iom: false }));
+  client.send("PUB early 1\r\nx");
+  expect(verbs()).toEqual(["CONNECT"]);
+  remote.session.resumableBegins(server.now);
+  client.send("PUB late 1\r\nx");
+  expect(verbs()).toEqual(["INFO", "RMSG", "x"]);
 });
