@@ -9,7 +9,8 @@ export function logMachineWarnings(log: Log, core: Pick<Core, "options" | "fastP
     log.warn(
       "The fast path is off, because WebAssembly has no SIMD here: use a processor with AVX, or ARM64",
     );
-  const compress = snappy();
+  // Only leaf nodes and routes use S2, and loading the compressor leaves a file in the temporary folder.
+  const compress = (core.options.leaf ?? core.options.route) && snappy();
   if (compress instanceof Error) {
     const why = `the compressor cannot be loaded (${compress.message})`;
     const remedy = "make /tmp or TMPDIR writable, and do not mount it noexec";
