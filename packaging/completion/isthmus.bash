@@ -8,6 +8,7 @@ _isthmus() {
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
+    demo) words="-h --help" ;;
     status) words="--all --json --admin --url -h --help" ;;
     check) words="-c --config --json -h --help" ;;
     import) words="--sidecar --region --servers -o --output -h --help" ;;
@@ -25,7 +26,7 @@ _isthmus() {
     yield) words="--json --admin -h --help" ;;
     rollout) words="--restart --timeout -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
-      if [ "$COMP_CWORD" = 1 ]; then words="status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout $words"; fi ;;
+      if [ "$COMP_CWORD" = 1 ]; then words="demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [ ${#COMPREPLY[@]} = 0 ]; then COMPREPLY=($(compgen -f -- "$current")); fi

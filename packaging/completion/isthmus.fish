@@ -1,5 +1,6 @@
 # Written by `bun run generate` from src/cli; not to be edited.
 # Into ~/.config/fish/completions.
+complete -c isthmus -n __fish_use_subcommand -a demo
 complete -c isthmus -n __fish_use_subcommand -a status
 complete -c isthmus -n __fish_use_subcommand -a check
 complete -c isthmus -n __fish_use_subcommand -a import
@@ -16,27 +17,28 @@ complete -c isthmus -n __fish_use_subcommand -a kick
 complete -c isthmus -n __fish_use_subcommand -a log-level
 complete -c isthmus -n __fish_use_subcommand -a yield
 complete -c isthmus -n __fish_use_subcommand -a rollout
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s c -l config -r -F -d 'Configuration file'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s t -d 'Test configuration and exit'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s a -l net -l addr -x -d 'Bind to host address'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s p -l port -x -d 'Port for clients'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s n -l name -l server_name -x -d 'Server name'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s P -l pid -r -F -d 'File to store PID'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s m -l http_port -x -d 'Port for HTTP monitoring'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l admin -r -F -d 'Path of the admin socket'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o sl -l signal -x -d 'Signal a running server'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s l -l log -r -F -d 'File for the log'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l log_size_limit -x -d 'Size at which the log file is rotated'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s T -l logtime -d 'Timestamp log entries'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s D -l debug -d 'Enable debugging output'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s V -l trace -d 'Trace the raw protocol'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o VV -d 'Verbose trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o DV -d 'Debug and trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o DVV -d 'Debug and verbose trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s v -l version -d 'Show version'
-complete -c isthmus -n 'not __fish_seen_subcommand_from status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s h -l help -d 'Show this message'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s c -l config -r -F -d 'Configuration file'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s t -d 'Test configuration and exit'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s a -l net -l addr -x -d 'Bind to host address'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s p -l port -x -d 'Port for clients'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s n -l name -l server_name -x -d 'Server name'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s P -l pid -r -F -d 'File to store PID'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s m -l http_port -x -d 'Port for HTTP monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l admin -r -F -d 'Path of the admin socket'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o sl -l signal -x -d 'Signal a running server'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s l -l log -r -F -d 'File for the log'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -l log_size_limit -x -d 'Size at which the log file is rotated'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s T -l logtime -d 'Timestamp log entries'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s D -l debug -d 'Enable debugging output'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s V -l trace -d 'Trace the raw protocol'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o VV -d 'Verbose trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o DV -d 'Debug and trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -o DVV -d 'Debug and verbose trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s v -l version -d 'Show version'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from demo' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l all -d 'Show all problems, even beyond one screen'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l admin -r -F -d 'Admin socket of the server'

@@ -4,6 +4,7 @@ import { drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
 import { BENCH_FLAGS, bench } from "./bench.ts";
 import { check, DEFAULT_FILE } from "./check.ts";
 import type { Command, Flag, Invocation } from "./command.ts";
+import { demo } from "./demo.ts";
 import { diagnose } from "./diag.ts";
 import { explainMessage } from "./explain.ts";
 import { healthcheck } from "./healthcheck.ts";
@@ -42,6 +43,7 @@ const BY_SOCKET_OR_PORT: readonly Flag[] = [
 /** By name; "" is the server itself. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
+  demo: { says: "Show two regions with traffic on this machine", words: [], flags: [], run: demo },
   status: {
     says: "Show every region and every problem, and exit with 0 or 1",
     words: [],

@@ -8,7 +8,7 @@ import { filesOf, sourcesOf } from "./sources.ts";
 const PACKAGES: Record<string, readonly string[]> = {
   yaml: ["config"],
   "@napi-rs/snappy": ["protocol"],
-  "@nats-io/transport-node": ["load"],
+  "@nats-io/transport-node": ["load", "demo"],
   "hdr-histogram-js": ["load"],
   bun: ["net"],
   "bun:ffi": ["net"],
@@ -17,7 +17,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   "node:os": ["monitoring", "appliance"],
   "node:path": ["appliance", "config"],
   "node:stream": ["net"],
-  "node:net": ["net", "accounts"],
+  "node:net": ["demo", "net", "accounts"],
   "node:tls": ["net"],
   "node:zlib": ["net"],
   "node:util": ["lib", "cli", "config", "server", "net", "appliance"],
@@ -29,7 +29,7 @@ const PACKAGES: Record<string, readonly string[]> = {
 
 /** Files that may use clocks, random numbers, sockets and the process. */
 const WORLDLY =
-  /^src\/(net|monitoring|cli|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
+  /^src\/(net|monitoring|cli|demo|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
 const WORLD =
   /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
 

@@ -1,22 +1,85 @@
-// The demo runs with two servers and a nats-server, also over a slow link, and all its claims hold.
+// `isthmus demo` of the compiled executable: what it shows, the commands that it prints, and how it ends.
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { compileExecutable } from "../../../packaging/executable.ts";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import { readPage } from "../../lab/page.ts";
+import { guardProcesses, ServerProcess } from "../../lab/process.ts";
+import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(180_000);
+setDefaultTimeout(60_000);
+guardProcesses();
 
-test("the demo has the expected results", async () => {
-  const root = join(import.meta.dir, "../../..");
-  const child = Bun.spawn([process.execPath, "examples/demo/demo.ts"], {
-    cwd: root,
-    stdout: "pipe",
-    stderr: "pipe",
+// The printed commands must quote this name.
+const dir = mkdtempSync(join(tmpdir(), "isthmus demo's-"));
+/** Its working, home and temporary folder. */
+const empty = join(dir, "empty");
+let demo: ServerProcess;
+
+function start(ready: RegExp): Promise<ServerProcess> {
+  const command = ["env", "-i", `HOME=${empty}`, `TMPDIR=${empty}`, join(dir, "isthmus"), "demo"];
+  return ServerProcess.start({ name: "demo", command, cwd: empty, ready, readyWithinMillis: 40_000 });
+}
+
+const dashboardOf = ({ log }: ServerProcess): string => /^Dashboard: (\S+)$/m.exec(log)![1]!;
+
+beforeAll(async () => {
+  mkdirSync(empty);
+  await compileExecutable({ outfile: join(dir, "isthmus") });
+  demo = await start(/until Ctrl-C/);
+});
+afterAll(async () => {
+  await demo?.stop();
+  rmSync(dir, { recursive: true, force: true });
+});
+
+test("unwanted messages cross in optimistic mode, and no longer after the switch", async () => {
+  const rowsOf = (mode: string): number[][] =>
+    demo.log.match(new RegExp(`(?<=^  ${mode})[ \\d]+$`, "gm"))!.map((row) => row.match(/\d+/g)!.map(Number));
+  // Crossed, unwanted, not sent, denied, answered. On a busy machine, a single row may be empty.
+  const counted = (mode: string) => [0, 1, 2, 3, 4].map((at) => rowsOf(mode).some((row) => row[at]! > 0));
+  expect(counted("Optimistic")).toEqual([true, true, false, true, true]);
+  expect(counted("Interest-Only")).toEqual([true, expect.any(Boolean), true, true, true]);
+  expect(rowsOf("Interest-Only").at(-1)![1]).toBe(0);
+  const response = await fetch(new URL("/gatewayz?acc_name=SHOP", dashboardOf(demo)));
+  const { outbound_gateways } = (await response.json()) as Gatewayz;
+  expect(outbound_gateways?.["west"]?.accounts?.[0]?.transition_causes).toEqual({ switched: 1 });
+});
+
+test("the dashboard answers, and both commands work as printed", async () => {
+  expect(await (await fetch(dashboardOf(demo))).text()).toContain("app.js");
+  const results = [...demo.log.matchAll(/^ {2}(.* --url .*)$/gm)].map(([, command]) => {
+    const { exitCode, stdout, stderr } = Bun.spawnSync(["/bin/sh", "-c", command!], { cwd: "/", env: {} });
+    return [exitCode, `${stdout}${stderr}`];
   });
-  const [out, err, code] = await Promise.all([
-    new Response(child.stdout).text(),
-    new Response(child.stderr).text(),
-    child.exited,
+  expect(results).toEqual([
+    [0, expect.stringMatching(/^west +up/m)],
+    [0, expect.stringMatching(/west +does not send .* denied by rule/)],
   ]);
-  expect(`${out}${err}`).toContain("All 11 results were as expected");
-  expect(code).toBe(0);
+});
+
+test("the README shows its text", () => {
+  const shapeOf = (text: string): string[] => {
+    const lines = text.replaceAll(/^ {2}\S.*(?= (?:status|explain) )/gm, "isthmus").replaceAll(/ *\d+/g, "0");
+    return [...new Set(lines.split("\n"))].filter((line) => line !== "");
+  };
+  expect(shapeOf(/^```text\n(.*?)^```/ms.exec(readPage("README.md"))![1]!)).toEqual(shapeOf(demo.log));
+});
+
+test("others run beside it, and Ctrl-C, SIGTERM or a closed terminal leave no file", async () => {
+  const [second, third] = [await start(/^ {2}Optimistic/m), await start(/^ {2}Optimistic/m)];
+  const signals = [
+    [demo, "SIGINT"],
+    [second, "SIGTERM"],
+    [third, "SIGHUP"],
+  ] as const;
+  for (const [each, signal] of signals) {
+    each.signal(signal);
+    await until(`the demo ends at ${signal}`, () => !each.running);
+    expect([signal, each.exitCode]).toEqual([signal, 0]);
+  }
+  expect(readdirSync(empty)).toEqual([]);
 });
