@@ -170,5 +170,5 @@ test("an index lists every page, and the README is short", () => {
     const index = page.startsWith("docs/develop/") ? "docs/develop/README.md" : "docs/README.md";
     expect([page, read(index).includes(`](${relative(dirname(index), page)})`)]).toEqual([page, true]);
   }
-  expect(read("README.md").split("\n").length).toBeLessThan(150);
+  expect(read("README.md").split(/\s+/).length).toBeLessThanOrEqual(900);
 });

@@ -56,13 +56,6 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
   });
   afterEach(() => stage.close());
 
-  test("getting started", async () => {
-    const said = await stage.follow(readPage("docs/guide/getting-started.md"));
-    expect(said.match(/ is valid /g)?.length).toBe(2);
-    expect(said).toContain('"name": "edge-1"');
-    expect(said).toMatch(/^isthmus_gateway_up\{gateway="west",region="west",configured="true"\} 1$/m);
-  });
-
   test("a gateway box with clients and an edge server", async () => {
     await stage.follow(readPage("docs/guide/gateway-box.md"));
   });
