@@ -19,13 +19,12 @@ import type { Link } from "./link/link.ts";
 import { OutputBudget } from "./link/output-budget.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "./link/sockets.ts";
 import { closeRefused } from "./link/tls-review.ts";
-import { UnsentLimit, type UnsentLimiter } from "./link/unsent-limit.ts";
 import { Listener } from "./listener.ts";
 import { ConnectionRates } from "./rate-limit.ts";
 import { ResumableLinks } from "./resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
 import type { LeafDialTarget, ServerCore } from "./server-core.ts";
-import { fdOf } from "./socket-handlers.ts";
+import { ServerLinks } from "./server-links.ts";
 import { TlsContext, type TlsDetails } from "./tls/context.ts";
 import { SYSTEM_TLS } from "./tls/options.ts";
 import { type ListenerKind, listenerTls, type TlsPolicy, type TlsSettings } from "./tls/settings.ts";
@@ -60,8 +59,7 @@ export class Driver implements TurnHost {
   readonly connectionRates = new ConnectionRates();
   readonly resumableLinks: ResumableLinks;
   readonly descriptors = new Descriptors();
-  /** Opened for the first link to another server; null: the system has none. */
-  #limiter: UnsentLimiter | null | undefined;
+  readonly #serverLinks: ServerLinks;
   #cancelTick = (): void => {};
   #tickedAt: Millis = Number.POSITIVE_INFINITY;
   #turnPlanned = false;
@@ -77,6 +75,7 @@ export class Driver implements TurnHost {
     this.inputBudget = new InputBudget(clock);
     this.outputBudget = new OutputBudget(clock);
     this.resumableLinks = new ResumableLinks(this);
+    this.#serverLinks = new ServerLinks(sockets, clock);
   }
 
   get core(): ServerCore {
@@ -237,6 +236,7 @@ export class Driver implements TurnHost {
   #tick(): void {
     this.#tickedAt = this.clock.now();
     this.resumableLinks.tick(this.#tickedAt);
+    this.#serverLinks.tick(this.#tickedAt);
     this.core.tick(this.#tickedAt);
   }
 
@@ -345,17 +345,9 @@ export class Driver implements TurnHost {
     link.inputBudget = this.inputBudget;
     link.outputBudget = this.outputBudget;
     session.isOutOfTime = this.inputBudget.isOver;
-    if (session.egress.lanes !== null) this.#limitUnsent(link);
+    this.#serverLinks.add(link, session);
     this.#links.set(session.egress, link);
     this.planTurn();
-  }
-
-  /** Does nothing for a transport that is no socket. */
-  #limitUnsent(link: Link): void {
-    const fd = fdOf(link.transport);
-    if (fd < 0) return;
-    if (this.#limiter === undefined) this.#limiter = this.sockets.openLimiter();
-    if (this.#limiter !== null) link.unsentLimit = new UnsentLimit(this.#limiter, fd, this.clock);
   }
 
   /** The session is over, and its connection serves another one. */

@@ -4,7 +4,8 @@ import { DIAL_MILLIS } from "../lib/limits.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
-import { addressOf, fdOf } from "./socket-handlers.ts";
+import { fdOf } from "./link/transport.ts";
+import { addressOf } from "./socket-handlers.ts";
 
 /** Reports the result to the core by dialed or dialFailed, once. */
 export function dialGateway(driver: Driver, request: DialRequest): void {

@@ -6,9 +6,10 @@ import type { LeafProxy } from "../sessions/leaf/options.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import type { Link } from "./link/link.ts";
+import { fdOf } from "./link/transport.ts";
 import { connectRequest, ProxyReply, proxyAddress } from "./proxy.ts";
 import type { LeafDialTarget } from "./server-core.ts";
-import { addressOf, fdOf } from "./socket-handlers.ts";
+import { addressOf } from "./socket-handlers.ts";
 import { startTls } from "./start-tls.ts";
 import type { ServerNames, TlsContext } from "./tls/context.ts";
 

@@ -10,8 +10,9 @@ import { CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import { TlsAcceptor } from "./accept-tls.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
+import { fdOf } from "./link/transport.ts";
 import { RateLimit } from "./rate-limit.ts";
-import { addressOf, fdOf, socketHandlers } from "./socket-handlers.ts";
+import { addressOf, socketHandlers } from "./socket-handlers.ts";
 import { NOT_TLS } from "./tls/context.ts";
 import type { ListenerKind, ListenerTls } from "./tls/settings.ts";
 

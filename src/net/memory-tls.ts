@@ -6,7 +6,7 @@ import { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
 import type { Socket } from "bun";
 import type { Link } from "./link/link.ts";
-import type { Transport } from "./link/transport.ts";
+import { fdOf, type Transport } from "./link/transport.ts";
 import { reasonOf, type SecureSocket, type TlsContext } from "./tls/context.ts";
 
 /** Maximum bytes that may wait for the socket; the rest stays in the output buffer. */
@@ -54,6 +54,10 @@ export class MemoryTls implements Transport {
     this.#secure.on("error", (error: Error) => this.#closed(reasonOf(error)));
     this.#secure.on("end", () => this.#closed("connection closed during the handshake"));
     this.#secure.on("close", () => this.#closed("connection closed during the handshake"));
+  }
+
+  get fd(): number {
+    return fdOf(this.socket);
   }
 
   /** Takes bytes from the socket. The chunk is copied. */

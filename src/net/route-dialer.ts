@@ -4,7 +4,8 @@ import { DIAL_MILLIS } from "../lib/limits.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
-import { addressOf, fdOf } from "./socket-handlers.ts";
+import { fdOf } from "./link/transport.ts";
+import { addressOf } from "./socket-handlers.ts";
 
 /** Reports the result to `core.routes`, once. */
 export function dialRoute(driver: Driver, remote: RouteRemote): void {

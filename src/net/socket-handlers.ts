@@ -35,12 +35,6 @@ export function socketHandlers(driver: Driver, beforeSession: () => void = () =>
   };
 }
 
-/** The file descriptor, which Bun's sockets have but its types do not show; -1: only Bun may read it. */
-export function fdOf(socket: object): number {
-  const { fd } = socket as { fd?: unknown };
-  return typeof fd === "number" ? fd : -1;
-}
-
 /** Bun returns undefined for the address of a closed socket, although its types say string. */
 export function addressOf(socket: Socket<Link>): Address {
   const { remoteAddress, remotePort }: Partial<Socket<Link>> = socket;

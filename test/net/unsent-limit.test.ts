@@ -3,9 +3,9 @@
 
 import { expect, test } from "bun:test";
 import type { Millis } from "../../src/lib/clock.ts";
+import { fdOf } from "../../src/net/link/transport.ts";
 import { UnsentLimit } from "../../src/net/link/unsent-limit.ts";
 import { SocketOptions } from "../../src/net/linux/socket-options.ts";
-import { fdOf } from "../../src/net/socket-handlers.ts";
 
 const KIB = 1024;
 

@@ -129,7 +129,7 @@ export class SimulatedProcess implements Clock, Sockets {
     return new SimulatedPoll(this, this.random);
   }
 
-  openLimiter(): null {
+  openOptions(): null {
     return null;
   }
 

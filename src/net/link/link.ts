@@ -10,6 +10,7 @@ import type { TlsDetails } from "../tls/context.ts";
 import type { TlsPolicy } from "../tls/settings.ts";
 import { LinkInput } from "./link-input.ts";
 import type { OutputBudget } from "./output-budget.ts";
+import type { TcpConnection } from "./tcp-connection.ts";
 import { closeInOrder } from "./transport.ts";
 import type { UnsentLimit } from "./unsent-limit.ts";
 
@@ -36,6 +37,8 @@ export class Link extends LinkInput {
   fd = -1;
   /** Keeps the socket's queue short; null: it is as long as the system likes. */
   unsentLimit: UnsentLimit | null = null;
+  /** Set for the socket of a gateway or leaf node, on Linux. */
+  tcp: TcpConnection | null = null;
   /** Details of the current TLS session; null without TLS. */
   tls: TlsDetails | null = null;
   /** The current TLS settings for a new connection of this kind; null if Bun does not report the TLS of this

@@ -5,7 +5,7 @@ import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListe
 import { Epoll } from "../linux/epoll.ts";
 import { SocketOptions } from "../linux/socket-options.ts";
 import type { Link } from "./link.ts";
-import type { UnsentLimiter } from "./unsent-limit.ts";
+import type { TcpOptions } from "./tcp-connection.ts";
 
 /** Finds readable sockets and reads them, without Bun's event loop. */
 export type SocketPoll = Pick<Epoll, "add" | "remove" | "wait" | "ready" | "read" | "close">;
@@ -18,8 +18,8 @@ export interface Sockets {
   readonly lookup: ((host: string) => Promise<readonly string[]>) | null;
   /** `fd`: any socket of the event loop. null: this system has no such call, or no descriptor is free. */
   openPoll(fd: number): SocketPoll | null;
-  /** null: this system cannot limit the unsent bytes of a socket. */
-  openLimiter(): UnsentLimiter | null;
+  /** null: this system has none of these options. */
+  openOptions(): TcpOptions | null;
   /** Calls `act` after all ready sockets were read, which is the end of the turn. */
   afterReads(act: () => void): void;
 }
@@ -30,6 +30,6 @@ export const SYSTEM_SOCKETS: Sockets = {
   // Bun's own resolver omits loopback addresses.
   lookup: async (host) => (await Bun.dns.lookup(host, { backend: "system" })).map(({ address }) => address),
   openPoll: Epoll.withEventLoop,
-  openLimiter: SocketOptions.open,
+  openOptions: SocketOptions.open,
   afterReads: (act) => void setImmediate(act),
 };

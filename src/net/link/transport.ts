@@ -30,6 +30,13 @@ export interface Transport {
   drained?(): void;
 }
 
+/** The file descriptor of the socket below, which Bun's sockets have but its types do not show; -1: there is
+ *  none, or the socket is closed. */
+export function fdOf(transport: object): number {
+  const { fd } = transport as { fd?: unknown };
+  return typeof fd === "number" ? fd : -1;
+}
+
 /** Ends the output, and reads until the peer has closed its end too. The system answers input to a closed
  *  socket with a reset. The peer then loses the -ERR that it has not read yet, and a nats-server that is
  *  writing the CONNECT of a leaf node never dials again (2.15, leafNodeResumeConnectProcess). */

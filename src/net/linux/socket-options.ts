@@ -1,31 +1,111 @@
-// Sets options of sockets that Bun does not offer. Linux only.
+// Sets and reads options of TCP sockets that Bun does not offer. Linux only. Source: tcp(7), socket(7), and
+// `struct tcp_info` in linux/tcp.h.
 
 import { FFIType, ptr } from "bun:ffi";
+import { textOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
 import { openLibc } from "./libc.ts";
 
 const { i32, u64_fast } = FFIType;
-const CALLS = { setsockopt: { args: [i32, i32, i32, u64_fast, i32], returns: i32 } } as const;
+const CALLS = {
+  setsockopt: { args: [i32, i32, i32, u64_fast, i32], returns: i32 },
+  getsockopt: { args: [i32, i32, i32, u64_fast, u64_fast], returns: i32 },
+} as const;
 
-const IPPROTO_TCP = 6;
-const TCP_NOTSENT_LOWAT = 25;
+/** The level and the number of an option. */
+type Option = readonly [number, number];
+
+const SO_SNDBUF: Option = [1, 7];
+const SO_MAX_PACING_RATE: Option = [1, 47];
+const TCP_INFO: Option = [6, 11];
+const TCP_CONGESTION: Option = [6, 13];
+const TCP_NOTSENT_LOWAT: Option = [6, 25];
+
+const UNLIMITED_RATE = 0xffff_ffff;
+
+/** What the kernel knows of a connection. Counts are from its begin; 0 where an old kernel has none. */
+export interface TcpInfo {
+  /** Segments that were sent and are not acknowledged yet. */
+  readonly unacknowledgedSegments: number;
+  readonly acknowledgedBytes: number;
+  readonly sentBytes: number;
+  readonly retransmittedBytes: number;
+  /** The shortest round trip of the last minutes. */
+  readonly rttMillis: Millis;
+  /** Time in which the peer's window, or the send buffer, kept the connection from sending. */
+  readonly windowLimitedMillis: Millis;
+  readonly bufferLimitedMillis: Millis;
+  /** The present size of the send buffer. */
+  readonly bufferBytes: number;
+}
 
 export class SocketOptions {
-  /** Has an ArrayBuffer of its own, because the garbage collector may move the contents of small arrays. */
-  readonly #value = new Int32Array(new ArrayBuffer(64));
+  /** A value and its length. They have ArrayBuffers of their own, because the garbage collector may move the
+   *  contents of small arrays. */
+  readonly #value = new Uint32Array(new ArrayBuffer(256));
   readonly #valueAt = ptr(this.#value);
+  readonly #length = new Uint32Array(new ArrayBuffer(64));
+  readonly #lengthAt = ptr(this.#length);
+  readonly #bytes = Buffer.from(this.#value.buffer);
 
-  private constructor(private readonly setsockopt: (...args: number[]) => number) {}
+  private constructor(private readonly libc: Record<keyof typeof CALLS, (...args: number[]) => number>) {}
 
-  /** null: this system has no such call. */
+  /** null: this system has no such calls. */
   static open(): SocketOptions | null {
     const libc = openLibc(CALLS);
-    return libc && new SocketOptions(libc.setsockopt);
+    return libc && new SocketOptions(libc);
   }
 
   /** Limits the bytes that the kernel takes from the process before it can send them. They can no longer be
    *  overtaken. */
   limitUnsent(fd: number, bytes: number): void {
-    this.#value[0] = bytes;
-    this.setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, this.#valueAt, Int32Array.BYTES_PER_ELEMENT);
+    this.#setNumber(fd, TCP_NOTSENT_LOWAT, bytes);
+  }
+
+  /** Makes TCP pace its payload, with any congestion control and queueing discipline. 0: no limit. Returns
+   *  false if the system refuses. */
+  limitRate(fd: number, bytesPerSecond: number): boolean {
+    return this.#setNumber(fd, SO_MAX_PACING_RATE, bytesPerSecond || UNLIMITED_RATE);
+  }
+
+  /** The socket keeps its algorithm if the kernel lacks this one, or does not allow it to this process. */
+  setCongestionControl(fd: number, name: string): void {
+    this.libc.setsockopt(fd, ...TCP_CONGESTION, this.#valueAt, this.#bytes.write(name));
+  }
+
+  /** "" if the socket is closed. */
+  congestionControl(fd: number): string {
+    this.#get(fd, TCP_CONGESTION);
+    return textOf(this.#bytes, 0, this.#bytes.indexOf(0));
+  }
+
+  /** All 0 if the socket is closed. */
+  tcpInfo(fd: number): TcpInfo {
+    this.#get(fd, SO_SNDBUF);
+    const bufferBytes = this.#value[0]!;
+    this.#get(fd, TCP_INFO);
+    const u32 = (offset: number): number => this.#value[offset / 4]!;
+    const u64 = (offset: number): number => u32(offset) + u32(offset + 4) * 2 ** 32;
+    return {
+      unacknowledgedSegments: u32(24),
+      acknowledgedBytes: u64(120),
+      sentBytes: u64(200),
+      retransmittedBytes: u64(208),
+      rttMillis: u32(148) / 1_000,
+      windowLimitedMillis: u64(176) / 1_000,
+      bufferLimitedMillis: u64(184) / 1_000,
+      bufferBytes,
+    };
+  }
+
+  #setNumber(fd: number, option: Option, value: number): boolean {
+    this.#value[0] = value;
+    return this.libc.setsockopt(fd, ...option, this.#valueAt, Uint32Array.BYTES_PER_ELEMENT) === 0;
+  }
+
+  #get(fd: number, option: Option): void {
+    this.#value.fill(0);
+    this.#length[0] = this.#value.byteLength;
+    this.libc.getsockopt(fd, ...option, this.#valueAt, this.#lengthAt);
   }
 }

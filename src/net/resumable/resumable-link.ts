@@ -94,6 +94,11 @@ export class ResumableLink {
     return this.#kept.length;
   }
 
+  /** The position up to which the peer has acknowledged. */
+  get acknowledged(): number {
+    return this.#kept.from;
+  }
+
   get isOpen(): boolean {
     return this.#state === "open";
   }

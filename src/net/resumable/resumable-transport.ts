@@ -69,6 +69,9 @@ export class ResumableTransport implements Transport, Carried {
   #isFull = false;
   /** Since when there is no connection; NEVER while there is one that can send. */
   #disconnectedAt: Millis = NEVER;
+  /** When a connection was lost, and what the peer had acknowledged; null once it has acknowledged more, or
+   *  owes nothing. The link does not resume for ever over connections that bring it no further. */
+  #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
   /** Since when nothing arrived although the peer owes something. */
   #silentSince: Millis = NEVER;
   #isOverdue = false;
@@ -100,6 +103,15 @@ export class ResumableTransport implements Transport, Carried {
   /** Bytes that were sent and may not have arrived. */
   get unconfirmedBytes(): number {
     return this.#hasSentAll ? 0 : this.#resumable.keptBytes;
+  }
+
+  get connection(): Link | null {
+    return this.#link;
+  }
+
+  /** Whether bytes are under way, and none were acknowledged since a connection was lost. */
+  get isStuck(): boolean {
+    return this.#broken !== null;
   }
 
   // ---- connections ----
@@ -174,7 +186,10 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Tells the session once that the link goes on. */
   #continued(): void {
-    if (this.#disconnectedAt === NEVER || !this.#resumable.isOpen) return;
+    const { isOpen, keptBytes, acknowledged } = this.#resumable;
+    if (!isOpen) return;
+    if (keptBytes === 0 || acknowledged !== this.#broken?.acknowledged) this.#broken = null;
+    if (this.#disconnectedAt === NEVER) return;
     this.#disconnectedAt = NEVER;
     this.events.resumed();
     this.#hasRoom();
@@ -188,8 +203,12 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#lostFor !== null) return;
     this.#resumable.disconnected();
     this.#silentSince = NEVER;
-    if (this.#isEnding || this.options().resumeMillisMax === 0) return this.giveUp("");
+    const { resumeMillisMax } = this.options();
+    if (this.#isEnding || resumeMillisMax === 0) return this.giveUp("");
+    if (this.clock.now() - (this.#broken?.at ?? NEVER) >= resumeMillisMax)
+      return this.giveUp(`resumed, but nothing was acknowledged within ${resumeMillisMax / 1_000} s`);
     if (this.#disconnectedAt === NEVER) this.#disconnectedAt = this.clock.now();
+    this.#broken ??= { at: this.#disconnectedAt, acknowledged: this.#resumable.acknowledged };
     if (this.#asked === null) this.events.paused(reason);
   }
 

@@ -2,7 +2,7 @@
 // the output buffer knows how many bytes are pending. Source: leafnode.md §15.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { Transport } from "../link/transport.ts";
+import { fdOf, type Transport } from "../link/transport.ts";
 import { closeFrame, messageFrame, pongFrame } from "./frames.ts";
 
 /** Maximum bytes of one message: less than the default max_payload of nats-server, which limits what it
@@ -36,6 +36,10 @@ export class AcceptedWebSocket implements Transport {
     private readonly transport: Transport,
     private readonly deflate: boolean,
   ) {}
+
+  get fd(): number {
+    return fdOf(this.transport);
+  }
 
   get chunkBytes(): number | undefined {
     return this.deflate ? MESSAGE_BYTES : undefined;

@@ -9,6 +9,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
 import { Ring } from "../../lib/ring.ts";
 import { type CloseReason, reasonOfError } from "./close.ts";
+import { RECONNECT_MILLIS } from "./link-progress.ts";
 import { Remote, Remotes } from "./remotes.ts";
 import type { Session } from "./session.ts";
 
@@ -37,6 +38,8 @@ export abstract class ResumableRemote<S, More extends string = never> extends Re
   /** Why and when the last session ended; "" if none has. */
   lastClose = "";
   lastCloseAt: Millis = 0;
+  /** The last session that ended in a stall: its server, and when the stall began and the session ended. */
+  stall: { readonly serverId: string; readonly since: Millis; readonly endedAt: Millis } | null = null;
   readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
 }
 
@@ -149,6 +152,8 @@ export abstract class ResumableRemotes<
     remote.next = null;
     remote.lastClose = reason;
     remote.lastCloseAt = now;
+    const { isStalled, stalledSince: since } = session.progress;
+    if (isStalled) remote.stall = { serverId: this.serverOf(session).id, since, endedAt: now };
     this.closed(remote, session, reason, now);
     // A dial or handshake that is under way now leads to a new session. A connection that was already handed
     // to the resumable link has ended with it.
@@ -159,6 +164,9 @@ export abstract class ResumableRemotes<
   /** `detail` is for the history. */
   protected override connected(remote: R, now: Millis, detail = ""): void {
     super.connected(remote, now);
+    const { session, stall } = remote;
+    const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
+    if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
     if (remote.everConnected) remote.reconnects++;
     remote.everConnected = true;
     remote.history.pushOver({ at: now, what: "connected", why: detail });

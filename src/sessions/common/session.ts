@@ -12,7 +12,8 @@ import type { CloseReason } from "./close.ts";
 import type { Egress } from "./egress.ts";
 import type { HeldInput } from "./held-input.ts";
 import { Keepalive } from "./keepalive.ts";
-import { KIND_WORDS, type Kind } from "./kind.ts";
+import { KIND_WORDS, Kind } from "./kind.ts";
+import { LinkProgress } from "./link-progress.ts";
 import { PendingAge } from "./pending-age.ts";
 import type { ResumableState } from "./resumable.ts";
 import { RoutedReplies } from "./routed-replies.ts";
@@ -89,6 +90,8 @@ export abstract class Session {
   isReplaced = false;
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
+  /** Only gateways and leaf nodes are checked. */
+  readonly progress = new LinkProgress();
   /** Input has low priority: it is read in chunks, and other connections get their turn in between. */
   readonly isLowPriority: boolean = false;
   /** How many more lines are read now. Only a caller that looks at `unread` and `undecoded` may set it. */
@@ -158,6 +161,11 @@ export abstract class Session {
     if (this.closing !== null) return NEVER;
     const keepalive = this.disconnectedAt === NEVER ? this.keepalive.deadline : NEVER;
     return Math.min(keepalive, this.prefixed.deadline);
+  }
+
+  /** Whether the peer may be in another region, as far as its kind of connection tells. */
+  get isLongDistance(): boolean {
+    return this.kind !== Kind.Client && this.kind !== Kind.Route;
   }
 
   /** The transport took bytes. */

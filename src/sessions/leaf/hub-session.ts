@@ -79,6 +79,10 @@ export abstract class HubSession extends LeafSession {
     return !this.isHub && this.core.hasGateways;
   }
 
+  override get isLongDistance(): boolean {
+    return !this.#isSidecar;
+  }
+
   get isStandby(): boolean {
     return !this.ready && this.snapshotAt !== NEVER;
   }

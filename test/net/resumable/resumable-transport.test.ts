@@ -152,6 +152,36 @@ test("a peer that is silent while it owes an acknowledgement is left after ten s
   expect(first.isClosed).toBe(true);
 });
 
+test("a link that resumes again and again without progress ends like one that does not resume", () => {
+  const { time, dialer, acceptor } = connected();
+  dialer.write(Buffer.alloc(4_000));
+  for (let connections = 0; connections < 9; connections++) {
+    const lost = dialer.transport.connection!;
+    while (!lost.isClosed) pass(time, 100, [dialer], () => {});
+    if (dialer.events.at(-1)?.startsWith("over")) break;
+    const next = new Connection(time, acceptor.transport);
+    dialer.transport.ask(next.near);
+    // Only the small frames of the handshake pass.
+    next.move();
+    expect(dialer.transport.isStuck).toBe(true);
+  }
+  expect(dialer.events.filter((event) => event === "resumed")).toHaveLength(3);
+  expect(dialer.events.at(-1)).toBe("over: Not Resumed: resumed, but nothing was acknowledged within 30 s");
+});
+
+test("a link that makes progress between its cuts goes on", () => {
+  const { time, dialer, acceptor } = connected();
+  for (let connections = 0; connections < 9; connections++) {
+    dialer.write(Buffer.from("x"));
+    pass(time, 11_000, [dialer], () => {});
+    const next = new Connection(time, acceptor.transport);
+    dialer.transport.ask(next.near);
+    pass(time, 1_500, [dialer, acceptor], () => next.move());
+    expect(dialer.transport.isStuck).toBe(false);
+  }
+  expect(`${acceptor.received}`).toBe("xxxxxxxxx");
+});
+
 test("a violation of the protocol ends the link, and both ends know this reason", () => {
   const { dialer, first } = connected();
   const said: number[] = [];

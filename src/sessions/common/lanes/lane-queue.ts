@@ -48,6 +48,8 @@ export class LaneQueue {
   account = 0;
   /** Protocol lines are sent last: what is written now is the reason why the connection closes. */
   linesLast = false;
+  /** Bytes a second that the driver lets the socket send; 0: no limit. */
+  rateMax = 0;
   #lanes: readonly Lane[] = [];
   /** By priority, highest first. */
   #turns: readonly Turns[] = [];
@@ -90,7 +92,8 @@ export class LaneQueue {
   }
 
   /** Applies other lanes and weights, also to what waits already. */
-  configure({ lanes, weights }: LinkOptions): void {
+  configure({ lanes, weights, rateMax = 0 }: LinkOptions): void {
+    this.rateMax = rateMax;
     const backlogs = this.#lanes.flatMap((lane) => [...lane.backlogs]);
     this.#lanes = lanes.map((lane) => new Lane(lane));
     const priorities = new Set(lanes.map(({ priority }) => priority));

@@ -22,6 +22,8 @@ export interface LinkOptions {
   readonly lanes: readonly LaneOptions[];
   /** By account name: its share of the link while others wait too; 1 for all others. */
   readonly weights: ReadonlyMap<string, number>;
+  /** Bytes a second that the connection may send; absent: no limit. */
+  readonly rateMax?: number | undefined;
   /** Price of 10^9 bytes on the wire; 0: unknown. */
   readonly pricePerGb: number;
 }

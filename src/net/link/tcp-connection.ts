@@ -1,0 +1,52 @@
+// The TCP connection to a gateway or leaf node: chooses its congestion control, limits its rate, and tells
+// its session what the kernel knows of it.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { SocketOptions, TcpInfo } from "../linux/socket-options.ts";
+import { BottleneckFinder } from "./bottleneck-finder.ts";
+
+/** Unlike CUBIC, it does not take a lost packet for congestion, and does not fill the buffers on its way. */
+export const BBR = "bbr";
+
+export type TcpOptions = Pick<SocketOptions, keyof SocketOptions>;
+
+/** Must not be used after the socket is closed: its descriptor may belong to another one by then. */
+export class TcpConnection {
+  readonly congestionControl: string;
+  readonly #finder: BottleneckFinder;
+  #last: TcpInfo;
+  #rateMax = 0;
+
+  constructor(
+    private readonly options: TcpOptions,
+    private readonly fd: number,
+    session: Session,
+    now: Millis,
+  ) {
+    if (session.isLongDistance) options.setCongestionControl(fd, BBR);
+    this.congestionControl = session.progress.congestionControl = options.congestionControl(fd);
+    this.#limitRate(session);
+    this.#last = options.tcpInfo(fd);
+    this.#finder = new BottleneckFinder(this.congestionControl === BBR, this.#last, now);
+  }
+
+  /** Call it each second. Applies a reloaded rate, and updates the session's bottleneck. Returns true if
+   *  segments have been under way since the last call, and none was acknowledged. A peer that does not read
+   *  is no such case: it closes its window. */
+  check(session: Session, now: Millis): boolean {
+    this.#limitRate(session);
+    const [before, info] = [this.#last, this.options.tcpInfo(this.fd)];
+    this.#last = info;
+    session.progress.bottleneck = this.#finder.sample(info, (session.egress.lanes?.bytes ?? 0) > 0, now);
+    return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
+  }
+
+  #limitRate({ egress, log, name, fields }: Session): void {
+    const rateMax = egress.lanes?.rateMax ?? 0;
+    if (rateMax === this.#rateMax) return;
+    this.#rateMax = rateMax;
+    if (!this.options.limitRate(this.fd, rateMax))
+      log.error(`${name} - link.max_rate has no effect: the system refuses SO_MAX_PACING_RATE`, fields);
+  }
+}

@@ -1,0 +1,69 @@
+// Tunes the sockets of connections to other servers, and checks those to gateways and leaf nodes each second.
+
+import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
+import { Kind } from "../sessions/common/kind.ts";
+import type { Session } from "../sessions/common/session.ts";
+import type { Link } from "./link/link.ts";
+import type { Sockets } from "./link/sockets.ts";
+import { BBR, TcpConnection, type TcpOptions } from "./link/tcp-connection.ts";
+import { fdOf } from "./link/transport.ts";
+import { UnsentLimit } from "./link/unsent-limit.ts";
+import { ResumableTransport } from "./resumable/resumable-transport.ts";
+
+const CHECK_MILLIS: Millis = 1_000;
+
+export class ServerLinks {
+  /** Opened for the first link; null: the system has none. */
+  #options: TcpOptions | null | undefined;
+  /** When each link is checked next. */
+  readonly #dueTimes = new Map<Link, Millis>();
+  #hasLoggedAlgorithm = false;
+
+  constructor(
+    private readonly sockets: Sockets,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Leaves a transport as it is if it has no socket: a resumable link, or a WebSocket that Bun dialed. */
+  add(link: Link, session: Session): void {
+    if (session.kind === Kind.Client) return;
+    const now = this.clock.now();
+    const isChecked = session.kind !== Kind.Route;
+    if (isChecked) this.#dueTimes.set(link, now + CHECK_MILLIS);
+    const fd = fdOf(link.transport);
+    if (fd < 0) return;
+    if (this.#options === undefined) this.#options = this.sockets.openOptions();
+    if (this.#options === null) return;
+    if (session.egress.lanes !== null) link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock);
+    if (isChecked) link.tcp = new TcpConnection(this.#options, fd, session, now);
+    if (session.isLongDistance) this.#logAlgorithm(session);
+  }
+
+  #logAlgorithm({ progress: { congestionControl }, log }: Session): void {
+    if (this.#hasLoggedAlgorithm || [BBR, ""].includes(congestionControl)) return;
+    this.#hasLoggedAlgorithm = true;
+    log.info(
+      `Links between regions use ${congestionControl}, which is slow if packets are lost: this system does not ` +
+        "allow BBR. Load the module tcp_bbr, and add bbr to net.ipv4.tcp_allowed_congestion_control",
+    );
+  }
+
+  tick(now: Millis): void {
+    for (const [link, dueAt] of this.#dueTimes) {
+      if (link.isClosed || link.session === null) this.#dueTimes.delete(link);
+      else if (now >= dueAt) {
+        this.#dueTimes.set(link, now + CHECK_MILLIS);
+        if (link.session.disconnectedAt === NEVER) check(link, link.session, now);
+      }
+    }
+  }
+}
+
+function check(link: Link, session: Session, now: Millis): void {
+  const resumable = link.transport instanceof ResumableTransport ? link.transport : null;
+  const connection = resumable === null ? link : resumable.connection;
+  const tcp = connection !== null && fdOf(connection.transport) >= 0 ? connection.tcp : null;
+  const isStuck = tcp?.check(session, now) ?? false;
+  // TCP acknowledges the handshake of each new connection, also if the link then gets no further.
+  session.progress.check(isStuck || (resumable?.isStuck ?? false), now);
+}

@@ -1,0 +1,52 @@
+// What the driver finds out about the connection to a gateway or leaf node, for monitoring: whether it makes
+// progress, and what keeps it slower than messages come.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+
+/** Checks in a row, one each second, in which sent bytes stay unacknowledged before a link counts as stalled.
+ *  TCP has retransmitted them several times by then. */
+const STALLED_CHECKS = 5;
+
+/** A stall goes on if the same server answers again within this time. Otherwise the link is simply down. */
+export const RECONNECT_MILLIS: Millis = 5_000;
+
+/** A limit of TCP that an operator can raise, with the figures of the last few seconds. */
+export interface Bottleneck {
+  readonly cause: "send buffer" | "receive window" | "packet loss";
+  readonly since: Millis;
+  readonly bytesPerSecond: number;
+  readonly rttMillis: Millis;
+  /** Retransmitted bytes as a part of all that were sent, 0 to 1. */
+  readonly retransmitted: number;
+}
+
+export class LinkProgress {
+  /** TCP's algorithm, such as "bbr"; "" if it is not known. */
+  congestionControl = "";
+  /** null: messages do not wait, or for none of these causes. */
+  bottleneck: Bottleneck | null = null;
+  /** When the link was found to make no progress; NEVER while it does, or has nothing to send. */
+  stalledSince: Millis = NEVER;
+  #stuckChecks = 0;
+  /** Checks that must pass before an inherited stall ends. */
+  #probationChecks = 0;
+
+  get isStalled(): boolean {
+    return this.stalledSince !== NEVER;
+  }
+
+  /** Call it each second while there is a connection. `isStuck`: bytes are under way, and none were
+   *  acknowledged since the last call. */
+  check(isStuck: boolean, now: Millis): void {
+    this.#stuckChecks = isStuck ? this.#stuckChecks + 1 : 0;
+    if (this.#stuckChecks >= STALLED_CHECKS) this.stalledSince = Math.min(this.stalledSince, now);
+    else if (!isStuck && --this.#probationChecks <= 0) this.stalledSince = NEVER;
+  }
+
+  /** The previous session with the same server ended in a stall. A handshake does not show that it is over:
+   *  small packets pass an MTU black hole. */
+  inherit(stalledSince: Millis): void {
+    this.stalledSince = stalledSince;
+    this.#probationChecks = STALLED_CHECKS;
+  }
+}
