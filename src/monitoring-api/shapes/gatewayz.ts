@@ -7,6 +7,7 @@ import type {
   RemoteFields,
   ResponseHead,
   SubjectFields,
+  TcpFields,
 } from "./parts.ts";
 
 export interface Gatewayz extends ResponseHead {
@@ -39,7 +40,7 @@ export interface OutboundGateway extends GatewayEntry, RemoteFields, LaneFields 
   readonly usage: UsageByDate;
 }
 
-export interface GatewayConnection extends ConnectionInfo {
+export interface GatewayConnection extends ConnectionInfo, TcpFields {
   readonly pending_age_ms?: number;
   readonly dropped: number;
   /** Outbound: messages that were not sent, because the region has no interest. */

@@ -8,6 +8,7 @@ import type {
   RemoteFields,
   ResponseHead,
   SubjectFields,
+  TcpFields,
   WireFields,
 } from "./parts.ts";
 
@@ -24,6 +25,7 @@ export interface Leafz extends ResponseHead {
 export interface Leaf
   extends ConnectionFields,
     PendingFields,
+    TcpFields,
     WireFields,
     LaneFields,
     SubjectFields,

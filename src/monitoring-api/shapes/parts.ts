@@ -50,6 +50,12 @@ export interface PendingFields {
   readonly pending_age_ms: number;
 }
 
+/** The TCP connection to a gateway or leaf node. */
+export interface TcpFields {
+  /** Such as "bbr" or "cubic". Absent on other systems than Linux, and for a WebSocket that was dialed. */
+  readonly congestion_control?: string;
+}
+
 /** The optional fields are absent without compression. */
 export interface WireFields {
   readonly out_wire_bytes: number;

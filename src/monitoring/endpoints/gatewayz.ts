@@ -194,6 +194,7 @@ class GatewayView {
       name: serverId,
       ...tlsFields(this.source, session),
       ...pendingFields(session, this.#now),
+      ...omitEmpty({ congestion_control: session.progress.congestionControl }),
       dropped: session.counters[Count.Dropped]!,
     };
   }

@@ -151,6 +151,7 @@ function leafRow(
     uptime: uptimeText(now - link.startedAt),
     idle: uptimeText(now - link.lastActivity),
     ...pendingFields(link, now),
+    ...omitEmpty({ congestion_control: link.progress.congestionControl }),
     dropped: link.counters[Count.Dropped]!,
     dropped_too_large: link.counters[Count.TooLarge]!,
     refused: link.counters[Count.Refused]!,

@@ -23,7 +23,15 @@ export const REMEDIES = {
   "hubs not joined": "write hub: true in the remotes for the nats-servers of this region",
   "cluster partly reached": "give each server of the cluster a remote of its own, with hub: true",
   "duplicate link": "remove one of the two connections",
-  "link too slow": "send less, or give the link more bandwidth",
+  "no progress":
+    "if small packets pass, it is an MTU black hole: lower the MTU, clamp the MSS on the router, or set net.ipv4.tcp_mtu_probing=1",
+  "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
+  "send buffer":
+    "raise the third value of the sysctl net.ipv4.tcp_wmem on this machine to three times bandwidth times round trip",
+  "receive window":
+    "raise the third value of the sysctl net.ipv4.tcp_rmem on the other machine, unless its server is too busy to read",
+  "packet loss":
+    "allow BBR: modprobe tcp_bbr, add bbr to the sysctl net.ipv4.tcp_allowed_congestion_control, and restart this server",
   loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",
   "subscription refused":
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",

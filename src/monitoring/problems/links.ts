@@ -10,6 +10,7 @@ import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import { timeText } from "../common/format.ts";
 import { remoteState } from "../common/remote.ts";
 import type { Found } from "./kinds.ts";
+import { noProgress } from "./throughput.ts";
 
 export const LINK_CHECKS = [
   nameConflict,
@@ -21,7 +22,6 @@ export const LINK_CHECKS = [
   credentials,
   loops,
   duplicates,
-  tooSlow,
 ];
 
 function* nameConflict({ failover }: Core): Iterable<Found> {
@@ -67,8 +67,9 @@ function* gatewaysDown(core: Core): Iterable<Found> {
   if (core.routes.bridge?.isActive === false) return;
   const regions = regionStates(core);
   const down = [...(core.remotes?.all.values() ?? [])].filter((each) => remoteState(each) !== "connected");
+  const stalled = [...noProgress(core)].map(({ about = "" }) => regionOf(about));
   for (const [about, { state, gateways }] of regions) {
-    if (state === "up") continue;
+    if (state === "up" || stalled.includes(about)) continue;
     const remote = down.find(({ name }) => regionOf(name) === about);
     const reason = gateways.some((name) => core.remotes?.all.has(name))
       ? `${about} does not connect to this server, so its messages do not arrive`
@@ -121,23 +122,4 @@ function* duplicates({ leafs, accounts }: Core): Iterable<Found> {
   }
   for (const [{ remoteName, account, cluster }, region] of leafs.duplicates.regions)
     yield found(remoteName, accounts.text(account), cluster, `its connection to region "${region}"`);
-}
-
-/** Links that drop messages, because these come faster than the link takes them. */
-function* tooSlow(core: Core): Iterable<Found> {
-  for (const session of [...core.outbounds, ...(core.leafs?.all ?? [])]) {
-    const period = session.egress.lanes?.lossPeriod;
-    if (period === undefined || period.since === null) continue;
-    const whose =
-      "remoteName" in session
-        ? { account: core.accounts.text(session.account), about: session.remoteName }
-        : { about: session.gateway };
-    yield {
-      kind: "link too slow",
-      ...whose,
-      reason: `the link to ${whose.about} is slower than messages come: ${period.messages} were dropped`,
-      code: "Link Too Slow",
-      since: timeText(core.world.clock, period.since),
-    };
-  }
 }

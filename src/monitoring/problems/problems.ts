@@ -8,12 +8,14 @@ import { HUB_CHECKS } from "./hubs.ts";
 import { type Found, REMEDIES } from "./kinds.ts";
 import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
+import { THROUGHPUT_CHECKS } from "./throughput.ts";
 
 /** A check reads state that others keep. It must be quick with 1,000 accounts, and yield a bounded number of
  *  entries for each. Those that stop messages come first. */
 const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
   ...LINK_CHECKS,
   ...HUB_CHECKS,
+  ...THROUGHPUT_CHECKS,
   ...LIMIT_CHECKS,
   ...CLUSTER_CHECKS,
 ];

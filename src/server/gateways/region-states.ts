@@ -4,11 +4,12 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
+import type { Session } from "../../sessions/common/session.ts";
 import type { Routes } from "../routes/routes.ts";
 import type { GatewayState } from "./reached-regions.ts";
 
 export interface RegionState {
-  /** up: one of its gateways is connected in both directions. */
+  /** up: one of its gateways is connected in both directions, and makes progress. */
   readonly state: "up" | "one way" | "down";
   readonly configured: boolean;
   /** The names of its gateways, sorted. The region's own name stands for URLs that have not answered yet. */
@@ -43,11 +44,12 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
   return states;
 }
 
-/** Leaves out resumable links that wait for their next connection. */
-function liveNames(sessions: readonly { gateway: string; disconnectedAt: Millis }[]): Set<string> {
-  return new Set(
-    sessions.filter(({ disconnectedAt }) => disconnectedAt === NEVER).map(({ gateway }) => gateway),
+/** Leaves out resumable links that wait for their next connection, and links that make no progress. */
+function liveNames(sessions: readonly (Session & { readonly gateway: string })[]): Set<string> {
+  const live = sessions.filter(
+    ({ disconnectedAt, progress }) => disconnectedAt === NEVER && !progress.isStalled,
   );
+  return new Set(live.map(({ gateway }) => gateway));
 }
 
 /** Logs when a region of several servers is reached or lost. The lines of single gateways do not say that. */

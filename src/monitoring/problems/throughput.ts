@@ -1,0 +1,78 @@
+// Problems of links that are connected, but send nothing or too little.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { Core } from "../../server/core.ts";
+import { type Bottleneck, RECONNECT_MILLIS } from "../../sessions/common/link-progress.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { timeText } from "../common/format.ts";
+import type { Found } from "./kinds.ts";
+
+export const THROUGHPUT_CHECKS = [noProgress, bottlenecks, tooSlow];
+
+type LinkSession = GatewayOutbound | GatewayInbound | LeafSession;
+
+type Whose = { readonly account?: string; readonly about: string };
+
+export function* noProgress(core: Core): Iterable<Found> {
+  const stalls = new Map<string, Found>();
+  const add = (whose: Whose, stalledSince: Millis, disconnectedAt: Millis): void => {
+    if (whose.about === "" || core.now() - disconnectedAt > RECONNECT_MILLIS) return;
+    const reason = `the link to ${whose.about} is connected, but what it sends is not acknowledged`;
+    const since = timeText(core.world.clock, stalledSince);
+    stalls.set(`${whose.account} ${whose.about}`, { kind: "no progress", ...whose, reason, since });
+  };
+  for (const session of [...core.inbounds, ...senders(core)]) {
+    const { progress, disconnectedAt } = session;
+    if (progress.isStalled) add(whoseLink(core, session), progress.stalledSince, disconnectedAt);
+  }
+  for (const { name, stall, session } of core.remotes?.all.values() ?? [])
+    if (stall !== null && session?.confirmed !== true) add({ about: name }, stall.since, stall.endedAt);
+  yield* stalls.values();
+}
+
+function* bottlenecks(core: Core): Iterable<Found> {
+  for (const session of senders(core)) {
+    const { bottleneck, congestionControl, isStalled } = session.progress;
+    if (bottleneck === null || isStalled) continue;
+    const { cause: kind, bytesPerSecond, rttMillis, since } = bottleneck;
+    const whose = whoseLink(core, session);
+    const figures = `${(bytesPerSecond / 1e6).toFixed(1)} MB/s at ${Math.round(rttMillis)} ms`;
+    const reason = `the link to ${whose.about} ${symptomOf(bottleneck, congestionControl)}: ${figures}`;
+    yield { kind, ...whose, reason, since: timeText(core.world.clock, since) };
+  }
+}
+
+function symptomOf({ cause, retransmitted }: Bottleneck, congestionControl: string): string {
+  if (cause === "send buffer") return "waits for its send buffer";
+  if (cause === "receive window") return "waits for the receiver's window";
+  return `loses ${(retransmitted * 100).toFixed(1)} % of its packets, which slows ${congestionControl}`;
+}
+
+/** Links that drop messages, because these come faster than the link takes them. */
+function* tooSlow(core: Core): Iterable<Found> {
+  for (const session of senders(core)) {
+    const period = session.egress.lanes?.lossPeriod;
+    if (period === undefined || period.since === null) continue;
+    const whose = whoseLink(core, session);
+    yield {
+      kind: "link too slow",
+      ...whose,
+      reason: `the link to ${whose.about} is slower than messages come: ${period.messages} were dropped`,
+      code: "Link Too Slow",
+      since: timeText(core.world.clock, period.since),
+    };
+  }
+}
+
+/** The links on which this server sends messages. */
+function senders({ outbounds, leafs }: Core): LinkSession[] {
+  return [...outbounds, ...(leafs?.all ?? [])];
+}
+
+function whoseLink({ accounts }: Core, session: LinkSession): Whose {
+  return "remoteName" in session
+    ? { account: accounts.text(session.account), about: session.remoteName }
+    : { about: session.gateway };
+}
