@@ -28,12 +28,14 @@ interface ServerIdentity {
   readonly maxPayload: number;
 }
 
-/** `configuration` must have the ports in use. Throws an Error that names an unusable credentials file. */
+/** `configuration` must have the ports in use. Throws an Error that names an unusable credentials file, or a
+ *  key that this system cannot apply. */
 export function coreOptions(
   configuration: Configuration,
   serverId: string,
   credentials: CredentialsSet = runAtOnce(readCredentials(configuration)),
 ): CoreOptions {
+  requireRatesPossible(configuration, process.platform);
   const { accounts } = configuration;
   const linked = credentials.remotes.filter(({ inspect }) => !inspect).map(({ account }) => account);
   const { listen, advertise, tls, ...client } = configuration.client;
@@ -126,4 +128,11 @@ function routeOptions(configuration: Configuration, self: ServerIdentity): Route
       },
     },
   };
+}
+
+/** `isthmus check` accepts the key on any system, because the file may be meant for another one. */
+export function requireRatesPossible({ gateway, leaf }: Configuration, platform: string): void {
+  const links = [leaf?.limits.link, gateway?.links.others, ...(gateway?.links.remotes.values() ?? [])];
+  if (platform !== "linux" && links.some((link) => link?.rateMax !== undefined))
+    throw new Error("link.max_rate needs Linux, whose TCP can limit the rate of a socket; remove the key");
 }

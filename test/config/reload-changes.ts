@@ -280,6 +280,7 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["destination", "elsewhere"],
   ["weight", 60],
   ["link.max_age", "7s"],
+  ["link.max_rate", "7MB"],
   ["lanes.*.name", "b"],
   ["lanes.*.subjects", ["b"]],
   ["lanes.*.accounts", ["TWO"]],

@@ -1,7 +1,7 @@
 // The `leafnodes` block: the listener for leaf nodes and their logins.
 
 import type { LeafAuthorization, LeafUser } from "../../sessions/leaf/options.ts";
-import type { Parsed } from "../schema/address.ts";
+import { isWebSocket, type Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import {
   advertise,
@@ -22,7 +22,7 @@ import type { Settings } from "./config.ts";
 import { checkLogin, type WrittenLogin } from "./gateway-login.ts";
 import { checkImporters, checkRepeatedRemotes } from "./leaf-duplicates.ts";
 import { WAIT } from "./leaf-proxy.ts";
-import { buildRemote, checkIsolation, checkRemotes, hubName, REMOTE } from "./leaf-remotes.ts";
+import { buildRemote, checkIsolation, checkRemotes, hubName, leafUrlsOf, REMOTE } from "./leaf-remotes.ts";
 import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
 import { resumableOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
@@ -211,6 +211,9 @@ export function checkLeaf(settings: Settings, locations: Locations): void {
   checkCompression(leaf.compression, [...HERE, "compression"], locations);
   for (const [at, remote] of (leaf.remotes ?? []).entries()) {
     checkCompression(remote.compression, [...HERE, "remotes", at, "compression"], locations);
+    if (leaf.link?.max_rate === undefined || !leafUrlsOf(remote).some(isWebSocket)) continue;
+    const message = "link.max_rate cannot limit a WebSocket that this server dials; use nats:// or tls://";
+    locations.onKey([...HERE, "remotes", at], message);
   }
   checkRemotes(leaf.remotes ?? [], accounts, locations);
   checkRepeatedRemotes(leaf.remotes ?? [], locations);

@@ -71,6 +71,14 @@ const MAX_AGE = key(
   "Time after which a waiting message is dropped and counted; 0: never (default: 10s).",
 );
 
+/** The socket takes up to 64 kB at once, behind which protocol lines must wait no more than a second. */
+const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
+
+const MAX_RATE = key(
+  size(RATE),
+  "Maximum bytes per second that each connection sends, after compression. Linux only (default: no limit).",
+);
+
 const PRICE_MAX = 1_000_000;
 
 function price() {
@@ -83,12 +91,14 @@ function price() {
 /** The link to a leaf node or hub carries messages of one account. */
 export const LEAF_LINK = block({
   max_age: MAX_AGE,
+  max_rate: MAX_RATE,
   lanes: key(list(lane({}), "a list of lanes", LANES_EXAMPLE), LANES_HELP),
   ...RESUMABLE_KEYS,
 });
 
 export const GATEWAY_LINK = block({
   max_age: MAX_AGE,
+  max_rate: MAX_RATE,
   lanes: key(list(lane(ACCOUNTS), "a list of lanes", LANES_EXAMPLE), LANES_HELP),
   weights: key(
     table(count("shares", WEIGHT), { wants: "accounts by name, each with its weight", example: "ACME: 3" }),
@@ -149,6 +159,7 @@ function checkLane(
 export function linkOf(written: LinkSettings | undefined): LinkOptions {
   const {
     max_age: maxAgeMillis = MAX_AGE_MILLIS,
+    max_rate: rateMax,
     lanes = [],
     weights = {},
     price_per_gb: pricePerGb = 0,
@@ -167,6 +178,7 @@ export function linkOf(written: LinkSettings | undefined): LinkOptions {
   return {
     lanes: [...own, { ...DEFAULT_LANE, maxAgeMillis }],
     weights: new Map(Object.entries(weights)),
+    rateMax,
     pricePerGb,
   };
 }

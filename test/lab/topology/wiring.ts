@@ -99,7 +99,10 @@ export class Wiring {
     const { spec } = site;
     const top = keysAt(spec.top, index);
     const hasRoutes = site.ports.length > 1 || spec.bridgeOf !== undefined || spec.cluster !== undefined;
-    const websocket = { listen: loopback(site.ports[index]!.websocket), ...spec.websocket };
+    const websocket = {
+      listen: `${spec.site?.listenHost ?? "127.0.0.1"}:${site.ports[index]!.websocket}`,
+      ...spec.websocket,
+    };
     const domain = spec.domain === undefined ? {} : { domain: spec.domain };
     const store = { max_mem: 16_000_000, max_file: 64_000_000, store_dir: join(this.dir, `${name}.store`) };
     return {

@@ -1,0 +1,185 @@
+// What TCP does for a link between regions, on a packet network whose default is CUBIC: BBR, the limit of the
+// rate, and the problems of a link that is connected but sends too little.
+
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Leafz } from "../../../src/monitoring-api/shapes/leafz.ts";
+import { mtuBlackHole } from "../../lab/faults/packet-faults.ts";
+import type { JsonObject, Kind, Member } from "../../lab/member.ts";
+import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import type { Description } from "../../lab/topology/description.ts";
+import { World } from "../../lab/topology/world.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+import { type Site, Wan, whyNoWan } from "../../lab/wan/wan.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const missing = whyNoWan();
+if (missing !== undefined) console.log(`skipped, TCP of links: ${missing}`);
+
+const KIB = 1_024;
+const LANES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
+
+type Sites = Record<"east" | "west", Site>;
+
+/** East is Isthmus, and sends to west. */
+async function regions(roundTripMillis: number, describeWorld: (sites: Sites) => Description) {
+  await using stack = new AsyncDisposableStack();
+  const { sites } = stack.use(await Wan.open(roundTripMillis, "east", "west"));
+  const world = stack.use(await World.up(describeWorld(sites)));
+  const [near, far] = [await world.client("east"), await world.client("west")];
+  const received = { bytes: 0, alarms: 0 };
+  far.subscribe("bulk", {
+    callback: (_, { data }) => {
+      received.bytes += data.length;
+    },
+  });
+  far.subscribe("alarms", { callback: () => void received.alarms++ });
+  await reaches(near, far);
+  const open = stack.move();
+  /** Publishes messages of 4 kB that cannot be compressed. Returns the function that stops it. */
+  const offer = (bytesPerSecond: number): (() => void) => {
+    const from = performance.now();
+    let sentBytes = 0;
+    const timer = setInterval(() => {
+      const dueBytes = (bytesPerSecond * (performance.now() - from)) / 1_000;
+      for (; sentBytes < dueBytes; sentBytes += 4 * KIB) near.publish("bulk", randomBytes(4 * KIB));
+    }, 50);
+    open.defer(() => clearInterval(timer));
+    return () => clearInterval(timer);
+  };
+  const east = world.member("east");
+  return { sites, world, east, near, received, offer, [Symbol.asyncDispose]: () => open.disposeAsync() };
+}
+
+function gateways(kind: Kind, link: JsonObject = {}) {
+  return ({ east, west }: Sites): Description => ({
+    clusters: [
+      { name: "east", kind: "isthmus", site: east, gateways: ["west"], gateway: { link } },
+      { name: "west", kind, site: west, gateways: ["east"] },
+    ],
+  });
+}
+
+/** East dials west, or with `overWebSocket` west dials east. */
+function leafs(link: JsonObject, overWebSocket = false) {
+  const websocket = { no_tls: true };
+  return ({ east, west }: Sites): Description => ({
+    clusters: [
+      { name: "east", kind: "isthmus", site: east, leafnodes: { link }, ...(overWebSocket && { websocket }) },
+      { name: "west", kind: overWebSocket ? "2.15" : "isthmus", site: west },
+    ],
+    links: [overWebSocket ? { from: "west", to: "east", scheme: "ws" } : { from: "east", to: "west" }],
+  });
+}
+
+async function kindsOf(member: Member): Promise<string[]> {
+  return (await problemsAt(member)).map(({ kind }) => kind);
+}
+
+/** Of all gateway and leaf node connections, as the server reports them. */
+async function algorithmsOf(member: Member): Promise<(string | undefined)[]> {
+  const { outbound_gateways: out, inbound_gateways: into } = await monitor<Gatewayz>(member, "/gatewayz");
+  const entries = [...Object.values(out ?? {}), ...Object.values(into ?? {}).flat()];
+  const { leafs } = await monitor<Leafz>(member, "/leafz");
+  return [...entries.map(({ connection }) => connection), ...(leafs ?? [])].map(
+    (one) => one.congestion_control,
+  );
+}
+
+async function bytesPerSecond(received: { readonly bytes: number }): Promise<number> {
+  const [before, from] = [received.bytes, performance.now()];
+  await Bun.sleep(3_000);
+  return ((received.bytes - before) / (performance.now() - from)) * 1_000;
+}
+
+describe.skipIf(missing !== undefined)("on a packet network", () => {
+  test("gateways use BBR in both directions; a sidecar's link to its cluster keeps the default", async () => {
+    await using link = await regions(20, ({ east, west }) => ({
+      clusters: [
+        { name: "east", kind: "2.15", site: west },
+        { name: "sidecar", kind: "isthmus", site: east, gateways: ["west"] },
+        { name: "west", kind: "2.15", site: west, gateways: ["sidecar"] },
+      ],
+      links: [{ from: "sidecar", to: "east" }],
+    }));
+    expect(await algorithmsOf(link.world.member("sidecar"))).toEqual(["bbr", "bbr", "cubic"]);
+    expect(link.sites.east.run("ss", "-tin", "dst", "198.18.0.0/16").match(/\bbbr wscale/g)).toHaveLength(2);
+  });
+
+  const CAPPED = { max_rate: "256KB", lanes: LANES };
+  test.each([
+    ["a gateway to a nats-server", gateways("2.15", CAPPED)],
+    ["a resumable leaf node link", leafs(CAPPED)],
+    ["an accepted WebSocket", leafs(CAPPED, true)],
+  ])("max_rate caps %s, and urgent messages overtake the backlog", async (what, description) => {
+    await using link = await regions(40, description);
+    const { east, near, received } = link;
+    link.offer(600 * KIB);
+    await until("a backlog has formed", () => received.bytes > 256 * KIB);
+    const rate = await bytesPerSecond(received);
+    const ages: number[] = [];
+    for (let count = 1; count <= 5; count++) {
+      const sentAt = performance.now();
+      near.publish("alarms", "fire");
+      await until("the alarm arrives", () => received.alarms === count);
+      ages.push(Math.round(performance.now() - sentAt));
+    }
+    console.log(`${what}: ${Math.round(rate / KIB)} of 256 KiB/s, alarms after ${ages.join(", ")} ms`);
+    expect(rate / KIB).toBeWithin(200, 290);
+    // Bulk waits for more than 2 s by now.
+    expect(Math.max(...ages)).toBeLessThan(1_500);
+    expect(await algorithmsOf(east)).toContain("bbr");
+    expect(await kindsOf(east)).not.toContain("no progress");
+    expect(east.log).not.toContain("Stale Connection");
+
+    const block = "gateway" in east.config ? "gateway" : "leafnodes";
+    await east.reload((config) => ({ ...config, [block]: { ...(config[block] as object), link: {} } }));
+    await until(
+      "the reload lifts the limit",
+      async () => (await bytesPerSecond(received)) > 500 * KIB,
+      20_000,
+    );
+  });
+
+  test.each([
+    ["send buffer", "east", "tcp_wmem"],
+    ["receive window", "west", "tcp_rmem"],
+  ] as const)("a link that waits for its %s is named until it keeps up", async (kind, site, sysctl) => {
+    await using link = await regions(100, (sites) => {
+      sites[site].run("sh", "-c", `echo 4096 16384 131072 > /proc/sys/net/ipv4/${sysctl}`);
+      return gateways("isthmus", { max_age: "1s" })(sites);
+    });
+    const stop = link.offer(2_000 * KIB);
+    await until("it is named", async () => (await kindsOf(link.east)).includes(kind), 40_000);
+    expect((await kindsOf(link.east)).filter((each) => each !== "link too slow")).toEqual([kind]);
+    stop();
+    await until("it is gone", async () => !(await kindsOf(link.east)).includes(kind), 40_000);
+  });
+
+  test.each(["isthmus", "2.15"] as const)(
+    "a link to %s in an MTU black hole is named and not up, until large packets pass",
+    async (kind) => {
+      await using link = await regions(20, gateways(kind, { resume: { max_time: "5s" } }));
+      const { east } = link;
+      const isUp = async () => (await monitor<Gatewayz>(east, "/gatewayz")).regions?.["west"]?.state === "up";
+      const repair = mtuBlackHole(link.sites.east);
+      link.offer(40 * KIB);
+      await until("it is named", async () => (await kindsOf(east)).includes("no progress"), 20_000);
+      // Also while one session ends and the next one begins.
+      const end = kind === "isthmus" ? "resumed, but nothing was acknowledged within 5 s" : "";
+      for (let after = 0; after < 30; after += east.log.includes(end) ? 1 : 0) {
+        expect(await isUp(), east.log).toBe(false);
+        await Bun.sleep(100);
+      }
+      expect(await kindsOf(east), east.log).toEqual(["no progress"]);
+      repair();
+      await until("it is up", isUp, 40_000);
+      expect(await kindsOf(east)).not.toContain("no progress");
+    },
+  );
+});

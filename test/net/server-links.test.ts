@@ -1,0 +1,115 @@
+// What the driver makes of the kernel's counts for a link, with a kernel whose answers the test chooses.
+
+import { expect, test } from "bun:test";
+import { requireRatesPossible } from "../../src/appliance/core-options.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
+import type { Clock } from "../../src/lib/clock.ts";
+import { Link } from "../../src/net/link/link.ts";
+import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
+import type { TcpInfo } from "../../src/net/linux/socket-options.ts";
+import { ServerLinks } from "../../src/net/server-links.ts";
+import { Kind } from "../../src/sessions/common/kind.ts";
+import { LinkProgress } from "../../src/sessions/common/link-progress.ts";
+import type { Session } from "../../src/sessions/common/session.ts";
+
+const COUNTS = ["acknowledgedBytes", "sentBytes", "retransmittedBytes", "bufferLimitedMillis"] as const;
+
+/** Two gateway connections on a kernel that keeps this algorithm. */
+function linksWith(algorithm: string) {
+  const counts = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0, bufferLimitedMillis: 0 };
+  const state = { unacknowledgedSegments: 1, rttMillis: 100, windowLimitedMillis: 0, bufferBytes: 4e6 };
+  const options = {
+    limitUnsent() {},
+    limitRate: () => true,
+    setCongestionControl() {},
+    congestionControl: () => algorithm,
+    tcpInfo: () => ({ ...counts, ...state }),
+  };
+  let now = 0;
+  const clock = { now: () => now } as Clock;
+  const links = new ServerLinks({ ...SYSTEM_SOCKETS, openOptions: () => options }, clock);
+  const logged: string[] = [];
+  const lanes = { bytes: 0, rateMax: 0 };
+  const [progress] = [new LinkProgress(), new LinkProgress()].map((progress) => {
+    const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
+    const link = new Link(clock, socket);
+    const log = { info: (line: string) => logged.push(line) };
+    const session = { kind: Kind.GatewayOutbound, isLongDistance: true, disconnectedAt: Infinity };
+    link.session = { ...session, progress, log, egress: { lanes } } as unknown as Session;
+    links.add(link, link.session);
+    return progress;
+  });
+  /** Lets seconds pass in which the counts grow by this much, and messages wait or not. */
+  const pass = (seconds: number, growth: Partial<TcpInfo>, hasBacklog = true): void => {
+    lanes.bytes = hasBacklog ? 1 : 0;
+    for (let i = 0; i < seconds; i++) {
+      for (const count of COUNTS) counts[count] += growth[count] ?? 0;
+      now += 1_000;
+      links.tick(now);
+    }
+  };
+  return { progress: progress!, state, logged, pass };
+}
+
+const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
+const LOSSY = { ...SOUND, retransmittedBytes: 2_000 };
+
+test("a system that refuses BBR gets one log line with the remedy", () => {
+  expect(linksWith("cubic").logged).toEqual([
+    expect.stringMatching(/cubic.*tcp_bbr.*tcp_allowed_congestion/),
+  ]);
+  expect(linksWith("bbr").logged).toEqual([]);
+});
+
+test.each([
+  ["lost packets slow CUBIC", "cubic", LOSSY, true, "packet loss"],
+  ["lost packets do not slow BBR", "bbr", LOSSY, true, undefined],
+  ["CUBIC keeps up", "cubic", LOSSY, false, undefined],
+  ["the link is merely full", "cubic", SOUND, true, undefined],
+  [
+    "the send buffer is in use",
+    "bbr",
+    { acknowledgedBytes: 3e7, bufferLimitedMillis: 500 },
+    true,
+    "send buffer",
+  ],
+  ["only the unsent bytes are limited", "bbr", { ...SOUND, bufferLimitedMillis: 500 }, true, undefined],
+] as const)("the bottleneck if %s", (_what, algorithm, growth, hasBacklog, cause) => {
+  const { progress, pass } = linksWith(algorithm);
+  pass(10, growth, hasBacklog);
+  expect(progress.bottleneck?.cause).toBe(cause);
+});
+
+test("one period that differs neither begins nor ends a bottleneck", () => {
+  const { progress, pass } = linksWith("cubic");
+  const found = [LOSSY, SOUND, LOSSY, LOSSY, SOUND, LOSSY, SOUND, SOUND].map((growth) => {
+    pass(5, growth);
+    return Number(progress.bottleneck !== null);
+  });
+  expect(found).toEqual([0, 0, 0, 1, 1, 1, 1, 0]);
+});
+
+test("a link is stalled while its segments stay unacknowledged, and not while it has none under way", () => {
+  const { progress, state, pass } = linksWith("bbr");
+  pass(4, {});
+  expect(progress.isStalled).toBe(false);
+  pass(1, {});
+  expect(progress.isStalled).toBe(true);
+  state.unacknowledgedSegments = 0;
+  pass(1, SOUND);
+  expect(progress.isStalled).toBe(false);
+  pass(60, {});
+  expect(progress.isStalled).toBe(false);
+});
+
+test("max_rate is refused where it cannot work", () => {
+  const read = (url: string) =>
+    readConfiguration(`leafnodes: { link: { max_rate: 1MB }, remotes: [{ url: "${url}" }] }`, {
+      file: "a.yaml",
+      environment: {},
+    });
+  expect(() => read("ws://hub:80")).toThrow("link.max_rate cannot limit a WebSocket");
+  const { configuration } = read("nats://hub:7422");
+  requireRatesPossible(configuration, "linux");
+  expect(() => requireRatesPossible(configuration, "darwin")).toThrow("link.max_rate needs Linux");
+});
