@@ -20,6 +20,6 @@ test("only keys that the schema marks so need a restart of the server", () => {
   }
 });
 
-test("docs/operate/reload.md describes the effect of each key", () => {
+test("docs/operate/reload.md lists the keys that do not apply at once", () => {
   expect(readFileSync(RELOAD_PAGE, "utf8")).toBe(reloadPage(seen));
 });
