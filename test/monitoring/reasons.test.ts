@@ -1,5 +1,4 @@
-// docs/operate/troubleshooting.md has every reason of a connection that was closed or is down, with cause and
-// fix.
+// docs/operate/troubleshooting.md has every reason of a connection that was closed or is down.
 
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -15,8 +14,11 @@ const REASONS = ["CloseReason", "DownReason"].flatMap((type) => {
   return [...text.matchAll(/"([^"]+)"/g)].map(([, reason]) => reason!);
 });
 
+/** The frequent reasons have a section each; the others are in one list. */
+const [FREQUENT, OTHERS] = PAGE.split("\n## Reasons\n")[1]!.split("\n### Other reasons\n");
+
 const SECTIONS = new Map(
-  PAGE.split("\n## Reasons\n")[1]!
+  FREQUENT!
     .split(/^### /m)
     .slice(1)
     .map((section) => [section.split("\n")[0]!, section] as const),
@@ -25,16 +27,14 @@ const SECTIONS = new Map(
 /** A connection with this one is slow, but neither closed nor down. */
 const SLOW = "Link Too Slow";
 
-test("each reason has a section, in alphabetical order, and each section has a reason", () => {
+test("the page explains each reason once, and no other", () => {
   expect(REASONS.length).toBeGreaterThanOrEqual(35);
-  expect([...SECTIONS.keys()]).toEqual([...REASONS, SLOW].sort());
+  const listed = [...OTHERS!.matchAll(/\*\*([^*]+)\*\*/g)].map(([, reason]) => reason!);
+  expect([...SECTIONS.keys(), ...listed].sort()).toEqual([...REASONS, SLOW].sort());
 });
 
-test("each section has a cause and a fix", () => {
-  for (const [reason, text] of SECTIONS) {
-    expect([reason, text]).toEqual([
-      reason,
-      expect.stringMatching(/\n\n\*\*Cause\.\*\* .{10}[\s\S]*\n\n\*\*Fix\.\*\* ./),
-    ]);
-  }
+test("the sections are in alphabetical order, and each has a fix", () => {
+  expect([...SECTIONS.keys()]).toEqual([...SECTIONS.keys()].sort());
+  for (const [reason, text] of SECTIONS)
+    expect([reason, text]).toEqual([reason, expect.stringContaining("\n\n**Fix.** ")]);
 });

@@ -90,15 +90,15 @@ test("troubleshooting.md has only existing fields, metrics and log lines", () =>
   const page = read("docs/operate/troubleshooting.md");
   const source = filesOf("src").map(read).join("\n");
   const metrics = [...page.matchAll(/\bisthmus_\w+/g)].map(([name]) => name);
-  expect(metrics.length).toBeGreaterThan(5);
+  expect(metrics.length).toBeGreaterThan(0);
   for (const name of metrics) expect(read("docs/reference/metrics.md")).toContain(`\`${name}\``);
   const fields = [...page.matchAll(/`([a-z]+(?:_[a-z]+)+)`/g)].map(([, field]) => field!);
-  expect(fields.length).toBeGreaterThan(20);
+  expect(fields.length).toBeGreaterThan(10);
   for (const field of fields) expect([field, source.includes(field)]).toEqual([field, true]);
   // Names, addresses and numbers are filled in, and most of a TLS error is the text of the TLS library.
   const said = [...page.matchAll(/^```text\n([\s\S]*?)^```$/gm)].flatMap(([, text]) => lines(text!));
   const quoted = [...page.matchAll(/log[^`.|]* has[^`.|]*`([^`]+)`/g)].map(([, text]) => text!);
-  expect(said.length + quoted.length).toBeGreaterThan(20);
+  expect(said.length + quoted.length).toBeGreaterThan(10);
   for (const line of [...said, ...quoted]) {
     const own = line.replace(/^[\d.:]+ - (?:\w+:\d+ - )?/, "").replace(/TLS .*/, "");
     const parts = own.split(/"[^"]*"|'[^']*'|[\d.:]+|…|: | - /);

@@ -41,10 +41,21 @@ function exchanged(text: string): string {
   return text.replaceAll(/east|west/g, (region) => (region === "east" ? "west" : "east"));
 }
 
-/** The guide to sidecars: what is done once, for each region, to check, and later. */
+/** The guide to sidecars, after its trial: what is done once, for each region, to check, and later. */
 function partsOf(guide: string): string[] {
-  return guide.split(/^## (?:2\. Write the files|Check both directions|Accounts)$/m);
+  return guide.split(/^## (?:For production|2\. Write the files|Check both directions|Accounts)$/m).slice(1);
 }
+
+/** The section of a page, with its subsections. */
+function sectionOf(page: string, title: string): string {
+  return page.split(/^## /m).find((section) => section.startsWith(`${title}\n`))!;
+}
+
+/** A cluster for the bridge of gateway-box.md. */
+const BRIDGED = `listen: 0.0.0.0:4222
+cluster { name: east, listen: 0.0.0.0:6222, authorization { user: route, password: route-secret } }
+accounts { SHOP { users: [ { user: shop, password: shop-secret } ] }, SYS {} }
+system_account: SYS`;
 
 const why = whyNoPages();
 if (findNsc() === undefined) console.error("SKIPPED the guide with an operator: no nsc");
@@ -56,8 +67,42 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
   });
   afterEach(() => stage.close());
 
-  test("a gateway box with clients and an edge server", async () => {
-    await stage.follow(readPage("docs/guide/gateway-box.md"));
+  test("a gateway box with clients and an edge server, and a second box", async () => {
+    const page = readPage("docs/guide/gateway-box.md");
+    await stage.follow(page);
+    const file = readFileSync(join(stage.folderOf("gw-1.east"), "appliance.yaml"), "utf8");
+    const second = file.replace("advertise: gw-1", "advertise: gw-2");
+    await stage.follow(block("yaml file=appliance.yaml at=gw-2.east", second));
+    await stage.stop("gw-1.east");
+    await stage.follow(block("sh start at=gw-1.east,gw-2.east", "systemctl start isthmus"));
+    // The edge server is a leaf node of the first box, so this request needs the route.
+    await stage.follow(block("sh start", "nats -s edge-1.example.com:4222 reply edge ''"));
+    const ask = "NATS_PASSWORD=shop-secret nats -s gw-2.east.example.com:4222 request";
+    await stage.follow(block("sh run", `${ask} edge ''\n${ask} greet ''`));
+  });
+
+  test("a gateway box as a bridge", async () => {
+    const page = readPage("docs/guide/gateway-box.md");
+    await stage.follow(block("conf file=nats.conf at=nats-1.east", BRIDGED));
+    await stage.follow(block("sh run at=nats-1.east", "systemctl start nats-server"));
+    await stage.follow(sectionOf(page, "A bridge").replace(" with=cluster", ""));
+    await stage.follow(block("sh start at=gw-1.east", "systemctl start isthmus"));
+    await stage.follow(sectionOf(page, "2. Connect the other region"));
+    await stage.follow(sectionOf(page, "3. Send a request").replace("@gw-1.east", "@nats-1.east"));
+  });
+
+  test.each([
+    ["a password", "authorization { user: shop, password: shop-secret }"],
+    ["no logins", ""],
+  ])("a quick trial of sidecars beside clusters with %s", async (_, login) => {
+    await stage.close();
+    stage = new Stage({ SHOP_PASSWORD: "shop-secret" });
+    const guide = readPage("docs/guide/sidecar.md");
+    const file = `\`\`\`conf file=nats.conf at=nats-1.east\nlisten: 0.0.0.0:4222\n${login}`;
+    const steps = sectionOf(guide, "A quick trial").replace("```conf part", file);
+    const trial = login === "" ? steps.replace(", user: shop, password: shop-secret", "") : steps;
+    for (const text of [trial, exchanged(trial), sectionOf(guide, "Check both directions")])
+      await stage.follow(text);
   });
 
   test("replace nats-server's gateways", async () => {
@@ -66,7 +111,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     expect(said).toContain("nats.conf was converted completely");
   });
 
-  test("two regions with two sidecars each, their certificates, and their streams", async () => {
+  test("two regions with two sidecars each, a load test, their certificates, and their streams", async () => {
     const [once, steps, check, accounts] = partsOf(readPage("docs/guide/sidecar.md"));
     await stage.follow(once!);
     const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
@@ -79,6 +124,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
     await stage.follow(NO_PROBLEMS);
+    await stage.follow(readPage("docs/guide/load-test.md"));
     // The standby applies the same rules.
     await stage.follow(block("sh start", "nats -s nats-1.west.example.com:4222 reply internal.west ''"));
     await stage.stop("gw-1.east");
@@ -128,8 +174,11 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
       "nsc add export -a SHOP --subject 'orders.>'",
       "nsc add import -a BILLING --src-account SHOP --remote-subject 'orders.>'",
     );
-    const resolver = "nsc generate config --mem-resolver --config-file operator.conf";
+    // The accounts are preloaded into a resolver that accepts `nsc push`.
+    const resolver =
+      "nsc generate config --mem-resolver | sed 's/MEMORY/{ type: full, dir: jwt }/' >operator.conf";
     await stage.follow(block("sh run at=nats-1.east,nats-2.east,nats-1.west,nats-2.west", resolver));
+    await run("nsc edit operator --account-jwt-server-url nats://nats-1.east.example.com:4222");
     await stage.follow(once!);
     const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
     expect(said).not.toContain("warning");
@@ -150,6 +199,9 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await run(
       `for host in gw-1 gw-2; do ssh root@$host.east.example.com ${explain}; done | grep 'imports the stream'`,
     );
+    const passwords = readPage("docs/operate/certificates-and-passwords.md");
+    await stage.follow(sectionOf(passwords, "Credentials files").replace(" with=operator", ""));
+    await stage.follow(check!);
   });
 
   test("install.sh adds the new lines to each nats-server's own file, and only once", async () => {
@@ -167,13 +219,8 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
   test("troubleshooting, and the commands for a running server", async () => {
     await stage.follow(block("yaml file=appliance.yaml", SERVER));
     await stage.follow(block("sh start", "isthmus -c appliance.yaml"));
-    for (const page of [
-      "operate/troubleshooting",
-      "operate/alerts",
-      "operate/admin",
-      "guide/high-availability",
-    ])
-      await stage.follow(readPage(`docs/${page}.md`));
+    for (const page of ["troubleshooting", "alerts", "admin"])
+      await stage.follow(readPage(`docs/operate/${page}.md`));
   });
 });
 

@@ -5,7 +5,7 @@ import { NATS_VERSION } from "../../lib/version.ts";
 import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
 
-const BRIDGE = "docs/guide/migration.md#add-a-bridge";
+const BRIDGE = "docs/guide/gateway-box.md#a-bridge";
 
 const SUBSCRIPTIONS =
   "also limits the subjects that all other regions together can subscribe to in an account; allow three " +
