@@ -8,6 +8,7 @@ import { endProgress } from "./lib/progress.ts";
 import type { Report, SuiteOptions, WholeReport } from "./lib/report.ts";
 import { isthmus, natsServer } from "./lib/systems.ts";
 import { run as link } from "./link/link.ts";
+import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as transition } from "./transition/transition.ts";
@@ -19,6 +20,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
   link: [link, "a slow, metered or interrupted link between two regions"],
+  network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   polling: [polling, "CPU time that a sidecar needs to poll the imports of 1,000 accounts"],
   reload: [reload, "how long messages wait for `plan` and `reload` with 200 accounts"],
