@@ -25,7 +25,7 @@ export class Authority {
       ...subject,
       ...(signer === undefined ? [] : ["-CA", signer.certificate, "-CAkey", signer.#key]),
       "-days",
-      "2",
+      "30",
       "-keyout",
       this.#key,
       "-out",
@@ -42,7 +42,7 @@ export class Authority {
   }
 
   /** A tls block for a server at 127.0.0.1, with a certificate for both server and client use. */
-  tls(holder: string, { subject = `/CN=${holder}`, names = HERE, days = 2 }: Certified = {}): JsonObject {
+  tls(holder: string, { subject = `/CN=${holder}`, names = HERE, days = 30 }: Certified = {}): JsonObject {
     const file = (suffix: string) => join(this.#dir, `${this.#name}-${holder}.${suffix}`);
     openssl(["req", ...FRESH_KEY, "-subj", subject, "-keyout", file("key"), "-out", file("csr")]);
     const extensions = `subjectAltName=${names}\nextendedKeyUsage=serverAuth,clientAuth\n`;
