@@ -15,8 +15,7 @@ import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
 import { OtherServers } from "../monitoring/common/other-servers.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import type { MonitorSource } from "../monitoring/common/source.ts";
-import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../monitoring/problems/log.ts";
-import { problemsOf } from "../monitoring/problems/problems.ts";
+import { watchProblems } from "../monitoring/problems/watch.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
@@ -164,8 +163,7 @@ export class IsthmusServer {
     logMonitoringListeners(log, null, configuration, staged.ports);
     this.#certificates.start();
     this.#credentials.watch(credentials);
-    const problems = new ProblemLog(log);
-    this.#problemTimer = setInterval(() => problems.check(problemsOf(core)), PROBLEM_CHECK_MILLIS).unref();
+    this.#problemTimer = watchProblems(source, () => this.#driver.planTurn());
     this.#runFiles.stage(configuration, ports, staged.ports).use();
     this.#driver.start((now) => {
       this.#gcTrigger.check(now);

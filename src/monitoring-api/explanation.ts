@@ -9,6 +9,7 @@ import type {
   Explainz,
   KeepingImport,
 } from "./shapes/explainz.ts";
+import type { Problem } from "./shapes/servers.ts";
 
 export interface ExplanationLine {
   readonly text: string;
@@ -24,7 +25,7 @@ export function explanationOf(found: Explainz): ExplanationLine {
   return {
     text: `${subject} in account ${account}, from ${senderText(found)}`,
     below: [
-      ...(found.problems ?? []).map(({ kind, reason }) => ({ text: `problem (${kind}): ${reason}` })),
+      ...(found.problems ?? []).map(problemLine),
       ...remark(active && `this server is a standby: ask ${active}, which forwards the messages`),
       ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
       ...remark(reply?.tagged && `it gets a tag for the allow list of ${reply.tagged.join(", ")}`),
@@ -33,6 +34,12 @@ export function explanationOf(found: Explainz): ExplanationLine {
       { text: `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire` },
     ],
   };
+}
+
+function problemLine({ kind, reason }: Problem): ExplanationLine {
+  const effect =
+    kind === "account down" ? "the link to the cluster is down, so its subscribers are missing: " : "";
+  return { text: `problem (${kind}): ${effect}${reason}` };
 }
 
 function importLine({ type, account, subject }: KeepingImport): ExplanationLine {
@@ -123,7 +130,8 @@ function regionRow(name: string, gateways: readonly ExplainedRegion[]): Explanat
   const { sends, says, mode = "", by = [], queues = [], rule, bytes, cost_per_million: cost } = best;
   const names = [...by, ...queues.map((queue) => `group ${queue}`)].join(", ");
   const interest = names === "" ? "" : sends ? `: ${names}` : `; its interest: ${names}`;
-  const why = (rule === undefined ? says : `${says}: ${rule}`) + interest + serversText(name, gateways);
+  const detail = rule ?? best.code;
+  const why = (detail === undefined ? says : `${says}: ${detail}`) + interest + serversText(name, gateways);
   const price = cost === undefined ? "" : `${Number(cost.toPrecision(3))} for a million messages`;
   return {
     text: `${name} ${sends ? "gets" : "does not get"} the message (${why}).`,

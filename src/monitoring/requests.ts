@@ -75,7 +75,7 @@ export const JSON_TYPE = "application/json";
 
 export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
-  row({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, ({ core }) => statusz(core)),
+  row({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, statusz),
   row({ path: "/varz", title: "General", server: "VARZ" }, declared({}, "Varz"), (source, _, { listener }) =>
     varz(source, listener),
   ),

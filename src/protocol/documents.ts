@@ -2,6 +2,7 @@
 // are ignored, and names match in any case. Sources: gateway.md §1.3, §1.4; client-and-auth.md §1.2, §1.3.
 
 import { textOf } from "../lib/bytes.ts";
+import { REPORTS_FIELD } from "./report.ts";
 import { resumableVersion } from "./resumable-field.ts";
 
 /** Maximum nesting depth. No valid INFO or CONNECT reaches it. */
@@ -80,6 +81,8 @@ export interface GatewayInfo {
   interestOnly: boolean;
   /** The version of the resumable links in which the peer can carry the connection; 0: it has none. */
   resumableVersion: number;
+  /** The peer sends and reads reports. */
+  hasReports: boolean;
   /** 0 none, 1 gossip, 2 start, 3 complete. */
   command: number;
   /** Base64 of an account name, or "". */
@@ -98,6 +101,7 @@ export function gatewayInfo(fields: Fields): GatewayInfo {
     newReplyPrefix: flag(fields, "gateway_nrp"),
     interestOnly: flag(fields, "gateway_iom"),
     resumableVersion: resumableVersion(fields),
+    hasReports: flag(fields, REPORTS_FIELD),
     command: number(fields, "gateway_cmd"),
     commandPayload: text(fields, "gateway_cmd_payload"),
   };

@@ -3,6 +3,7 @@
 
 import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
+import { REPORTS_FIELD } from "./report.ts";
 import { resumableField } from "./resumable-field.ts";
 
 /** The fields that describe this server on gateway connections. */
@@ -50,6 +51,7 @@ export function infoLine(
     gateway_url: self.url,
     gateway_nrp: true,
     gateway_iom: true,
+    [REPORTS_FIELD]: true,
     ...resumableField(offersResumable),
   });
 }

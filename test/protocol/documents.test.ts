@@ -26,6 +26,7 @@ test("all fields of nats-server's INFO are parsed", () => {
     newReplyPrefix: true,
     interestOnly: true,
     resumableVersion: 0,
+    hasReports: false,
     command: 0,
     commandPayload: "",
   });

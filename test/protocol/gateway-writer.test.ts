@@ -56,6 +56,7 @@ test("the first INFO contains our identity", () => {
     newReplyPrefix: true,
     interestOnly: true,
     resumableVersion: 0,
+    hasReports: true,
     command: 0,
     commandPayload: "",
   });

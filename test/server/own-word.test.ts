@@ -67,6 +67,7 @@ const GATEWAY_INFO: Table = {
   gateway_nrp: ["which form of mapped replies it gets", false],
   gateway_iom: ["whether it is told all interest at once", false],
   isthmus_resumable: ["nothing: only its CONNECT begins a resumable link", 2],
+  isthmus_reports: ["whether it gets our report, within its rules", true],
   gateway_cmd: ["nothing before the link is up", 1, 2, 3],
   gateway_cmd_payload: ["nothing before the link is up", "QUND"],
 };

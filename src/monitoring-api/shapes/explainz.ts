@@ -110,6 +110,8 @@ export interface ExplainedRegion {
   readonly reason: string;
   readonly says: string;
   readonly state?: string;
+  /** Why that region's connection to its cluster is down, in its own words. */
+  readonly code?: string;
   readonly gid?: number;
   readonly mode?: string;
   readonly by?: readonly string[];

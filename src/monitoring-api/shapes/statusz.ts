@@ -9,7 +9,7 @@ export interface Statusz {
   readonly version: string;
   /** Our own region first, then the others by name. */
   readonly regions: readonly RegionStatus[];
-  /** Those that stop messages first. */
+  /** Those of our own region, then those of the others; in both parts the critical ones first. */
   readonly problems: readonly RegionProblem[];
 }
 
@@ -39,6 +39,8 @@ export interface RegionReport {
 /** One problem, or the same problem of many accounts. */
 export interface RegionProblem extends Omit<Problem, "account"> {
   readonly region: string;
+  /** It keeps messages from crossing. The problems of a standby do not. */
+  readonly critical?: boolean;
   /** The gateway names of the servers that have found it. */
   readonly servers: readonly string[];
   /** The reason is the word of another region. The remedy is always our own text. */

@@ -16,6 +16,8 @@ import { rulesOf } from "../../sessions/gateway/rules.ts";
 import { remoteState } from "../common/remote.ts";
 import { omitEmpty } from "../common/response.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
+import { receivedReports } from "../problems/all-regions.ts";
+import { reportedCause } from "./explainz-causes.ts";
 import type { Cost, ExplainedMessage } from "./explainz-cost.ts";
 import { costFields } from "./usage.ts";
 
@@ -31,6 +33,11 @@ const REASONS = {
   muted: "it reported no interest in this subject",
   "no-account": "it reported no interest in this account",
   "no-interest": "no interest",
+  "cluster-down": "that region has lost its cluster in this account",
+  "login-refused": "the cluster of that region refuses the login of this account",
+  "unknown-account": "that region does not have this account, or does not share it with us",
+  "refused-there": "a rule of that region denies it",
+  "cause-unknown": "no interest, or a problem or rule of that region; run isthmus explain there",
   "served-nearer": "its queue groups have nearer members",
   down: "not connected",
 } as const;
@@ -49,6 +56,7 @@ export function explainGateways(
 ): ExplainedRegion[] {
   // Other servers of this cluster send their messages to the regions themselves.
   if (source === Source.Route && !core.routes.isActiveBridge) return [];
+  const reports = Map.groupBy(receivedReports(core), ({ gateway }) => regionOf(gateway));
   return otherRemotes(core).map((remote) => {
     const session = connected(core, remote);
     if (session === null) return shown(remote.name, "down", { state: remoteState(remote) });
@@ -60,6 +68,10 @@ export function explainGateways(
     if (target === undefined) {
       const refusedBy = state?.out.names[state.out.denyingRule(subject, 0, subject.length)] ?? "";
       const reason = reasonNotSent(source, set, refusedBy, mode, by.length > 0);
+      const author = reports.get(regionOf(remote.name))?.[0];
+      const isUnwanted = reason === "no-interest" || reason === "no-account";
+      const cause = isUnwanted && author !== undefined ? reportedCause(core, author, account, subject) : null;
+      if (cause !== null) return shown(remote.name, cause.reason, { ...fields, code: cause.code });
       return shown(remote.name, reason, { ...fields, rule: reason === "refused" ? refusedBy : "" });
     }
     const queues = target.queues === null ? "" : textOf(target.queues);

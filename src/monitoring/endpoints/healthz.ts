@@ -5,7 +5,7 @@ import type { Healthz } from "../../monitoring-api/shapes/servers.ts";
 import { declared, flag, text } from "../common/options.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
-import { problemsOf } from "../problems/problems.ts";
+import { problemsOfServer } from "../problems/problems.ts";
 import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";
 import { whyInactive } from "./region.ts";
 
@@ -43,7 +43,7 @@ export function healthz(source: MonitorSource, { details }: { readonly details: 
 function detailsOf(source: MonitorSource): JsonObject {
   return omitEmpty({
     ...roleFields(source),
-    problems: problemsOf(source.core),
+    problems: problemsOfServer(source),
     ended_lately: recentlyClosed(source),
     resumed_lately: recentlyResumed(source),
   });

@@ -1,48 +1,56 @@
 // /statusz: every region and every problem, as this server knows them.
 
-import { dateOf } from "../../lib/clock.ts";
+import { dateOf, NEVER } from "../../lib/clock.ts";
+import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
-import type { RegionProblem, RegionStatus, Statusz } from "../../monitoring-api/shapes/statusz.ts";
+import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { dateText, rttText } from "../common/format.ts";
-import { remoteState } from "../common/remote.ts";
-import { problemsOf } from "../problems/problems.ts";
-import { whyInactive } from "./region.ts";
+import { problemsOfRegions, reportsByRegion, type ServerReport } from "../problems/all-regions.ts";
+import type { ProblemSource } from "../problems/problems.ts";
 
-const NAMED_ACCOUNTS_MAX = 5;
-
-export function statusz(core: Core): Statusz {
-  const { serverName } = core.options.client;
-  const gateway = core.options.gateway?.identity.gateway ?? "";
-  const region = regionOf(gateway);
-  const remotes = (core.leafs?.remotes.ofAccounts ?? []).filter(({ state }) => state !== "disabled");
-  const report = {
-    active: core.pair?.status.active ?? (whyInactive(core) === null ? gateway || serverName : ""),
-    standbys: core.pair?.status.standbys ?? 0,
-    accounts: remotes.length,
-    accounts_up: remotes.filter((each) => ["connected", "standby"].includes(remoteState(each))).length,
-  };
+export function statusz(source: ProblemSource): Statusz {
+  const { core } = source;
+  const reports = reportsByRegion(source);
+  const [own] = reports.values();
   const others = [...regionStates(core)].map(([name, { state }]): RegionStatus => {
-    const rtt = core.outbounds.find((each) => regionOf(each.gateway) === name)?.keepalive.rttMillis ?? 0;
-    const measured = state === "up" && rtt > 0 ? { rtt: rttText(rtt) } : {};
-    return { name, link: state, ...measured, unknown: "it has sent no report" };
+    const sessions = core.outbounds.filter(({ gateway }) => regionOf(gateway) === name);
+    const rtt = state === "up" ? (sessions[0]?.keepalive.rttMillis ?? 0) : 0;
+    const first = reports.get(name)?.[0];
+    return {
+      name: printable(name),
+      link: state,
+      ...(rtt > 0 ? { rtt: rttText(rtt) } : {}),
+      ...(first === undefined ? { unknown: whyUnknown(core, sessions) } : { report: figuresOf(first) }),
+    };
   });
-  const groups = Map.groupBy(problemsOf(core), ({ kind, code, account, about }) =>
-    JSON.stringify(account === undefined ? [kind, about] : [kind, code, null]),
-  );
-  const problems = [...groups.values()].map((all): RegionProblem => {
-    const { account: _, ...first } = all[0]!;
-    const accounts = [...new Set(all.flatMap(({ account }) => account ?? []))].sort();
-    const named = { accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX), account_count: accounts.length };
-    return { region, ...first, servers: [gateway || serverName], reported: false, ...named };
-  });
+  const name = regionOf(core.options.gateway?.identity.gateway ?? "");
   return {
     now: dateText(dateOf(core.world.clock)),
-    server_name: serverName,
+    server_name: core.options.client.serverName,
     version: PRODUCT_VERSION,
-    regions: [{ name: region, link: "own", report }, ...others],
-    problems,
+    regions: [{ name, link: "own", report: ownFigures(own!) }, ...others],
+    problems: problemsOfRegions(core, reports),
   };
+}
+
+function figuresOf({ report: { active, standbys, accounts, accountsUp } }: ServerReport): RegionReport {
+  return { active, standbys, accounts, accounts_up: accountsUp };
+}
+
+/** The accounts are those of the active server. Heartbeats bring the roles sooner than its report. */
+function ownFigures(reports: readonly ServerReport[]): RegionReport {
+  const { active, standbys } = reports.find(({ session }) => session === null)!.report;
+  return { ...figuresOf(reports[0]!), active, standbys };
+}
+
+function whyUnknown({ routes }: Core, sessions: readonly GatewayOutbound[]): string {
+  if (routes.bridge?.isActive === false) return "this bridge waits: ask the active one";
+  const connected = sessions.filter(({ confirmed, disconnectedAt }) => confirmed && disconnectedAt === NEVER);
+  if (connected.length === 0) return "not connected, so its state is unknown";
+  if (connected.some(({ sendsReports }) => sendsReports)) return "its report has not arrived yet";
+  return "nats-servers send no report, so only the link is known";
 }

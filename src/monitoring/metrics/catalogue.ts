@@ -28,8 +28,8 @@ const PROCESS = {
   ),
   isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz has the reason."),
   isthmus_problems: gauge(
-    "kind",
-    "Problems that the server cannot fix itself. /healthz?details=1 lists them.",
+    "region kind severity",
+    "Entries of `isthmus status`, also those that other regions report. `critical`: messages do not cross.",
   ),
   isthmus_start_time_seconds: gauge("", "Start time of the server, as Unix time."),
   isthmus_config_load_time_seconds: gauge("", "Time at which the configuration was loaded, as Unix time."),
@@ -93,17 +93,9 @@ const REGIONS = {
     "1 while this server forwards the messages of its region; 0 on a standby and on a bridge that waits.",
   ),
   isthmus_region_standbys: gauge("region", "Servers that could take over now. A standby counts itself."),
-  isthmus_region_link_up: gauge(
-    "region server",
-    "1 while heartbeats arrive from this peer of the same region, else 0.",
-  ),
   isthmus_region_changes_total: counter(
     "region reason",
     "Changes of the active server: planned (yield, stop, reload) or not (gone, silent, degraded, conflict).",
-  ),
-  isthmus_region_cluster_split: gauge(
-    "region",
-    "1 on a standby that gets heartbeats from the active server, but no longer sees it through the cluster.",
   ),
 } as const;
 

@@ -23,7 +23,7 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   yield;
   scrapeProcess(text, source, listener, past);
   yield;
-  scrapeProblems(text, core);
+  scrapeProblems(text, source);
   yield;
   scrapeRegions(text, core);
   yield* scrapeAccounts(text, core, past, yield* scrapeGateways(text, core, past));

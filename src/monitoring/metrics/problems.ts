@@ -1,14 +1,20 @@
 // The metric of the list of problems.
 
-import type { Core } from "../../server/core.ts";
-import { REMEDIES } from "../problems/kinds.ts";
-import { problemsOf } from "../problems/problems.ts";
+import { problemsOfRegions, reportsByRegion } from "../problems/all-regions.ts";
+import { isKnownKind } from "../problems/kinds.ts";
+import type { ProblemSource } from "../problems/problems.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf } from "./text.ts";
 
-/** Each kind has a series, also at 0. /healthz names the accounts. */
-export function scrapeProblems(scrape: MetricsWriter, core: Core): void {
-  const byKind = Map.groupBy(problemsOf(core), ({ kind }) => kind);
-  for (const kind of Object.keys(REMEDIES))
-    scrape.add("isthmus_problems", labelsOf({ kind }), byKind.get(kind)?.length ?? 0);
+/** Another region cannot make up labels: its name is that of a connection, and unknown kinds are one. */
+export function scrapeProblems(scrape: MetricsWriter, source: ProblemSource): void {
+  const problems = problemsOfRegions(source.core, reportsByRegion(source));
+  const series = Map.groupBy(problems, ({ region, kind, critical }) =>
+    labelsOf({
+      region,
+      kind: isKnownKind(kind) ? kind : "other",
+      severity: critical ? "critical" : "warning",
+    }),
+  );
+  for (const [labels, { length }] of series) scrape.add("isthmus_problems", labels, length);
 }

@@ -23,14 +23,9 @@ export function scrapeRegions(scrape: MetricsWriter, core: Core): void {
 function scrapeOwnRegion(scrape: MetricsWriter, status: PairStatus): void {
   const own = labelsOf({ region: status.name });
   scrape.add("isthmus_region_standbys", own, status.standbys);
-  scrape.add("isthmus_region_cluster_split", own, status.presence === "lost" ? 1 : 0);
   // Each series starts at 0, or Prometheus would not see the first change as an increase.
   for (const reason of Object.keys(CHANGE_REASONS) as ChangeCause[]) {
     const count = status.changes[reason] ?? 0;
     if (reason !== "start") scrape.add("isthmus_region_changes_total", withLabels(own, { reason }), count);
-  }
-  for (const { name: server, link } of status.servers) {
-    if (link !== "self")
-      scrape.add("isthmus_region_link_up", withLabels(own, { server }), link === "up" ? 1 : 0);
   }
 }

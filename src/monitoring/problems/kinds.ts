@@ -4,8 +4,8 @@ import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 
 export const REMEDIES = {
   "name conflict":
-    "name the servers beside one cluster region/1 and region/2; if the other server is beside another " +
-    "cluster, remove the leaf node connections that join the two clusters",
+    "name the sidecars of a cluster region/1 and region/2; if they are beside two clusters, remove the leaf " +
+    "nodes that join those",
   "third server": "stop it: a region has two sidecars",
   "no active server": "check that a server of this region reaches the cluster",
   "no standby": "start the other server of this region, or read its problems",
@@ -16,7 +16,8 @@ export const REMEDIES = {
     "find out why the active server loses this region or account; isthmus yield switches over at once",
   "region down": "check that its servers run, and the network, certificates and login between the regions",
   "server down": "check that it runs, and the network, certificates and login between the servers",
-  "account down": "check that the hub runs, and that it accepts this account's user",
+  "account down":
+    "check that the nats-servers run, and that they accept this account's user, password or credentials",
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",
@@ -38,8 +39,8 @@ export const REMEDIES = {
   "message too large":
     "give all clusters and accounts the same max_payload, with room for the header that a service import adds",
   "imports unknown":
-    "imports that were not read duplicate messages, after a restart all of them; give the remote with inspect " +
-    "a user of the system account that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and subscribe to _ISTHMUS.>",
+    "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
+    "subscribe to _ISTHMUS.>",
   "import of all subjects": "give the import a prefix or a narrower subject, or use a bridge",
   "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
   "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
@@ -48,7 +49,22 @@ export const REMEDIES = {
   "latency not tracked": "measure in the requester, or use nats-server's gateways",
   "leaf nodes not preferred":
     "give the group a member in the cluster itself, or give each region a group of its own",
+  "reload failed": "isthmus plan shows what is wrong with the file; correct it, and run isthmus reload",
+  "certificate expires": "replace the certificate and its key; no reload is needed",
 } as const;
+
+/** These keep messages from crossing, unless it is a standby that has them. */
+export const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
+  "name conflict",
+  "no active server",
+  "region down",
+  "account down",
+]);
+
+/** Another server may have a later version, or lie. */
+export function isKnownKind(kind: string): kind is Found["kind"] {
+  return Object.hasOwn(REMEDIES, kind);
+}
 
 /** What a check has found. `kind`, `account` and `about` identify it; the reason may change meanwhile. */
 export interface Found extends Omit<Problem, "remedy"> {

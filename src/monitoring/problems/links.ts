@@ -62,19 +62,24 @@ function* switchoversDamped({ pair }: Core): Iterable<Found> {
   }
 }
 
-/** One entry for each region that is not reached, and for each missing server of the others. */
+/** One entry for each region that is not reached, and for each missing server of the others. Regions that are
+ *  not listed share one, because a peer can invent a hundred. */
 function* gatewaysDown(core: Core): Iterable<Found> {
   if (core.routes.bridge?.isActive === false) return;
   const regions = regionStates(core);
   const down = [...(core.remotes?.all.values() ?? [])].filter((each) => remoteState(each) !== "connected");
   const stalled = [...noProgress(core)].map(({ about = "" }) => regionOf(about));
-  for (const [about, { state, gateways }] of regions) {
-    if (state === "up" || stalled.includes(about)) continue;
+  const missing = [...regions].filter(([name, { state }]) => state !== "up" && !stalled.includes(name));
+  const unlisted = missing.filter(([, { configured }]) => !configured);
+  for (const [about, { configured, gateways }] of missing) {
+    if (!configured && about !== unlisted[0]![0]) continue;
     const remote = down.find(({ name }) => regionOf(name) === about);
-    const reason = gateways.some((name) => core.remotes?.all.has(name))
+    const oneWay = gateways.some((name) => core.remotes?.all.has(name))
       ? `${about} does not connect to this server, so its messages do not arrive`
       : `${about} connects to this server, which has no address of it`;
-    yield { kind: "region down", ...(remote === undefined ? { reason } : outageOf(core, remote)), about };
+    const { reason, ...outage } = remote === undefined ? { reason: oneWay } : outageOf(core, remote);
+    const more = configured || unlisted.length === 1 ? "" : `; ${unlisted.length} unlisted regions are down`;
+    yield { kind: "region down", ...outage, about, reason: reason + more };
   }
   for (const remote of down) {
     if (remote.explicit && (regions.get(regionOf(remote.name))?.state ?? "up") === "up")
@@ -85,9 +90,14 @@ function* gatewaysDown(core: Core): Iterable<Found> {
 /** Disabled remotes and standbys are as they should be. */
 function* accountsDown(core: Core): Iterable<Found> {
   for (const remote of core.leafs?.remotes.ofAccounts ?? []) {
-    if (["connected", "standby", "disabled"].includes(remoteState(remote))) continue;
+    if (remote.state === "disabled" || isAccountUp(remote)) continue;
     yield { kind: "account down", account: remote.options.account, ...outageOf(core, remote) };
   }
+}
+
+export function isAccountUp(remote: LeafRemote): boolean {
+  const state = remoteState(remote);
+  return state === "connected" || state === "standby";
 }
 
 export function outageOf({ world }: Core, remote: GatewayRemote | LeafRemote): Omit<Found, "kind"> {

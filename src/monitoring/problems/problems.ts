@@ -1,14 +1,19 @@
 // The list of problems: what this server finds wrong and cannot cure. It is computed from the present state
-// each time, so an entry disappears with its cause. /healthz, the metrics and the log show this one list.
+// each time, so an entry disappears with its cause. /healthz, the log and our report show this one list.
 
+import { dateOf } from "../../lib/clock.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
+import type { MonitorSource } from "../common/source.ts";
 import { CLUSTER_CHECKS } from "./cluster.ts";
 import { HUB_CHECKS } from "./hubs.ts";
 import { type Found, REMEDIES } from "./kinds.ts";
 import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
+import { processProblems } from "./process.ts";
 import { THROUGHPUT_CHECKS } from "./throughput.ts";
+
+export type ProblemSource = Pick<MonitorSource, "core" | "running">;
 
 /** A check reads state that others keep. It must be quick with 1,000 accounts, and yield a bounded number of
  *  entries for each. Those that stop messages come first. */
@@ -20,9 +25,17 @@ const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
   ...CLUSTER_CHECKS,
 ];
 
+export function problemsOfServer(source: ProblemSource): Problem[] {
+  const ofProcess = processProblems(source.running(), dateOf(source.core.world.clock));
+  return [...problemsOf(source.core), ...Array.from(ofProcess, withRemedy)];
+}
+
 export function problemsOf(core: Core): Problem[] {
-  const found = CHECKS.flatMap((check) => [...check(core)]);
-  return found.map((each) => ({ ...each, remedy: REMEDIES[each.kind] }));
+  return CHECKS.flatMap((check) => Array.from(check(core), withRemedy));
+}
+
+function withRemedy(found: Found): Problem {
+  return { ...found, remedy: REMEDIES[found.kind] };
 }
 
 /** Without the remote that inspects, the imports of every account are unknown. */

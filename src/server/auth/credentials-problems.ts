@@ -2,8 +2,8 @@
 
 import { dayText, type Millis } from "../../lib/clock.ts";
 
-/** Remaining lifetime below which credentials are a problem. */
-const WARNING_MILLIS: Millis = 14 * 24 * 60 * 60 * 1_000;
+/** Remaining lifetime below which credentials or certificates are a problem. */
+export const EXPIRY_WARNING_MILLIS: Millis = 14 * 24 * 60 * 60 * 1_000;
 
 /** A credentials file or folder, as it was last read. */
 export interface CredentialsStatus {
@@ -21,7 +21,7 @@ export function* credentialsProblems(statuses: readonly CredentialsStatus[], dat
   for (const { file, account, fault, expiresAt } of statuses) {
     const where = account === null ? { about: file } : { account, about: file };
     if (fault !== null) yield { kind: "credentials unusable", ...where, reason: fault } as const;
-    if (expiresAt - date >= WARNING_MILLIS) continue;
+    if (expiresAt - date >= EXPIRY_WARNING_MILLIS) continue;
     const when =
       expiresAt <= date ? "have expired, so the hub will refuse them" : `expire on ${dayText(expiresAt)}`;
     yield { kind: "credentials expire", ...where, reason: `the credentials in ${file} ${when}` } as const;

@@ -102,6 +102,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     session.serverName = info.serverName;
     session.version = info.version;
     session.peerInterestOnly = info.interestOnly;
+    session.readsReports = info.hasReports;
     session.ready = true;
     session.reader.messageFault = null;
     session.useServerLimits();

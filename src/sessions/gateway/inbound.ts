@@ -47,6 +47,8 @@ export class GatewayInbound extends ProtocolSession {
   serverName = "";
   version = "";
   peerInterestOnly = false;
+  /** The peer is an Isthmus server. No other one may get a report. */
+  readsReports = false;
   ready = false;
   readonly accounts: InboundAccounts;
   readonly modes = new ModeHistory();

@@ -8,6 +8,7 @@ import { makeLinkId } from "../../lib/random.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
+import { REPORT_FIELD, readReport } from "../../protocol/report.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import { urlKey } from "./options.ts";
@@ -46,6 +47,10 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     if (fields === null) return;
     if (session.isRegionPeer && fields.has(HEARTBEAT_FIELD))
       return session.host.heartbeatReceived(session, fields.get(HEARTBEAT_FIELD), now);
+    if (session.ready && fields.has(REPORT_FIELD)) {
+      session.report = readReport(fields.get(REPORT_FIELD), session.gateway, session.report);
+      return;
+    }
     const info = gatewayInfo(fields);
     if (info.command === 1)
       return session.ready ? session.host.urlsReceived(session, info.gateway, info.urls, now) : undefined;
@@ -95,6 +100,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     session.headers = info.headers;
     session.peerInterestOnly = info.interestOnly;
     session.newReplyPrefix = info.newReplyPrefix;
+    session.sendsReports = info.hasReports;
     const isResumable = info.resumableVersion > 0 && !isPlain(session.host.resumableOptions(session.gateway));
     const earlier = session.host.remotes.earlierSession(session, isResumable, now);
     if (earlier === "elsewhere") return;

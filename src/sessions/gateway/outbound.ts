@@ -6,6 +6,7 @@ import { REGION_INTEREST_MAX, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
+import type { Report } from "../../protocol/report.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
@@ -38,6 +39,9 @@ export class GatewayOutbound extends ProtocolSession {
   /** The peer sends all its interest without being asked (gateway_iom). */
   peerInterestOnly = false;
   newReplyPrefix = false;
+  sendsReports = false;
+  /** The last report of the peer; null before the first one. Only monitoring may read it. */
+  report: Report | null = null;
   ready = false;
   /** The resumable link has been without a connection for so long that requests to this cluster fail at
    *  once. */

@@ -246,14 +246,15 @@ export class RemoteRules {
 
 type RulesCore = Pick<SessionCore, "accounts" | "replyKeys">;
 
+/** Returns the rules for a gateway of another region; null if everything crosses. */
+export function configuredRules({ others, remotes }: GatewayRuleOptions, gateway: string) {
+  return configuredFor(remotes, gateway) ?? others;
+}
+
 /** Returns the configured rules on which one direction of a remote depends, for comparison. With an allow
  *  list, these are the rules of both directions. */
-export function rulesFor(
-  { others, remotes }: GatewayRuleOptions,
-  gateway: string,
-  way: "in" | "out",
-): object {
-  const options = configuredFor(remotes, gateway) ?? others;
+export function rulesFor(rules: GatewayRuleOptions, gateway: string, way: "in" | "out"): object {
+  const options = configuredRules(rules, gateway);
   const accounts = options?.accounts ?? null;
   const lists = [options, ...(accounts?.values() ?? [])].flatMap((of) => (of ? [...of.in, ...of.out] : []));
   const ways = lists.some(({ permission }) => permission.allow !== null) ? (["in", "out"] as const) : [way];
@@ -277,5 +278,5 @@ export function rulesOf(
 ): RemoteRules {
   const regions = { ownRegion: regionOf(identity.gateway), region: regionOf(gateway) };
   if (isOwnRegion(identity.gateway, gateway)) return new RemoteRules(OWN_REGION, core, regions);
-  return new RemoteRules(configuredFor(rules.remotes, gateway) ?? rules.others, core, regions);
+  return new RemoteRules(configuredRules(rules, gateway), core, regions);
 }

@@ -137,10 +137,10 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     "the standby was one message by day, and the region pages",
     async () => {
       const [well, noStandby, noRegion] = phases as [Scrapes, Scrapes, Scrapes];
-      expect(await firedAlerts(well, noStandby)).toEqual(["warning IsthmusStandbyMissing west"]);
+      expect(await firedAlerts(well, noStandby)).toEqual(["warning IsthmusProblem west"]);
       expect(await firedAlerts(well, noRegion)).toEqual([
         "critical IsthmusNoActiveServer west",
-        "critical IsthmusRegionUnreachable west",
+        "critical IsthmusOutage east",
       ]);
     },
   );

@@ -78,8 +78,8 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
     ];
     await listed([server], expected);
     const metrics = await metricsAt(server);
-    expect(metrics).toContain('isthmus_problems{kind="mapping applied twice"} 1');
-    expect(metrics).toContain('isthmus_problems{kind="account down"} 0');
+    expect(metrics).toMatch(/^isthmus_problems\{.*kind="mapping applied twice",severity="warning"\} 1$/m);
+    expect(metrics).not.toContain('kind="account down"');
     await server.process.logged(
       /Problem \(mapping applied twice\) in account "APP": .*"canary".*use a bridge/,
       15_000,

@@ -33,6 +33,7 @@ test("the acceptor sends INFO first, with its identity and its URLs", () => {
     gateway_url: "127.0.0.1:7222",
     gateway_nrp: true,
     gateway_iom: true,
+    isthmus_reports: true,
   });
 });
 

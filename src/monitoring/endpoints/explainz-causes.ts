@@ -1,0 +1,54 @@
+// For /explainz: why a region has no interest in a subject, as far as its report tells.
+
+import { SubjectFilter } from "../../accounts/permissions/permission.ts";
+import type { ProblemGroup, Report } from "../../protocol/report.ts";
+import type { Core } from "../../server/core.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import { isStandby, type ServerReport } from "../problems/all-regions.ts";
+
+interface ReportedCause {
+  readonly reason: "cluster-down" | "login-refused" | "unknown-account" | "refused-there" | "cause-unknown";
+  /** The close reason of the region's connection to its cluster; else "". */
+  readonly code: string;
+}
+
+const LOGIN_CODES: ReadonlySet<string> = new Set<CloseReason>([
+  "Authentication Failure",
+  "Authentication Expired",
+  "Credentials Revoked",
+]);
+
+/** Returns null if the region just has no subscriber. The report of a standby says nothing about that. */
+export function reportedCause(
+  core: Core,
+  author: ServerReport,
+  account: number,
+  subject: Uint8Array,
+): ReportedCause | null {
+  if (isStandby(author)) return null;
+  const { report, session } = author;
+  const name = core.accounts.text(account);
+  const outages = report.problems.filter(({ kind }) => kind === "account down");
+  const named = outages.find(({ accounts }) => accounts.includes(name));
+  if (named !== undefined) return outageCause(named);
+  // An Isthmus server begins a snapshot for each account that it has and shares.
+  const mode = session!.accounts.get(account)?.mode ?? "Unknown";
+  if (mode === "Unknown" || mode === "NoInterest" || report.removed.includes(name))
+    return { reason: "unknown-account", code: "" };
+  // A report names only the first accounts of a problem.
+  const unnamed = outages.filter(({ accounts, count }) => count > accounts.length);
+  if (unnamed.length === 1 && report.accountsUp === 0) return outageCause(unnamed[0]!);
+  if (isDenied(report, name, subject)) return { reason: "refused-there", code: "" };
+  return unnamed.length > 0 || report.imports === null ? { reason: "cause-unknown", code: "" } : null;
+}
+
+function outageCause({ code }: ProblemGroup): ReportedCause {
+  return { reason: LOGIN_CODES.has(code) ? "login-refused" : "cluster-down", code };
+}
+
+function isDenied({ imports }: Report, account: string, subject: Uint8Array): boolean {
+  const rule = imports?.find(([name]) => name === account || name === "");
+  if (rule === undefined) return false;
+  const [, allow, deny] = rule;
+  return !new SubjectFilter({ allow, deny }).allows(subject, 0, subject.length);
+}

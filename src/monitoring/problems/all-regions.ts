@@ -1,0 +1,123 @@
+// One list of the problems of all regions, from our own report and those of the servers that we have dialed.
+// Only monitoring reads reports: they decide nothing.
+
+import { NEVER } from "../../lib/clock.ts";
+import { printable } from "../../lib/printable.ts";
+import { regionOf } from "../../lib/region-name.ts";
+import type { RegionProblem } from "../../monitoring-api/shapes/statusz.ts";
+import { type ProblemGroup, REPORT_PROBLEMS_MAX, type Report } from "../../protocol/report.ts";
+import type { Core } from "../../server/core.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { isKnownKind, REMEDIES, STOPPING_KINDS } from "./kinds.ts";
+import { keyOfGroup, ownName, ownReport } from "./own-report.ts";
+import { type ProblemSource, problemsOfServer } from "./problems.ts";
+
+const NAMED_ACCOUNTS_MAX = 5;
+
+const GENERAL_REMEDY = "this version does not know that problem: run isthmus status in that region";
+
+/** A report and its author. The name is that of the connection, whatever the report says. */
+export interface ServerReport {
+  readonly gateway: string;
+  readonly report: Report;
+  /** null for this server. */
+  readonly session: GatewayOutbound | null;
+}
+
+/** The current reports by region, that of the active server first. Our own region is the first key. */
+export function reportsByRegion(source: ProblemSource): Map<string, ServerReport[]> {
+  const { core } = source;
+  const own = { gateway: ownName(core), report: ownReport(core, problemsOfServer(source)), session: null };
+  const regions = Map.groupBy([own, ...receivedReports(core)], ({ gateway }) => regionOf(gateway));
+  for (const reports of regions.values()) reports.sort(activeFirst);
+  return regions;
+}
+
+/** A link that is cut keeps its last report, which counts again when the link resumes. */
+export function receivedReports({ outbounds }: Core): ServerReport[] {
+  const all = outbounds.flatMap((session) => {
+    const { gateway, report, disconnectedAt } = session;
+    return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, report, session }];
+  });
+  return all.sort(activeFirst);
+}
+
+function activeFirst(a: ServerReport, b: ServerReport): number {
+  return Number(isStandby(a)) - Number(isStandby(b)) || (a.gateway < b.gateway ? -1 : 1);
+}
+
+export function isStandby({ gateway, report: { active } }: ServerReport): boolean {
+  return active !== "" && active !== gateway;
+}
+
+/** Our own region's problems come first, so that no other region can push them off a screen. */
+export function problemsOfRegions(core: Core, regions: ReadonlyMap<string, ServerReport[]>): RegionProblem[] {
+  const [ours, ...others] = regions;
+  const active = new Set(others.map(([, reports]) => reports[0]!.report.active));
+  const name = core.gateways === null ? "" : ours![0];
+  const own = merged(name, ours![1], false, active).sort(criticalFirst);
+  const reported = others
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([region, reports]) =>
+      merged(region, reports, true, new Set()).sort(criticalFirst).slice(0, REPORT_PROBLEMS_MAX),
+    );
+  return withoutRepeats([...own, ...reported.sort(criticalFirst)], own);
+}
+
+/** Each region finds the same missing region or server. Our own entry stands for those of the others, except
+ *  that a missing standby is left to its region. */
+function withoutRepeats(all: readonly RegionProblem[], own: readonly RegionProblem[]): RegionProblem[] {
+  const isAtHome = ({ kind, about = "", region }: RegionProblem): boolean =>
+    kind === "server down" && regionOf(about) === region;
+  const atHome = new Set(all.filter(isAtHome).map(({ about }) => about));
+  return all.filter((problem) => {
+    const { kind, about, critical, reported } = problem;
+    if ((kind !== "server down" && kind !== "region down") || isAtHome(problem)) return true;
+    if (kind === "server down" && !critical && atHome.has(about)) return false;
+    const covers = (ours: RegionProblem): boolean =>
+      ours.kind === kind && ours.about === about && (ours.critical === true || !critical);
+    return !reported || !own.some(covers);
+  });
+}
+
+function criticalFirst(a: RegionProblem, b: RegionProblem): number {
+  return Number(b.critical) - Number(a.critical);
+}
+
+/** One entry for what the servers of a region have found. `active`: the active servers of other regions. */
+function merged(
+  region: string,
+  reports: readonly ServerReport[],
+  reported: boolean,
+  active: ReadonlySet<string>,
+): RegionProblem[] {
+  const found = reports.flatMap((author) => author.report.problems.map((group) => ({ author, group })));
+  const byKey = Map.groupBy(found, ({ group: { kind, code, about, count } }) =>
+    keyOfGroup(kind, code, about, count > 0),
+  );
+  return [...byKey.values()].map((all) => {
+    const { group, author } = all[0]!;
+    const { kind, code, about, since } = group;
+    const accounts = [...new Set(all.flatMap(({ group }) => group.accounts))].sort();
+    const stops = STOPPING_KINDS.has(kind) || (kind === "server down" && about !== "" && active.has(about));
+    return {
+      region: printable(region),
+      kind,
+      ...(about === "" ? {} : { about }),
+      reason: group.reason || bareReason(group),
+      remedy: isKnownKind(kind) ? REMEDIES[kind] : GENERAL_REMEDY,
+      ...(code === "" ? {} : { code }),
+      ...(since === "" ? {} : { since }),
+      critical: stops && !isStandby(author),
+      servers: [...new Set(all.map(({ author }) => printable(author.gateway)))].sort(),
+      reported,
+      accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX),
+      account_count: Math.max(accounts.length, ...all.map(({ group }) => group.count)),
+    };
+  });
+}
+
+/** A region that has rules for us sends no reasons. */
+function bareReason({ code }: ProblemGroup): string {
+  return `${code === "" ? "" : `${code}; `}isthmus status in that region has the details`;
+}

@@ -1,0 +1,105 @@
+// What this server says of itself: in full to its own monitoring, to its peer and to regions without rules,
+// and to a region with rules only what those rules let it know. Decision 42 has the reasons.
+
+import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
+import { type ImportRule, type ProblemGroup, type Report, readGroup } from "../../protocol/report.ts";
+import { intersection } from "../../protocol/subject/match.ts";
+import type { Core } from "../../server/core.ts";
+import type { GatewayOptions } from "../../sessions/gateway/options.ts";
+import { configuredRules, type RemoteRuleOptions, type RuleOptions } from "../../sessions/gateway/rules.ts";
+import type { Found } from "./kinds.ts";
+import { isAccountUp } from "./links.ts";
+
+/** Left out while all accounts are down: that entry has the cause. */
+const EFFECTS_OF_LOST_CLUSTER: ReadonlySet<string> = new Set<Found["kind"]>([
+  "no active server",
+  "no standby",
+  "imports unknown",
+]);
+
+/** The gateway name of this server, or its server name if it has no gateways. */
+export function ownName({ options }: Core): string {
+  return options.gateway?.identity.gateway ?? options.client.serverName;
+}
+
+/** The report for the gateway `reader`; without one, for this server. */
+export function ownReport(core: Core, problems: readonly Problem[], reader?: string): Report {
+  const { pair, routes, failover, leafs, gateways } = core;
+  const rules = reader === undefined ? null : rulesOfReader(gateways!.options, reader);
+  const isShared = (account: string): boolean => rules?.accounts?.has(account) ?? true;
+  const remotes = (leafs?.remotes.ofAccounts ?? []).filter(
+    ({ state, options }) => state !== "disabled" && isShared(options.account),
+  );
+  const status = pair?.status;
+  const isActive = routes.bridge?.isActive !== false && failover.conflicts.problem === null;
+  const servers = [ownName(core), reader ?? "", ...(status?.servers.map(({ name }) => name) ?? [])];
+  const known = new Set([...servers, ...servers.map(regionOf)]);
+  const told = rules === null ? problems : problems.flatMap((each) => censored(each, isShared, known));
+  const accounts = new Set(remotes.map(({ options }) => options.account)).size;
+  const accountsUp = new Set(remotes.filter(isAccountUp).map(({ options }) => options.account)).size;
+  const isClusterLost = accounts > 0 && accountsUp === 0;
+  return {
+    active: status?.active ?? (isActive ? ownName(core) : ""),
+    standbys: status?.standbys ?? 0,
+    accounts,
+    accountsUp,
+    removed: [],
+    problems: groupsOf(told.filter(({ kind }) => !(isClusterLost && EFFECTS_OF_LOST_CLUSTER.has(kind)))),
+  };
+}
+
+/** null: the reader may know everything. */
+function rulesOfReader({ rules, identity }: GatewayOptions, reader: string): RemoteRuleOptions | null {
+  return isOwnRegion(identity.gateway, reader) ? null : configuredRules(rules, reader);
+}
+
+/** No free text is left, so a new check cannot leak anything. `known`: the names of our two regions and of
+ *  their servers. A problem about anything else is left out, unless it is one of a shared account. */
+function censored(
+  { kind, code = "", since = "", account, about = "" }: Problem,
+  isShared: (account: string) => boolean,
+  known: ReadonlySet<string>,
+): Problem[] {
+  const facts = { kind, code, since, reason: "", remedy: "" };
+  if (account !== undefined) return isShared(account) ? [{ ...facts, account }] : [];
+  return about === "" || known.has(about) ? [{ ...facts, about }] : [];
+}
+
+/** Problems with the same key are one entry. */
+export function keyOfGroup(kind: string, code: string, about: string, hasAccounts: boolean): string {
+  return hasAccounts ? `${kind}\n${code}\n` : `${kind}\n${about}`;
+}
+
+function groupsOf(problems: readonly Problem[]): ProblemGroup[] {
+  const groups = Map.groupBy(problems, ({ kind, code = "", about = "", account }) =>
+    keyOfGroup(kind, code, about, account !== undefined),
+  );
+  return [...groups.values()].map((all) => {
+    const accounts = [...new Set(all.flatMap(({ account }) => account ?? []))].sort();
+    const first = all.find(({ account }) => account === accounts[0]);
+    return readGroup({ ...first, accounts, count: accounts.length });
+  });
+}
+
+/** Our rules for messages from the reader, without their names. An account that is not limited is left out. */
+export function importRules(options: GatewayOptions, reader: string): ImportRule[] {
+  const rules = rulesOfReader(options, reader);
+  if (rules === null) return [];
+  const accounts = rules.accounts ?? new Map([["", { in: [] }]]);
+  return [...accounts]
+    .map(([account, own]) => importRule(account, [...rules.in, ...own.in]))
+    .filter(([, allow, deny]) => deny.length > 0 || !allow.includes(">"));
+}
+
+/** Of the deny lists, only the parts within the allow lists: the reader learns no subject outside those. */
+function importRule(account: string, rules: readonly RuleOptions[]): ImportRule {
+  const permissions = rules.map(({ permission }) => permission);
+  const allowed = (patterns: readonly string[]): string[] => {
+    let parts = patterns;
+    for (const { allow } of permissions)
+      parts = parts.flatMap((part) => (allow ?? [">"]).flatMap((entry) => intersection(part, entry) ?? []));
+    return [...new Set(parts)];
+  };
+  return [account, allowed([">"]), allowed(permissions.flatMap(({ deny }) => deny))];
+}

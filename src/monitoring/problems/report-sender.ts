@@ -1,0 +1,95 @@
+// Sends our report to the Isthmus servers that have connected to this one: once, and then when it changes.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
+import { REPORT_NAMES_MAX, REPORT_PROBLEMS_MAX, type Report, reportLine } from "../../protocol/report.ts";
+import type { Core } from "../../server/core.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { importRules, ownReport } from "./own-report.ts";
+
+/** The time between two calls of send(), and so between two reports on one connection. */
+export const REPORT_MILLIS: Millis = 1_000;
+
+/** A reason may contain a count that always grows. A report in which nothing else is new waits this long. */
+const NEW_REASON_MILLIS: Millis = 30_000;
+
+/** A longer report names fewer accounts. A link of 128 kbit/s needs a quarter of a second for it. */
+const REPORT_BYTES = 4_096;
+
+/** Longer rules are not sent. They go once for each connection, since a change of them closes it. */
+const IMPORTS_BYTES_MAX = 32_768;
+
+interface SentReport {
+  readonly line: string;
+  readonly facts: string;
+  readonly at: Millis;
+  /** The position of its end in the connection's output. */
+  readonly end: number;
+}
+
+export class ReportSender {
+  readonly #sent = new WeakMap<GatewayInbound, SentReport>();
+
+  constructor(private readonly core: Core) {}
+
+  /** `problems` is only called if a connection can take a report. */
+  send(problems: () => readonly Problem[]): void {
+    const { core } = this;
+    const readers = [...core.inbounds].filter((session) => this.#canTake(session));
+    if (readers.length === 0) return;
+    const found = problems();
+    for (const [gateway, sessions] of Map.groupBy(readers, (session) => session.gateway)) {
+      const report = ownReport(core, found, gateway);
+      for (const session of sessions) this.#sendTo(session, { ...report, removed: this.#removed(session) });
+    }
+  }
+
+  /** At most one report waits in the output of a connection. */
+  #canTake(session: GatewayInbound): boolean {
+    const { readsReports, closing, disconnectedAt, egress } = session;
+    const isWaiting = egress.sentBytes < (this.#sent.get(session)?.end ?? 0);
+    return readsReports && closing === null && disconnectedAt === NEVER && !isWaiting;
+  }
+
+  #sendTo(session: GatewayInbound, whole: Report): void {
+    const { egress, gateway } = session;
+    const now = this.core.now();
+    const report = shortened(whole);
+    const line = reportLine(report);
+    const facts = JSON.stringify(report, (key, value) => (isDetail(key) ? undefined : value));
+    const last = this.#sent.get(session);
+    if (last?.facts === facts && (last.line === line || now - last.at < NEW_REASON_MILLIS)) return;
+    if (last === undefined) {
+      const rules = importRules(this.core.gateways!.options, gateway);
+      egress.text(reportLine({ ...report, imports: bytesOfJson(rules) > IMPORTS_BYTES_MAX ? null : rules }));
+    } else egress.text(line);
+    this.#sent.set(session, { line, facts, at: now, end: egress.position });
+  }
+
+  /** The gateway protocol has no line for this: the reader only sees that the account's interest ends. */
+  #removed({ accounts }: GatewayInbound): string[] {
+    const names: string[] = [];
+    for (const [account, { mode }] of accounts) {
+      if (mode === "InterestOnly" && !this.core.hasAccount(account))
+        names.push(this.core.accounts.text(account));
+    }
+    return names;
+  }
+}
+
+function isDetail(key: string): boolean {
+  return key === "reason" || key === "since";
+}
+
+function shortened(whole: Report): Report {
+  const groups = whole.problems.slice(0, REPORT_PROBLEMS_MAX);
+  for (let names = REPORT_NAMES_MAX; ; names /= 2) {
+    const problems = groups.map((group) => ({ ...group, accounts: group.accounts.slice(0, names) }));
+    const report = { ...whole, problems, removed: whole.removed.slice(0, names) };
+    if (names === 1 || bytesOfJson(report) <= REPORT_BYTES) return report;
+  }
+}
+
+function bytesOfJson(value: unknown): number {
+  return Buffer.byteLength(JSON.stringify(value));
+}
