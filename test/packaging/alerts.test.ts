@@ -1,5 +1,5 @@
 // Which alerts each failure fires, as Prometheus evaluates the rules. interop/failover/monitoring.test.ts
-// gives them the metrics of real servers.
+// gives them the metrics of real servers, and monitoring/reports.test.ts decides what is critical.
 
 import { describe, expect, test } from "bun:test";
 import { regionOf } from "../../src/lib/region-name.ts";
@@ -10,8 +10,8 @@ interface Situation {
   readonly servers?: readonly string[];
   readonly active?: readonly string[];
   readonly stopped?: readonly string[];
-  /** The first server has no connection to the others. */
-  readonly cut?: readonly string[];
+  /** Region, kind and severity; each server lists all. */
+  readonly problems?: readonly (readonly string[])[];
   /** Further lines, by server. */
   readonly more?: Scrapes;
 }
@@ -19,45 +19,53 @@ interface Situation {
 const SERVERS = ["east/1", "east/2", "west/1", "west/2"];
 
 function scrapes(situation: Situation): Scrapes {
-  const { servers = SERVERS, active = ["east/1", "west/1"], stopped = [], cut = [], more = {} } = situation;
+  const {
+    servers = SERVERS,
+    active = ["east/1", "west/1"],
+    stopped = [],
+    problems = [],
+    more = {},
+  } = situation;
   const textOf = (name: string): string => {
     const own = regionOf(name);
     const far = own === "east" ? "west" : "east";
-    const isCut = (other: string) =>
-      cut.includes(name) && cut.includes(other) && [name, other].includes(cut[0]!);
-    const others = servers.filter((other) => other !== name);
-    const linked = others.filter((other) => !stopped.includes(other) && !isCut(other));
-    const up = (other: string) => Number(linked.includes(other));
-    const standbys = [name, ...linked].filter((each) => regionOf(each) === own && !active.includes(each));
+    const running = servers.filter((each) => !stopped.includes(each));
+    const standbys = running.filter((each) => regionOf(each) === own && !active.includes(each));
     return [
       `isthmus_region_active{gateway="${name}",region="${own}"} ${Number(active.includes(name))}`,
       `isthmus_region_standbys{region="${own}"} ${standbys.length}`,
-      `isthmus_region_up{region="${far}",own_region="${own}"} ${Number(linked.map(regionOf).includes(far))}`,
       `isthmus_region_changes_total{region="${own}",reason="gone"} 0`,
       `isthmus_gateway_dropped_messages_total{gateway="${far}/2",region="${far}",cause="max_age"} 0`,
-      ...others.map(
-        (other) => `isthmus_gateway_up{gateway="${other}",region="${regionOf(other)}"} ${up(other)}`,
+      ...servers
+        .filter((other) => other !== name)
+        .map((other) => {
+          const labels = `gateway="${other}",region="${regionOf(other)}"`;
+          return `isthmus_gateway_up{${labels}} ${Number(running.includes(other))}`;
+        }),
+      ...problems.map(
+        ([region, kind, severity]) =>
+          `isthmus_problems{region="${region}",kind="${kind}",severity="${severity}"} 1`,
       ),
-      ...others
-        .filter((other) => regionOf(other) === own)
-        .map((other) => `isthmus_region_link_up{region="${own}",server="${other}"} ${up(other)}`),
       more[name] ?? "",
     ].join("\n");
   };
   return Object.fromEntries(servers.map((name) => [name, stopped.includes(name) ? "" : textOf(name)]));
 }
 
-const HUB_DOWN = ["A", "B"].map((name) => `isthmus_leaf_remote_down_info{account="${name}"} 1`).join("\n");
 const DROPS = 'isthmus_gateway_dropped_messages_total{gateway="east/2",region="east",cause="max_age"} 7';
 const TOOK_OVER = 'isthmus_region_changes_total{region="east",reason="gone"} 1';
+const NO_STANDBY = [
+  ["east", "no standby", "warning"],
+  ["east", "server down", "warning"],
+];
 
 const FAILURES: [string, Situation, string[]][] = [
   ["nothing", {}, []],
   ["a region with one server", { servers: ["east/1", "west/1"] }, []],
   [
     "a stopped standby",
-    { stopped: ["east/2"], more: { "west/1": DROPS } },
-    ["warning IsthmusStandbyMissing east"],
+    { stopped: ["east/2"], problems: NO_STANDBY, more: { "west/1": DROPS } },
+    ["warning IsthmusProblem east"],
   ],
   [
     "a third server stopped",
@@ -66,44 +74,23 @@ const FAILURES: [string, Situation, string[]][] = [
   ],
   [
     "a killed active server",
-    { stopped: ["east/1"], active: ["east/2", "west/1"], more: { "east/2": TOOK_OVER } },
-    ["warning IsthmusFailover east", "warning IsthmusStandbyMissing east"],
+    {
+      stopped: ["east/1"],
+      active: ["east/2", "west/1"],
+      problems: NO_STANDBY,
+      more: { "east/2": TOOK_OVER },
+    },
+    ["warning IsthmusFailover east", "warning IsthmusProblem east"],
   ],
   [
     "a stopped region",
-    { stopped: ["west/1", "west/2"] },
-    ["critical IsthmusNoActiveServer west", "critical IsthmusRegionUnreachable west"],
+    { stopped: ["west/1", "west/2"], problems: [["east", "region down", "critical"]] },
+    ["critical IsthmusNoActiveServer west", "critical IsthmusOutage east"],
   ],
   [
-    "a cut between the two active servers",
-    { cut: ["east/1", "west/1"] },
-    ["critical IsthmusRegionUnreachable east", "critical IsthmusRegionUnreachable west"],
-  ],
-  ["a cut inside a region", { cut: ["east/1", "east/2"] }, ["warning IsthmusServersApart east"]],
-  [
-    "a standby without a region",
-    { cut: ["east/2", "west/1", "west/2"] },
-    ["warning IsthmusStandbyIncomplete east"],
-  ],
-  [
-    "a standby without two accounts",
-    { more: { "east/2": HUB_DOWN } },
-    ["warning IsthmusStandbyIncomplete east"],
-  ],
-  [
-    "an active server without two accounts",
-    { more: { "east/1": HUB_DOWN } },
-    ["critical IsthmusHubDown east/1"],
-  ],
-  [
-    "a cut in the cluster",
-    { more: { "east/2": 'isthmus_region_cluster_split{region="east"} 1' } },
-    ["warning IsthmusClusterSplit east"],
-  ],
-  [
-    "a standby that reaches only a standby",
-    { cut: ["east/2", "west/1"] },
-    ["warning IsthmusStandbyIncomplete east"],
+    "a dead cluster, which leaves no server active",
+    { active: ["west/1"], problems: [["east", "account down", "critical"], ...NO_STANDBY] },
+    ["critical IsthmusOutage east"],
   ],
   ["a slow link", { more: { "west/1": DROPS } }, ["warning IsthmusGatewayDrops east"]],
 ];
@@ -117,9 +104,7 @@ describe.skipIf(PROMTOOL === undefined)("the alerts, until all is well again", (
   });
 
   test("of a bridge that waits: none, unless no other one is active", async () => {
-    const bridge = (value: number) =>
-      `isthmus_region_active{gateway="east",region="east"} ${value}\n` +
-      `isthmus_region_up{region="west",own_region="east"} ${value}`;
+    const bridge = (value: number) => `isthmus_region_active{gateway="east",region="east"} ${value}`;
     const well = { first: bridge(1), second: bridge(0) };
     expect(await firedAlerts(well)).toEqual([]);
     expect(await firedAlerts(well, { ...well, first: "" })).toEqual(["critical IsthmusNoActiveServer east"]);
