@@ -26,7 +26,7 @@ export interface Report {
   readonly removed: readonly string[];
   readonly problems: readonly ProblemGroup[];
   /** The limits for messages from the reader; null: too many to send. Absent: unchanged, or none at all. */
-  readonly imports?: readonly ImportRule[] | null;
+  readonly rules?: readonly ReportedRule[] | null;
 }
 
 /** One problem, or the same problem of many accounts. Texts that do not apply are "". */
@@ -43,7 +43,7 @@ export interface ProblemGroup {
 }
 
 /** The account is "" for all accounts. */
-export type ImportRule = readonly [account: string, allow: readonly string[], deny: readonly string[]];
+export type ReportedRule = readonly [account: string, allow: readonly string[], deny: readonly string[]];
 
 export function reportLine(report: Report): string {
   return `INFO ${JSON.stringify({ [REPORT_FIELD]: report })}\r\n`;
@@ -53,9 +53,9 @@ export function reportLine(report: Report): string {
  *  a report is no reason to close a connection, so a field of the wrong type counts as empty. `gateway` is
  *  the sender, and `before` its previous report on this connection. */
 export function readReport(value: unknown, gateway: string, before: Report | null): Report {
-  const { active, standbys, accounts, accountsUp, removed, problems, imports } = Object(value);
+  const { active, standbys, accounts, accountsUp, removed, problems, rules } = Object(value);
   const activeName = textOf(active, NAME_LENGTH_MAX);
-  const rules = imports === undefined ? before?.imports : readImports(imports);
+  const known = rules === undefined ? before?.rules : readRules(rules);
   return {
     active: regionOf(activeName) === regionOf(gateway) ? activeName : "",
     standbys: countOf(standbys),
@@ -63,7 +63,7 @@ export function readReport(value: unknown, gateway: string, before: Report | nul
     accountsUp: countOf(accountsUp),
     removed: namesOf(removed),
     problems: listOf(problems).slice(0, REPORT_PROBLEMS_MAX).map(readGroup).filter(hasKind),
-    ...(rules === undefined ? {} : { imports: rules }),
+    ...(known === undefined ? {} : { rules: known }),
   };
 }
 
@@ -84,7 +84,7 @@ export function readGroup(value: unknown): ProblemGroup {
 }
 
 /** The length of the line bounds these lists. They are matched against subjects, and never shown. */
-function readImports(value: unknown): ImportRule[] | null {
+function readRules(value: unknown): ReportedRule[] | null {
   if (!Array.isArray(value)) return null;
   const subjects = (list: unknown): string[] => listOf(list).filter((each) => typeof each === "string");
   return value

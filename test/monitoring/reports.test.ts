@@ -99,7 +99,7 @@ describe("a report", () => {
     const worst = names.map((code) => problem(code.slice(-9), { account: long, about: long, reason: long }));
     expect(Buffer.byteLength(JSON.stringify(sending().send(worst)))).toBeLessThan(SERVER_LINE_BYTES / 2);
     const accounts = new Map(names.map((name) => [name, { in: [rule(["a.>"])], out: [] }]));
-    expect(sending({ in: [], out: [], accounts, accountsName: "" }).send([])[0]!.imports).toBeNull();
+    expect(sending({ in: [], out: [], accounts, accountsName: "" }).send([])[0]!.rules).toBeNull();
   });
 
   test("names an account that a reload has removed", () => {
@@ -142,8 +142,8 @@ describe("a region under rules", () => {
 
   test("learns once what it may send, and of the deny lists only the parts within that", () => {
     const { send } = sending(rules);
-    expect(send([])[0]!.imports).toEqual([["ACC", ["public.>"], ["public.internal"]]]);
-    expect(send([problem("loop")])[0]).not.toContainKey("imports");
+    expect(send([])[0]!.rules).toEqual([["ACC", ["public.>"], ["public.internal"]]]);
+    expect(send([problem("loop")])[0]).not.toContainKey("rules");
   });
 });
 
@@ -200,7 +200,7 @@ test("explain says when a report is too short to tell the cause", () => {
   expect(explain()).toBe("cause-unknown");
   report({ removed: ["ACC"] });
   expect(explain()).toBe("unknown-account");
-  report({ imports: null });
+  report({ rules: null });
   expect(explain()).toBe("cause-unknown");
 });
 
@@ -226,8 +226,8 @@ describe("a hostile report", () => {
     for (const value of [...odd, deep]) {
       const all = (...names: string[]) => Object.fromEntries(names.map((name) => [name, value]));
       const group = all("kind", "code", "about", "reason", "since", "accounts", "count");
-      const fields = all("active", "standbys", "accounts", "accountsUp", "removed", "problems", "imports");
-      const reports = value === deep ? [all("imports")] : [value, fields, { problems: [group] }];
+      const fields = all("active", "standbys", "accounts", "accountsUp", "removed", "problems", "rules");
+      const reports = value === deep ? [all("rules")] : [value, fields, { problems: [group] }];
       for (const each of reports) {
         report(each);
         expect(status().regions[1]!.report!.accounts).toBeWithin(0, 8);

@@ -305,7 +305,8 @@ describe("/healthz", () => {
       ...name,
       account: "SHOP",
       reason: "not connected to hub.example:7422: connection refused",
-      remedy: "check that the hub runs, and that it accepts this account's user",
+      remedy:
+        "check that the nats-servers run, and that they accept this account's user, password or credentials",
       code: "Dial Failed",
       since: dateText(instance.now),
     };

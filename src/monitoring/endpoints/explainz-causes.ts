@@ -39,15 +39,15 @@ export function reportedCause(
   const unnamed = outages.filter(({ accounts, count }) => count > accounts.length);
   if (unnamed.length === 1 && report.accountsUp === 0) return outageCause(unnamed[0]!);
   if (isDenied(report, name, subject)) return { reason: "refused-there", code: "" };
-  return unnamed.length > 0 || report.imports === null ? { reason: "cause-unknown", code: "" } : null;
+  return unnamed.length > 0 || report.rules === null ? { reason: "cause-unknown", code: "" } : null;
 }
 
 function outageCause({ code }: ProblemGroup): ReportedCause {
   return { reason: LOGIN_CODES.has(code) ? "login-refused" : "cluster-down", code };
 }
 
-function isDenied({ imports }: Report, account: string, subject: Uint8Array): boolean {
-  const rule = imports?.find(([name]) => name === account || name === "");
+function isDenied({ rules }: Report, account: string, subject: Uint8Array): boolean {
+  const rule = rules?.find(([name]) => name === account || name === "");
   if (rule === undefined) return false;
   const [, allow, deny] = rule;
   return !new SubjectFilter({ allow, deny }).allows(subject, 0, subject.length);

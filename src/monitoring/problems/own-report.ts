@@ -3,7 +3,7 @@
 
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
-import { type ImportRule, type ProblemGroup, type Report, readGroup } from "../../protocol/report.ts";
+import { type ProblemGroup, type Report, type ReportedRule, readGroup } from "../../protocol/report.ts";
 import { intersection } from "../../protocol/subject/match.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
@@ -82,18 +82,18 @@ function groupsOf(problems: readonly Problem[]): ProblemGroup[] {
   });
 }
 
-/** Our rules for messages from the reader, without their names. An account that is not limited is left out. */
-export function importRules(options: GatewayOptions, reader: string): ImportRule[] {
+/** Our rules for messages from the reader, without their names. Accounts without any are left out. */
+export function reportedRules(options: GatewayOptions, reader: string): ReportedRule[] {
   const rules = rulesOfReader(options, reader);
   if (rules === null) return [];
   const accounts = rules.accounts ?? new Map([["", { in: [] }]]);
   return [...accounts]
-    .map(([account, own]) => importRule(account, [...rules.in, ...own.in]))
+    .map(([account, own]) => reportedRule(account, [...rules.in, ...own.in]))
     .filter(([, allow, deny]) => deny.length > 0 || !allow.includes(">"));
 }
 
 /** Of the deny lists, only the parts within the allow lists: the reader learns no subject outside those. */
-function importRule(account: string, rules: readonly RuleOptions[]): ImportRule {
+function reportedRule(account: string, rules: readonly RuleOptions[]): ReportedRule {
   const permissions = rules.map(({ permission }) => permission);
   const allowed = (patterns: readonly string[]): string[] => {
     let parts = patterns;

@@ -5,7 +5,7 @@ import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { REPORT_NAMES_MAX, REPORT_PROBLEMS_MAX, type Report, reportLine } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { importRules, ownReport } from "./own-report.ts";
+import { ownReport, reportedRules } from "./own-report.ts";
 
 /** The time between two calls of send(), and so between two reports on one connection. */
 export const REPORT_MILLIS: Millis = 1_000;
@@ -17,7 +17,7 @@ const NEW_REASON_MILLIS: Millis = 30_000;
 const REPORT_BYTES = 4_096;
 
 /** Longer rules are not sent. They go once for each connection, since a change of them closes it. */
-const IMPORTS_BYTES_MAX = 32_768;
+const RULES_BYTES_MAX = 32_768;
 
 interface SentReport {
   readonly line: string;
@@ -60,8 +60,8 @@ export class ReportSender {
     const last = this.#sent.get(session);
     if (last?.facts === facts && (last.line === line || now - last.at < NEW_REASON_MILLIS)) return;
     if (last === undefined) {
-      const rules = importRules(this.core.gateways!.options, gateway);
-      egress.text(reportLine({ ...report, imports: bytesOfJson(rules) > IMPORTS_BYTES_MAX ? null : rules }));
+      const rules = reportedRules(this.core.gateways!.options, gateway);
+      egress.text(reportLine({ ...report, rules: bytesOfJson(rules) > RULES_BYTES_MAX ? null : rules }));
     } else egress.text(line);
     this.#sent.set(session, { line, facts, at: now, end: egress.position });
   }
