@@ -305,8 +305,7 @@ describe("/healthz", () => {
       ...name,
       account: "SHOP",
       reason: "not connected to hub.example:7422: connection refused",
-      remedy:
-        "check that the nats-servers run, and that they accept this account's user, password or credentials",
+      remedy: "check that the nats-servers run and accept this account's login",
       code: "Dial Failed",
       since: dateText(instance.now),
     };
