@@ -10,10 +10,13 @@ FROM gcr.io/distroless/base-debian12:nonroot
 ARG TARGETARCH
 COPY --chmod=0755 dist/isthmus-*-linux-$TARGETARCH /usr/local/bin/isthmus
 COPY appliance.yaml /etc/isthmus/appliance.yaml
-WORKDIR /etc/isthmus
 # Bun would collect garbage every second, and each collection delays messages by 1 to 3 ms.
 ENV BUN_GC_TIMER_INTERVAL=10000
 USER 10001:10001
+# For the admin socket. WORKDIR creates the folder for this user, and the volume keeps it writable.
+WORKDIR /run/isthmus
+VOLUME /run/isthmus
+WORKDIR /etc/isthmus
 # Clients, leaf nodes, gateways, monitoring.
 EXPOSE 4222 7422 7222 8222 8443
 # Asks /run/isthmus/admin.sock or http://127.0.0.1:8222. Use --admin or --url if the server has another address.
