@@ -21,8 +21,6 @@ setDefaultTimeout(90_000);
 guardProcesses();
 
 const CHART = join(ROOT, "packaging/helm/isthmus");
-const EXAMPLE = join(ROOT, "packaging/kubernetes/values.yaml");
-const MANIFESTS = join(ROOT, "packaging/kubernetes/isthmus.yaml");
 
 /** Where kubernetes-types has the type of each kind. The other kinds are of operators. */
 const TYPES: Readonly<Record<string, string>> = {
@@ -51,6 +49,12 @@ interface Container {
 const helm = findHelm();
 const dir = mkdtempSync(join(tmpdir(), "isthmus-chart-"));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
+
+/** The values in the guide. The first are a whole example. */
+const PAGE = readFileSync(join(ROOT, "docs/operate/kubernetes.md"), "utf8");
+const BLOCKS = [...PAGE.matchAll(/^```yaml part values\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
+const EXAMPLE = join(dir, "example.yaml");
+writeFileSync(EXAMPLE, BLOCKS[0]!);
 
 function runHelm(...args: string[]): { readonly code: number; readonly out: string; readonly err: string } {
   const run = Bun.spawnSync([helm!, ...args], { cwd: ROOT, stdout: "pipe", stderr: "pipe" });
@@ -95,10 +99,6 @@ describe.skipIf(helm === undefined)("the chart", () => {
     expect(versions.slice(1)).toEqual([PRODUCT_VERSION, PRODUCT_VERSION]);
   });
 
-  test("packaging/kubernetes/isthmus.yaml is what the chart writes; its values.yaml has the command", () => {
-    expect(readFileSync(MANIFESTS, "utf8")).toBe(rendered());
-  });
-
   test("Kubernetes knows every field", () => {
     const manifests = manifestsOf(rendered({ serviceMonitor: { enabled: true } }));
     const typed = manifests.filter(({ kind }) => !OPERATED.includes(kind));
@@ -115,7 +115,7 @@ describe.skipIf(helm === undefined)("the chart", () => {
     };
     symlinkSync(join(ROOT, "node_modules"), join(dir, "node_modules"));
     expect(check(lines.join(""))).toBe("");
-    expect(check(lines.join("").replace("minReadySeconds", "minReadyMinutes"))).toContain("minReadyMinutes");
+    expect(check(lines.join("").replace("periodSeconds", "periodMinutes"))).toContain("periodMinutes");
   });
 
   test("the configuration of every server has no warning, and its files are mounted", () => {
@@ -198,16 +198,14 @@ describe.skipIf(helm === undefined)("the chart", () => {
     const gateways = ["east", "west"].map((name) => ({ name, url: `nats://${name}:7222` }));
     const file = join(dir, "one.json");
     writeFileSync(file, JSON.stringify({ config: { gateway: { name: "east", gateways } } }));
-    expect(runHelm("install", "isthmus", CHART, "--dry-run=client", "-f", file).out).toContain(
+    expect(runHelm("install", "isthmus", CHART, "--dry-run=client", "-f", EXAMPLE, "-f", file).out).toContain(
       "It has no standby",
     );
   });
 
   test("the values in the documents give configurations without a warning", () => {
-    const page = readFileSync(join(ROOT, "docs/operate/kubernetes.md"), "utf8");
-    const blocks = [...page.matchAll(/^```yaml part values\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
-    expect(blocks.length).toBe(2);
-    for (const block of blocks) {
+    expect(BLOCKS.length).toBe(2);
+    for (const block of BLOCKS) {
       const configurations = Object.entries(configurationsOf(rendered(parse(block) as object)));
       for (const [file, configuration] of configurations) {
         const readFile = () => ({ text: "secret" });
@@ -225,6 +223,9 @@ describe.skipIf(helm === undefined)("the chart", () => {
     );
     expect(refusal("--set-json", "config.leafnodes.remotes=[]", "-f", EXAMPLE)).toContain(
       "config.leafnodes.remotes: several servers need a NATS cluster beside them",
+    );
+    expect(refusal("--set", "global.image.registry=", "-f", EXAMPLE)).toContain(
+      "global.image.registry: write the registry to which you have pushed the image",
     );
     const three = '[{"name":"east","urls":["nats://a:7222","nats://b:7222","nats://c:7222"]}]';
     expect(refusal("--set-json", `config.gateway.gateways=${three}`, "-f", EXAMPLE)).toContain(

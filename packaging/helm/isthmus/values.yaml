@@ -4,6 +4,7 @@
 # For all charts of a release.
 global:
   image:
+    # The registry to which you have pushed the image. Required.
     registry: ""
     pullPolicy: ""
     # Secrets with a login at the registry.

@@ -10,6 +10,8 @@ metadata:
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
+  # A new server is ready only after the regions have dialed it.
+  publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: {{ include "isthmus.fullname" . }}-{{ .at }}
   ports:

@@ -1,5 +1,8 @@
 {{- define "isthmus.container" -}}
 {{- $image := mergeOverwrite (deepCopy .Values.global.image) .Values.container.image }}
+{{- if not (or $image.registry (contains "/" $image.repository)) }}
+{{- fail "global.image.registry: write the registry to which you have pushed the image, such as registry.example.com" }}
+{{- end }}
 name: isthmus
 image: {{ with $image.registry }}{{ . }}/{{ end }}{{ $image.repository }}:{{ $image.tag | default .Chart.AppVersion }}
 imagePullPolicy: {{ $image.pullPolicy | default "IfNotPresent" }}
@@ -13,7 +16,7 @@ env:
 ports:
   - { name: gateway, containerPort: {{ .Values.config.gateway.port }} }
   - { name: monitor, containerPort: {{ .Values.config.monitor.port }} }
-# The probes do not fail when a remote region is down.
+# An update goes on to the other server when this one has all that its peer has. Later outages fail no probe.
 startupProbe:
   httpGet: { path: /livez, port: monitor, scheme: HTTPS }
   periodSeconds: 2
@@ -25,7 +28,7 @@ livenessProbe:
   failureThreshold: 6
 readinessProbe:
   httpGet: { path: /readyz, port: monitor, scheme: HTTPS }
-  periodSeconds: 5
+  periodSeconds: 2
   timeoutSeconds: 5
 resources:
   requests: { cpu: 500m, memory: 256Mi }
@@ -115,8 +118,6 @@ spec:
   replicas: {{ (include "isthmus.servers" . | fromJson).list | len }}
   serviceName: {{ include "isthmus.fullname" . }}
   podManagementPolicy: Parallel
-  # An update goes on to the other server when this one is connected to its cluster and regions again.
-  minReadySeconds: 10
   selector:
     matchLabels:
       {{- include "isthmus.selectorLabels" . | nindent 6 }}
