@@ -5,6 +5,7 @@
 //   all     unit and full
 //   old     all suites with old nats-servers
 //   sim     the simulation with 50 new seeds
+//   kubernetes  the chart against a real API server
 //   FILE…   these files, as they run in the other parts
 
 import { mkdtempSync, rmSync } from "node:fs";

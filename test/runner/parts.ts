@@ -20,6 +20,9 @@ const TEST_MILLIS = 60_000;
 /** Each file of these folders is a job. Each other folder is one job: its files share JIT code. */
 const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
 
+/** These folders take minutes and need root, so they run only as a part of their own. */
+const BY_NAME = /^test\/(?:kubernetes)\//;
+
 /** These start first, because a long job at the end would run alone. From the summary of a run. */
 const SLOWEST = [
   "test/simulation/",
@@ -69,6 +72,11 @@ const PARTS: Readonly<Record<string, () => Part>> = {
   full: () => ({ unit: [], real: realJobs(), tools: [] }),
   all: () => ({ unit: unitJobs(), real: realJobs(), tools: [] }),
   old: () => ({ unit: [], real: filesIn("test/interop").map(oldJob), tools: [] }),
+  kubernetes: () => ({
+    unit: [],
+    real: [inOwnNetwork(testJob("test/kubernetes/"))],
+    tools: ["2.15", "helm", "kubernetes"],
+  }),
   sim: () => ({ unit: [withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" })], real: [], tools: [] }),
 };
 
@@ -85,7 +93,7 @@ export function partOf(words: readonly string[]): Part {
 
 function unitJobs(): Job[] {
   const folders = new Set(filesIn("test").map((file) => `test/${file.split("/")[1]}/`));
-  const tests = slowestFirst([...folders].filter((folder) => !REAL.test(folder)));
+  const tests = slowestFirst([...folders].filter((folder) => !REAL.test(folder) && !BY_NAME.test(folder)));
   return [...CHECKS.map(checkJob), ...tests];
 }
 
@@ -116,6 +124,13 @@ function testJob(path: string, ...flags: string[]): Job {
 function oldJob(file: string): Job {
   const job = testJob(file, `--test-name-pattern=${OLD_MARK}`, "--pass-with-no-tests");
   return withEnv(job, { ISTHMUS_TEST_OLD: "1" });
+}
+
+/** Where no network namespace can be made, the job lacks the variable, and skips its tests. */
+function inOwnNetwork(job: Job): Job {
+  const unshare = ["unshare", "--net"];
+  if (Bun.which("unshare") === null || !Bun.spawnSync([...unshare, "ip", "link"]).success) return job;
+  return withEnv({ ...job, command: [...unshare, ...job.command] }, { ISTHMUS_TEST_OWN_NETWORK: "1" });
 }
 
 function withEnv(job: Job, env: Job["env"]): Job {

@@ -1,7 +1,7 @@
 // Downloads the nats-servers, the browser and other tools for the tests into the cache of this repository.
 // It also builds the last release of Isthmus there. It runs before the tests, because this takes longer than
 // a test's timeout. What is already in the cache stays. Arguments name the tools, such as `2.15 chromium`;
-// without any it provides all.
+// without any it provides all but `kubernetes`.
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { chmod } from "node:fs/promises";
@@ -9,6 +9,7 @@ import { basename, dirname, join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 import { CHROMIUM_DIR, CHROMIUM_PACKAGE, findChromium } from "./browser.ts";
 import { CACHED_HELM, findHelm, HELM_PACKAGE } from "./helm.ts";
+import { KUBERNETES_PACKAGES, KUBERNETES_PROGRAMS, whyNoKubernetes } from "./kubernetes.ts";
 import { executableOf, LAST_RELEASE } from "./last-release.ts";
 import { CACHED_NATS_CLI, findNatsCli, NATS_CLI_VERSION } from "./nats-cli.ts";
 import {
@@ -61,6 +62,7 @@ async function main(wanted: readonly string[]): Promise<void> {
   for (const [name, provideTool] of Object.entries(TOOLS)) {
     if (wanted.length === 0 || wanted.includes(name)) await provideTool();
   }
+  if (wanted.includes("kubernetes")) await provideKubernetes();
 }
 
 /** The build takes minutes, so the quick tests don't ask for it. It is optimized, because the benchmarks
@@ -166,6 +168,21 @@ async function provideHelm(): Promise<void> {
   });
   if (problem === undefined) console.log(`${HELM_PACKAGE}: fetched`);
   else shout("helm: NOT THERE, the tests of the chart will be skipped", [problem, "set $HELM to its path"]);
+}
+
+async function provideKubernetes(): Promise<void> {
+  if (whyNoKubernetes() === undefined) return;
+  const problem = await inScratch(async (scratch) => {
+    if (Bun.which("micromamba") === null) return "there is no micromamba on this machine";
+    console.log(`micromamba create ${KUBERNETES_PACKAGES.join(" ")} …`);
+    const create = ["micromamba", "create", "-y", "--always-copy", "-p", "./env", "-c", "conda-forge"];
+    let problem = await run([...create, ...KUBERNETES_PACKAGES], scratch);
+    for (const name of KUBERNETES_PROGRAMS)
+      problem ??= await adopt(join(scratch, "env/bin", name), cachedTool(name));
+    return problem;
+  });
+  if (problem !== undefined)
+    shout("Kubernetes: NOT THERE, its tests will be skipped", [problem, "put its programs on the PATH"]);
 }
 
 /** From the packages of Debian or Ubuntu. It installs nothing, and has a package list of its own, so it needs

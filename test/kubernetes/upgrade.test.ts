@@ -1,0 +1,195 @@
+// The chart against a real API server: two regions, each a release beside a nats-server, are installed,
+// upgraded and rolled back under traffic. `bun run test kubernetes` runs it in a private network namespace.
+
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { whyNoCertificates } from "../lab/certificates.ts";
+import { startWithFile } from "../lab/member.ts";
+import { guardProcesses, type ServerProcess } from "../lab/process.ts";
+import { findHelm } from "../lab/tools/helm.ts";
+import { whyNoKubernetes } from "../lab/tools/kubernetes.ts";
+import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
+import { underTraffic } from "../lab/traffic/flow.ts";
+import { until } from "../lab/wait.ts";
+import { BRIDGE, NODE } from "./container.ts";
+import { ControlPlane } from "./control-plane.ts";
+import { Kubelet } from "./kubelet.ts";
+import { LoadBalancers } from "./load-balancers.ts";
+
+setDefaultTimeout(400_000);
+
+const CHART = join(REPO_ROOT, "packaging/helm/isthmus");
+const REGIONS = ["east", "west"];
+const SYNC_MILLIS = 250;
+const gatewayHosts = (region: string) => [0, 1].map((at) => `gw-${at}.${region}.example.com`);
+const NAMES = REGIONS.flatMap((region) => [`nats.${region}`, ...gatewayHosts(region)]);
+const HOSTS = Object.fromEntries(NAMES.map((name, at) => [name, `10.1.1.${at + 1}`]));
+
+const why =
+  process.env["ISTHMUS_TEST_OWN_NETWORK"] === undefined
+    ? "it needs root, unshare and ip, and runs by `bun run test kubernetes`"
+    : (whyNoKubernetes() ??
+      whyNoCertificates() ??
+      whyMissing("2.15") ??
+      (findHelm() ? undefined : "no helm"));
+if (why !== undefined) console.error(`SKIPPED the chart against an API server: ${why}`);
+
+const dir = mkdtempSync(join(tmpdir(), "isthmus-kubernetes-"));
+const api = new ControlPlane(dir);
+const machine = { api, dir, executable: process.env["ISTHMUS_TEST_EXECUTABLE"] ?? "", hosts: HOSTS };
+const kubelet = new Kubelet(machine);
+const balancers = new LoadBalancers(machine);
+const natsServers: ServerProcess[] = [];
+const clients: NatsConnection[] = [];
+let isOver = false;
+let syncing: Promise<void> | undefined;
+
+afterAll(async () => {
+  isOver = true;
+  await syncing;
+  balancers.close();
+  await Promise.all(clients.map((client) => client.close()));
+  await Promise.all([kubelet.close(), ...natsServers.map((server) => server.kill())]);
+  await api.close();
+  rmSync(dir, { recursive: true });
+});
+guardProcesses();
+
+async function sync(): Promise<void> {
+  for (; !isOver; await Bun.sleep(SYNC_MILLIS)) await Promise.all([kubelet.sync(), balancers.sync()]);
+}
+
+/** What a region has before the chart: a namespace, secrets and a nats-server. */
+async function prepare(region: string): Promise<void> {
+  const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+  await api.request("POST", "/api/v1/namespaces", { metadata: { name: region, labels } });
+  await Bun.$`${REPO_ROOT}/packaging/certificates.sh ${dir}/tls ${[region, ...gatewayHosts(region)].join()}`;
+  const files = ["tls.crt", "tls.key", "ca.crt"].map((name) => [
+    name,
+    readFileSync(`${dir}/tls/${region}/${name}`, "utf8"),
+  ]);
+  const secrets = { gateway: Object.fromEntries(files), nats: { right: "secret", wrong: "guessed" } };
+  for (const [name, stringData] of Object.entries(secrets))
+    await api.request("POST", `/api/v1/namespaces/${region}/secrets`, { metadata: { name }, stringData });
+  const host = HOSTS[`nats.${region}`]!;
+  const users = [{ user: "app", password: "secret" }];
+  const file = join(dir, `${region}.conf`);
+  writeFileSync(
+    file,
+    JSON.stringify({ host, accounts: { APP: { users } }, leafnodes: { host, port: 7422 } }, null, 1),
+  );
+  natsServers.push(await startWithFile([findNatsServer("2.15")!.path], file));
+  clients.push(await connect({ servers: host, user: "app", pass: "secret" }));
+}
+
+/** Installs or upgrades the release of a region, and waits for it. A new `round` replaces the pods. */
+function deploy(region: string, { round = 0, password = "right", timeout = "3m" } = {}) {
+  const gateways = REGIONS.map((name) => ({
+    name,
+    urls: gatewayHosts(name).map((host) => `nats://${host}:7222`),
+  }));
+  const login = { account: "APP", user: "app", password_file: `/run/secrets/nats/${password}` };
+  const values = {
+    config: {
+      gateway: { name: region, gateways, tls: { secretName: "gateway" } },
+      leafnodes: { remotes: [{ urls: [`nats-leaf://nats.${region}:7422`], ...login }] },
+    },
+    secretNames: ["nats"],
+    container: { image: { registry: "registry.example.com" }, env: { ROUND: String(round) } },
+  };
+  const file = join(dir, `${region}.json`);
+  writeFileSync(file, JSON.stringify(values));
+  return api.helm(
+    "upgrade",
+    "--install",
+    "isthmus",
+    CHART,
+    "-n",
+    region,
+    "-f",
+    file,
+    "--wait",
+    "--timeout",
+    timeout,
+  );
+}
+
+const eastPods = () => [0, 1].map((at) => kubelet.containers.get(`east/isthmus-${at}`)!);
+const DEPLOYED = { code: 0, out: expect.stringContaining("STATUS: deployed") };
+
+/** Expects that each message arrives once in both directions during `act`. Returns whether each pod of east
+ *  was replaced. */
+async function losesNothing(act: () => Promise<unknown>): Promise<boolean[]> {
+  const before = eastPods();
+  try {
+    const deliveries = await underTraffic([[clients[0]!, clients[1]!]], act, {
+      count: 100,
+      withinMillis: 30_000,
+    });
+    for (const each of deliveries) expect(each).toMatchObject({ lost: 0, duplicated: 0 });
+  } catch (error) {
+    for (const { process } of new Set([...before, ...kubelet.containers.values()]))
+      console.log(`--- log of ${process!.name}:\n${process!.log.slice(-6_000)}`);
+    throw error;
+  }
+  return eastPods().map((pod, at) => pod !== before[at]);
+}
+
+describe.skipIf(why !== undefined)("the chart", () => {
+  beforeAll(async () => {
+    chmodSync(dir, 0o755);
+    await Bun.$`ip link set lo up && ip link add ${BRIDGE} address 02:00:00:00:00:01 up type bridge`;
+    for (const address of [NODE, ...Object.values(HOSTS)])
+      await Bun.$`ip address add ${address}/16 dev ${BRIDGE}`;
+    await api.start(NODE);
+    for (const region of REGIONS) await prepare(region);
+    syncing = sync();
+  });
+
+  test("installs under the pod security standard restricted, before the other region exists", async () => {
+    const asRoot = { metadata: { name: "root" }, spec: { containers: [{ name: "root", image: "root" }] } };
+    for (const region of REGIONS) expect(await deploy(region)).toMatchObject(DEPLOYED);
+    await expect(api.request("POST", "/api/v1/namespaces/east/pods", asRoot)).rejects.toThrow("PodSecurity");
+    const status = () => eastPods()[0]!.exec("isthmus", "status");
+    await until("isthmus status finds no problem", async () => (await status()).code === 0, 60_000).catch(
+      () => {},
+    );
+    expect(await status()).toMatchObject({ code: 0, out: expect.stringContaining("west") });
+  });
+
+  test("an upgrade loses no message", async () => {
+    const upgrade = async () => expect(await deploy("east", { round: 1 })).toMatchObject(DEPLOYED);
+    expect(await losesNothing(upgrade)).toEqual([true, true]);
+  });
+
+  test("an upgrade loses no message behind load balancers that need 20 s for a new pod", async () => {
+    balancers.delayMillis = 20_000;
+    const upgrade = async () => expect(await deploy("east", { round: 2 })).toMatchObject(DEPLOYED);
+    expect(await losesNothing(upgrade).finally(() => (balancers.delayMillis = 0))).toEqual([true, true]);
+  });
+
+  test("an upgrade with a wrong password fails at the first pod, although that was the active one", async () => {
+    expect((await eastPods()[1]!.exec("isthmus", "healthcheck", "--ready", "--json")).out).toContain(
+      '"role":"active"',
+    );
+    const upgrade = async () => {
+      const failed = { code: 1, out: expect.stringContaining("UPGRADE FAILED") };
+      expect(await deploy("east", { round: 3, password: "wrong", timeout: "40s" })).toMatchObject(failed);
+    };
+    expect(await losesNothing(upgrade)).toEqual([false, true]);
+    const { out } = await eastPods()[1]!.exec("isthmus", "healthcheck", "--ready", "--timeout", "1");
+    expect(out).toMatch(/not connected to the cluster .*Authorization Violation/);
+  });
+
+  test("a rollback replaces only the bad pod, and loses no message", async () => {
+    const rollback = async () =>
+      expect(await api.helm("rollback", "isthmus", "-n", "east", "--wait", "--timeout", "3m")).toMatchObject({
+        code: 0,
+      });
+    expect(await losesNothing(rollback)).toEqual([false, true]);
+    expect(await eastPods()[1]!.exec("isthmus", "healthcheck", "--ready")).toEqual({ code: 0, out: "ok\n" });
+  });
+});
