@@ -40,7 +40,7 @@ groups:
           )
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} does not accept connections" }
+        annotations: { summary: "{{ $labels.instance }} is down or not ready" }
       - alert: IsthmusFailover
         expr: >-
           count by (region) (increase(isthmus_region_changes_total{reason=~"gone|silent|degraded|conflict"}[15m]) > 0)

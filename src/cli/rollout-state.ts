@@ -1,9 +1,9 @@
-// What `isthmus rollout` reads from each server of a region, and how it compares that with the state before.
+// What `isthmus rollout` reads from each server of a region, and what it finds wrong there.
 
-import type { Change } from "../config/plan.ts";
 import { regionOf } from "../lib/region-name.ts";
 import type { Gatewayz } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
+import type { Healthz } from "../monitoring-api/shapes/servers.ts";
 import type { ServerClient } from "./server-client.ts";
 
 export interface ServerState {
@@ -76,7 +76,7 @@ export function roleProblems(states: readonly ServerState[]): string[] {
   const problems = states.flatMap(({ name, gateways }) =>
     states
       .filter((other) => other.name !== name && !gateways.includes(other.name))
-      .map((other) => notConnected(name, other.name)),
+      .map((other) => `${name} is not connected to ${other.name} in both directions`),
   );
   // Without a connection to the cluster, no server can become active.
   const hasCluster = states.some(({ accountsUp }) => accountsUp.length > 0);
@@ -85,31 +85,10 @@ export function roleProblems(states: readonly ServerState[]): string[] {
   return problems;
 }
 
-/** Returns the connections that a server has lost, except to the regions that its `changes` remove. An
- *  account counts only if it is in `working`: if no server can connect it, the fault is the account's. */
-export function lossesOf(
-  before: ServerState,
-  now: ServerState,
-  changes: readonly Change[],
-  working: ReadonlySet<string>,
-): string[] {
-  const has = (what: Change["what"], gateway: string): boolean => {
-    const keys = [gateway, regionOf(gateway)].map((name) => `gateway.gateways[${name}]`);
-    return changes.some((change) => change.what === what && keys.includes(change.key));
-  };
-  const wanted = before.gateways.filter((name) => !has("removed", name) || has("added", name));
-  const gateways = wanted.filter((name) => !now.gateways.includes(name));
-  const accounts = now.accountsDown.filter(
-    (account) => working.has(account) && !before.accountsDown.includes(account),
-  );
-  return [
-    ...gateways.map((name) => notConnected(now.name, name)),
-    ...(accounts.length === 0 ? [] : [accountsNotConnected(now.name, accounts)]),
-  ];
-}
-
-function notConnected(server: string, gateway: string): string {
-  return `${server} is not connected to ${gateway} in both directions`;
+/** Empty if the server has all that its peer has, by the rule for a new server. */
+export async function readinessProblems(server: ServerClient, name: string): Promise<string[]> {
+  const { error } = (await server.request("/readyz?now=1")).body as Healthz;
+  return error === undefined ? [] : [`${name} is not ready: ${error}`];
 }
 
 function accountsNotConnected(server: string, accounts: readonly string[]): string {

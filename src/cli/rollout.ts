@@ -8,7 +8,7 @@ import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import {
   accountWarnings,
-  lossesOf,
+  readinessProblems,
   readState,
   roleProblems,
   type ServerState,
@@ -50,7 +50,7 @@ export async function rollout({ words, flags }: Invocation, out: Out): Promise<n
     const { name } = server.before;
     try {
       await steps[action](server);
-      out.line(`${name}: healthy; ${(await steps.healthy()) || "no server"} is active`);
+      out.line(`${name}: healthy; ${(await steps.healthy(server)) || "no server"} is active`);
     } catch (error) {
       const left = servers.slice(at + 1).map(({ before }) => before.name);
       const rest = left.length === 0 ? "All other servers are done." : `Not changed: ${left.join(", ")}.`;
@@ -124,16 +124,15 @@ class RolloutSteps {
     await this.#wait(0, async () => ((await readState(client)).id === id ? ["it has not restarted"] : []));
   }
 
-  /** Waits until all servers have their roles and connections again. Returns the name of the active one. */
-  async healthy(): Promise<string> {
+  /** Waits until all servers have their roles, and `changed` is ready. Returns the name of the active one. */
+  async healthy(changed?: RolloutServer): Promise<string> {
     let states: ServerState[] = [];
     await this.#wait(STABLE_MILLIS, async () => {
       states = await this.#states();
-      const working = new Set(states.flatMap(({ accountsUp }) => accountsUp));
-      const losses = this.servers.flatMap(({ before, changes }, at) =>
-        lossesOf(before, states[at]!, changes, working),
-      );
-      return [...new Set([...losses, ...roleProblems(states)])];
+      // While the cluster is down no server can be ready, and none has anything to lose.
+      const mustBeReady = changed !== undefined && states.some(({ accountsUp }) => accountsUp.length > 0);
+      const missing = mustBeReady ? await readinessProblems(changed.client, changed.before.name) : [];
+      return [...missing, ...roleProblems(states)];
     });
     this.warn(states);
     return states[0]!.region.active;

@@ -1,7 +1,7 @@
 // Which missing connections keep a rollout from beginning.
 
 import { expect, test } from "bun:test";
-import { accountWarnings, lossesOf, type ServerState, startProblems } from "../../src/cli/rollout-state.ts";
+import { accountWarnings, type ServerState, startProblems } from "../../src/cli/rollout-state.ts";
 
 function server(name: string, missing: string[], accountsDown: string[] = []): ServerState {
   const role = name === "east/1" ? "active" : "standby";
@@ -35,12 +35,4 @@ test("no server has to be active while all accounts are down", () => {
   };
   expect(startProblems(["east/1", "east/2"].map((name) => waiting(name, ["A", "B"])))).toEqual([]);
   expect(startProblems(["east/1", "east/2"].map((name) => waiting(name, ["A"])))).toHaveLength(1);
-});
-
-test("an account that goes down stops a rollout only if another server still has it", () => {
-  const [before, now] = [server("east/2", []), server("east/2", ["1 account"], ["A"])];
-  expect(lossesOf(before, now, [], new Set(["B"]))).toEqual([]);
-  expect(lossesOf(before, now, [], new Set(["A", "B"]))).toEqual([
-    "east/2 is not connected to the cluster in account A",
-  ]);
 });

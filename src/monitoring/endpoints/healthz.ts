@@ -64,6 +64,8 @@ export function livez(): Health {
 export const READYZ_OPTIONS = declared({
   /** Also fail on a server that is not active: for a load balancer in front of clients and leaf nodes. */
   active: flag("active"),
+  /** Also fail on a server that was ready, but would not become so now: for `isthmus rollout`. */
+  now: flag("now"),
 });
 
 /** Why the server is not ready: src/server/readiness.ts, or a listener does not accept. null if it is. */
@@ -72,8 +74,10 @@ export function whyNotReady(source: MonitorSource): string | null {
 }
 
 /** /readyz: 503 with the reason until the server is ready, and again during shutdown. */
-export function readyz(source: MonitorSource, { active } = { active: false }): Health {
-  const error = whyNotReady(source) ?? (active ? whyInactive(source.core) : null);
+export function readyz(source: MonitorSource, { active, now } = { active: false, now: false }): Health {
+  const { core } = source;
+  const error =
+    whyNotReady(source) ?? (now ? core.readiness.missing() : null) ?? (active ? whyInactive(core) : null);
   if (error === null) return { status: 200, body: { status: "ok", ...roleFields(source) } };
   return { status: 503, body: { status: "unavailable", error, ...roleFields(source) } };
 }

@@ -228,7 +228,8 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     await edit(active, forWest({ denny: undefined }));
     const { code, err } = await rollout("--timeout", "0.5");
     expect(code).toBe(1);
-    expect(err).toContain(`${standby} is not connected to west in both directions. Not changed: ${active}.`);
+    expect(err).toContain(`${standby} is not ready: missing what "${active}" has: region west`);
+    expect(err).toContain(`Not changed: ${active}.`);
     await reaches(west, east);
     for (const name of NAMES) await edit(name, forWest({ authorization: undefined }));
     await reload(standby);
