@@ -24,13 +24,13 @@ const HEAD = `# Reload
 
 <!-- Written by \`bun run generate\` from the schema and plans; tests compare it. -->
 
-\`isthmus reload\` (or SIGHUP) applies all changes or none: if one change needs a restart, the reload is rejected.
+\`isthmus reload\` (or SIGHUP) applies all changes or none: if one change needs a restart, it is rejected.
 [\`isthmus plan\`](tools.md#plan) shows the result in advance.
 
 Changes apply at once, except for the keys below. Connections stay open unless the new configuration does not
 allow them. These changes reconnect a link, which loses messages for up to about a second:
 
-- A region's [rules](regions.md#rules) reconnect the direction that they apply to; with an \`allow\` list, both.
+- A region's [rules](regions.md#rules) reconnect the direction that they apply to; with \`allow\`, both.
 - An entry of \`leafnodes.remotes\` reconnects to its hub.
 - \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
 

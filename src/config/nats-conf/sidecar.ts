@@ -189,7 +189,7 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChange
   const steps = [
     hasOperator(root) &&
       "Create the sidecars' users with nsc: `sh users.sh ACCOUNT...`. The limits, imports and " +
-        "mappings of an operator's accounts were not checked; `/healthz?details=1` of a sidecar lists problems.",
+        "mappings of an operator's accounts were not checked; `isthmus status` on a sidecar lists problems.",
     hasOperator(root) &&
       `Deny the other users to publish to ${CONNECTION_LISTS}, which shows how to disturb the sidecars; see SECURITY.md.`,
     yaml.includes(CLUSTER_AUTHORITY) &&
