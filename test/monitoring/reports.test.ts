@@ -134,6 +134,13 @@ describe("a region under rules", () => {
     }
   });
 
+  test("gets a report of its own beside a region without rules", () => {
+    const server = new TestServer({ gateway: { rules: { others: null, remotes: new Map([["C", rules]]) } } });
+    const peers = ["B", "C", "D"].map((name) => server.inbound(name, ISTHMUS));
+    new ReportSender(server.core).send(() => [problem("loop", { reason: "secret" })]);
+    expect(peers.map((peer) => peer.receivedRaw().includes("secret"))).toEqual([true, false, true]);
+  });
+
   test("gets no new report for a problem that it may not know", () => {
     const { send } = sending(rules);
     send([]);

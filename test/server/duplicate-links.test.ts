@@ -1,7 +1,8 @@
 // The log warns about two leaf node connections over which the messages of one cluster arrive twice, also if
 // one of them belongs to another region.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { complete, SERVER_ID, start, TestServer, type TestServerOptions } from "../support/test-server.ts";
 
 test("two connections of one account to one cluster are logged, others are not", () => {
@@ -16,12 +17,9 @@ test("two connections of one account to one cluster are logged, others are not",
   const told = server.logged("warn", 'of one cluster, "H": its messages arrive twice');
   expect(told).toHaveLength(1);
   expect(told[0]).toContain('links to "h1" and "h3"');
-  expect(sessions.map((session) => server.core.leafs?.duplicates.find(session)?.remoteName)).toEqual([
-    "h3",
-    undefined,
-    undefined,
-    "h1",
-  ]);
+  expect(sessions.map((session) => server.core.leafs?.duplicates.findAll().get(session)?.remoteName)).toEqual(
+    ["h3", undefined, undefined, "h1"],
+  );
 });
 
 test("connections of two accounts to one cluster are logged if one imports a stream of the other", () => {
@@ -31,12 +29,24 @@ test("connections of two accounts to one cluster are logged if one imports a str
     const server = new TestServer({ leaf: { remotes: [{}, { account: "ACC" }] }, ...more });
     const sessions = ["h1", "h2"].map((name) => server.hub(name, { cluster: "H" }).session);
     return [
-      ...sessions.map((session) => server.core.leafs?.duplicates.find(session)?.remoteName),
+      ...sessions.map((session) => server.core.leafs?.duplicates.findAll().get(session)?.remoteName),
       server.logged("warn", 'have links to one cluster, "H", and one imports from the other').length,
     ];
   };
   expect(twinsOf({ traffic })).toEqual(["h2", "h1", 1]);
   expect(twinsOf({})).toEqual([undefined, undefined, 0]);
+});
+
+test("the list of problems does not compare each of 100 accounts with each other one", () => {
+  const names = Array.from({ length: 100 }, (_, i) => `T${i}`);
+  const server = new TestServer({
+    accounts: { names: ["$G", ...names], users: [], noAuthUser: null },
+    leaf: { remotes: names.map((account) => ({ account })) },
+  });
+  for (const _ of names) server.hub("h", { cluster: "H" });
+  const lookups = spyOn(server.core.traffic, "streamsOf");
+  expect(problemsOf(server.core)).toEqual([]);
+  expect(lookups).toHaveBeenCalledTimes(names.length);
 });
 
 describe("a cluster with leaf node connections to two regions", () => {

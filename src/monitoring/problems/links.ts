@@ -124,8 +124,9 @@ function* duplicates({ leafs, accounts }: Core): Iterable<Found> {
     const reason = `messages of cluster "${cluster}" arrive twice, also by ${how}`;
     return { kind: "duplicate link", account, about, reason };
   };
+  const twins = leafs.duplicates.findAll();
   for (const { session, name, options } of leafs.remotes.all) {
-    const twin = session?.ready === true ? leafs.duplicates.find(session) : undefined;
+    const twin = session === null ? undefined : twins.get(session);
     if (twin === undefined) continue;
     const how = `the link of account "${accounts.text(twin.account)}" to "${twin.remoteName}"`;
     yield found(name, options.account, twin.cluster, how);

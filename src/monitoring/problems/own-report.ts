@@ -50,7 +50,7 @@ export function ownReport(core: Core, problems: readonly Problem[], reader?: str
 }
 
 /** null: the reader may know everything. */
-function rulesOfReader({ rules, identity }: GatewayOptions, reader: string): RemoteRuleOptions | null {
+export function rulesOfReader({ rules, identity }: GatewayOptions, reader: string): RemoteRuleOptions | null {
   return isOwnRegion(identity.gateway, reader) ? null : configuredRules(rules, reader);
 }
 

@@ -5,7 +5,7 @@ import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { REPORT_NAMES_MAX, REPORT_PROBLEMS_MAX, type Report, reportLine } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { ownReport, reportedRules } from "./own-report.ts";
+import { ownReport, reportedRules, rulesOfReader } from "./own-report.ts";
 
 /** The time between two calls of send(), and so between two reports on one connection. */
 export const REPORT_MILLIS: Millis = 1_000;
@@ -38,8 +38,10 @@ export class ReportSender {
     const readers = [...core.inbounds].filter((session) => this.#canTake(session));
     if (readers.length === 0) return;
     const found = problems();
-    for (const [gateway, sessions] of Map.groupBy(readers, (session) => session.gateway)) {
-      const report = ownReport(core, found, gateway);
+    const { options } = core.gateways!;
+    const audienceOf = ({ gateway }: GatewayInbound) => rulesOfReader(options, gateway) && gateway;
+    for (const sessions of Map.groupBy(readers, audienceOf).values()) {
+      const report = ownReport(core, found, sessions[0]!.gateway);
       for (const session of sessions) this.#sendTo(session, { ...report, removed: this.#removed(session) });
     }
   }

@@ -113,15 +113,32 @@ export class DuplicateLinks {
 
   /** Finds another connection to the hub's cluster that receives the same messages: both have the same
    *  account, or one account imports a stream from the other. */
-  find({ account, cluster, isHub, id }: LeafSession): LeafSession | undefined {
+  find({ account, cluster, isHub, id }: LeafSession, among = this.remotes.all): LeafSession | undefined {
     if (cluster === "" || isHub) return undefined;
-    for (const { session: link } of this.remotes.all) {
+    for (const { session: link } of among) {
       if (link?.ready !== true || link.closing !== null || link.id === id) continue;
       if (link.isHub || link.cluster !== cluster) continue;
       if (link.account === account || this.#imports(account, link.account)) return link;
       if (this.#imports(link.account, account)) return link;
     }
     return undefined;
+  }
+
+  /** The result of find() for all connections to hubs, without comparing each with each. */
+  findAll(): Map<LeafSession, LeafSession> {
+    const ready = this.remotes.all.filter(({ session }) => session?.ready === true);
+    const byAccount = Map.groupBy(ready, ({ session }) => session!.account);
+    const twins = new Map<LeafSession, LeafSession>();
+    for (const [account, own] of byAccount) {
+      const exporters = this.core.traffic.streamsOf(account)?.map(({ exporter }) => exporter) ?? [];
+      if (own.length === 1 && exporters.length === 0) continue;
+      const related = [...new Set([account, ...exporters])].flatMap((each) => byAccount.get(each) ?? []);
+      for (const { session } of related) {
+        const twin = this.find(session!, session!.account === account ? related : own);
+        if (twin !== undefined) twins.set(session!, twin);
+      }
+    }
+    return twins;
   }
 
   #imports(importer: number, exporter: number): boolean {
