@@ -1,0 +1,248 @@
+// The packages on Debian machines with a real systemd: `bun run test systemd`. The tests of a group build on
+// each other.
+
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { join } from "node:path";
+import { $ } from "bun";
+import { PRODUCT_VERSION } from "../../src/lib/version.ts";
+import { whyNoPages } from "../lab/page.ts";
+import { type Machine, Machines, whyNoMachines } from "../lab/systemd/machines.ts";
+import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+import { until } from "../lab/wait.ts";
+
+setDefaultTimeout(180_000);
+
+/** The first run also downloads Debian. */
+const SETUP_MILLIS = 600_000;
+const WAIT_MILLIS = 60_000;
+const CPU = process.arch === "x64" ? "amd64" : process.arch;
+const DEB = `isthmus_${PRODUCT_VERSION}_${CPU}.deb`;
+const NEWER_DEB = `newer/isthmus_99_${CPU}.deb`;
+const FILE = "/etc/isthmus/appliance.yaml";
+
+const why = whyNoMachines() ?? whyNoPages();
+if (why !== undefined) console.error(`SKIPPED the packages under systemd: ${why}`);
+const hasRpm = Bun.which("rpmbuild") !== null;
+if (!hasRpm) console.error("SKIPPED the .rpm under systemd: there is no rpmbuild");
+
+let machines: Machines;
+beforeAll(async () => {
+  if (why !== undefined) return;
+  machines = new Machines();
+  await machines.run(process.execPath, join(REPO_ROOT, "packaging/build.ts"), "--to", ".", `linux-${CPU}`);
+  // The next version, in which the packaged configuration has changed too.
+  const script = `dpkg-deb -R ${DEB} newer && sed -i 's/^Version: .*/Version: 99/' newer/DEBIAN/control &&
+    echo '# newer' >>newer${FILE} && dpkg-deb -b -Znone newer newer.deb && mv newer.deb ${NEWER_DEB}`;
+  await machines.run("sh", "-c", script);
+}, SETUP_MILLIS);
+afterAll(() => machines?.close(), WAIT_MILLIS);
+
+async function property(machine: Machine, name: string): Promise<string> {
+  return (await machine.run(`systemctl show isthmus --value --property ${name}`)).trim();
+}
+
+function shows(machine: Machine, name: string, wanted: RegExp): Promise<unknown> {
+  return eventually(machine, `systemctl show isthmus --value --property ${name}`, wanted);
+}
+
+/** Repeats a command until it succeeds with this output. */
+function eventually(machine: Machine, command: string, wanted: RegExp): Promise<unknown> {
+  const attempt = async (): Promise<boolean> => {
+    const said = await machine.run(command);
+    if (!wanted.test(said.trim())) throw new Error(said);
+    return true;
+  };
+  return until(`${command} prints ${wanted}`, attempt, WAIT_MILLIS);
+}
+
+async function startNatsServer(machine: Machine, name: string, configuration: string): Promise<void> {
+  await Bun.write(join(machine.root, `root/${name}.conf`), configuration);
+  await machine.run(`systemd-run --unit ${name} nats-server -c /root/${name}.conf`);
+  await eventually(machine, `journalctl -u ${name}`, /Server is ready/);
+}
+
+describe.skipIf(why !== undefined)("one machine:", () => {
+  let machine: Machine;
+  const run = (command: string) => machine.run(command);
+  const journal = (priority: string) => `journalctl -u isthmus -o cat -p ${priority}..${priority}`;
+  const restore = () => run(`cp /usr/share/isthmus/appliance.yaml ${FILE}`);
+  const crosses = () => eventually(machine, "nats -s 127.0.0.1:4222 request check ''", /hello from west/);
+
+  beforeAll(async () => {
+    machine = await machines.boot("one");
+    await $`cp ${DEB} ${NEWER_DEB} ${machine.root}/root/`.cwd(machines.dir);
+  }, SETUP_MILLIS);
+
+  test("the .deb starts nothing; its service starts as shipped, although the cluster is down", async () => {
+    await run(`apt-get install --yes ./${DEB}`);
+    expect(await property(machine, "ActiveState")).toBe("inactive");
+    expect(await run("dpkg --verify isthmus; stat -c '%a %U %G' /etc/isthmus")).toBe("750 root isthmus\n");
+    await run("systemctl enable --now isthmus && isthmus healthcheck");
+    await shows(machine, "StatusText", /^not ready: /);
+    await expect(run("isthmus status")).rejects.toThrow(/exit 1.*east/s);
+    await eventually(machine, journal("warning"), /\[WRN\] Problem/);
+  });
+
+  test("a message crosses between two nats-servers, and status finds the server", async () => {
+    await startNatsServer(machine, "east", "leafnodes { listen: 127.0.0.1:7422 }");
+    const gateways = '[{ name: east, url: "nats://127.0.0.1:7221" }]';
+    await startNatsServer(
+      machine,
+      "west",
+      `port: 4223, gateway { name: west, port: 7223, gateways: ${gateways} }`,
+    );
+    await run("systemd-run nats -s 127.0.0.1:4223 reply check 'hello from west'");
+    await crosses();
+    await shows(machine, "StatusText", /^ready$/);
+    await eventually(machine, "isthmus status", /west/);
+    // Nothing that the server needs is locked by the unit.
+    expect(await run("journalctl -u isthmus")).not.toMatch(/fast path is off|sent uncompressed/);
+  });
+
+  test("a reload reports its result, also with a file that names no admin socket", async () => {
+    const pid = await property(machine, "MainPID");
+    await run(`sed -i 's/^admin:.*/max_connections: 77/' ${FILE} && systemctl reload isthmus`);
+    await eventually(machine, journal("info"), /changed max_connections/);
+    await expect(run(`echo 'max_paylod: 1' >>${FILE} && systemctl reload isthmus`)).rejects.toThrow("failed");
+    await eventually(machine, journal("err"), /Reload failed.*max_paylod/);
+    expect(await run(journal("err"))).not.toMatch(/\[(?:INF|WRN)\]/);
+    expect(await property(machine, "MainPID")).toBe(pid);
+    await crosses();
+  });
+
+  test("a start with a broken file fails", async () => {
+    await expect(run("systemctl restart isthmus")).rejects.toThrow("failed");
+    await eventually(machine, `${journal("err")} | grep -v Reload`, /max_paylod/);
+    await run("systemctl stop isthmus");
+    await restore();
+  });
+
+  test("a start fails while the port is taken, and is repeated until it is free", async () => {
+    await startNatsServer(machine, "squatter", "listen: 127.0.0.1:7221");
+    await expect(run("systemctl start isthmus")).rejects.toThrow("failed");
+    await eventually(machine, journal("err"), /7221.*in use/);
+    // More than systemd allows by default.
+    await shows(machine, "NRestarts", /^(?:[7-9]|\d\d)$/);
+    await run("systemctl stop squatter");
+    await shows(machine, "ActiveState", /^active$/);
+  });
+
+  test("the watchdog spares a server whose reload takes longer than its time limit", async () => {
+    const pid = await property(machine, "MainPID");
+    const late = `(sleep 25; cat /usr/share/isthmus/appliance.yaml >${FILE}) &`;
+    await run(`rm ${FILE}; mkfifo ${FILE}; ${late} systemctl reload isthmus && rm ${FILE}`);
+    await restore();
+    expect(await property(machine, "MainPID")).toBe(pid);
+  });
+
+  test("the watchdog replaces a frozen server", async () => {
+    const pid = await property(machine, "MainPID");
+    await run(`kill -STOP ${pid}`);
+    await eventually(machine, "journalctl -u isthmus", /Watchdog timeout.*status=9\/KILL/s);
+    await crosses();
+    expect(await property(machine, "MainPID")).not.toBe(pid);
+  });
+
+  test("it listens on port 443", async () => {
+    await run(`sed -i s/:7221/:443/ ${FILE} && systemctl restart isthmus`);
+    expect(await run("ss -Hltnp sport = 443")).toContain("isthmus");
+  });
+
+  test("an upgrade keeps the configuration and the running server", async () => {
+    const [pid, before] = [await property(machine, "MainPID"), await run(`cat ${FILE}`)];
+    expect(await run("dpkg --force-confold --install isthmus_99_*.deb")).toContain(
+      "still runs the old version",
+    );
+    // A reload starts a thread from the executable, which is deleted now.
+    await run("systemctl reload isthmus");
+    expect([await property(machine, "MainPID"), await run(`cat ${FILE}`)]).toEqual([pid, before]);
+    await run("systemctl restart isthmus");
+  });
+
+  const leftovers = () => run("find /etc /usr /run /var/log -name '*isthmus*' -not -path '/run/host/*'");
+
+  test("a removal stops the service, and a purge leaves no file", async () => {
+    await run("apt-get remove --yes isthmus");
+    expect(await run(`ss -Hltn sport = 443; grep -c :443 ${FILE}`)).toBe("1\n");
+    await run("apt-get purge --yes isthmus");
+    expect(await leftovers()).toBe("");
+  });
+
+  test.skipIf(!hasRpm)("the .rpm creates the user, runs, and is removed", async () => {
+    await $`cp *.rpm ${machine.root}/root/`.cwd(machines.dir);
+    // The database of rpm is empty on Debian.
+    await run("userdel isthmus && rpm --install --nodeps *.rpm && systemctl enable --now isthmus");
+    await crosses();
+    await run("rpm --verify --nodeps isthmus && rpm --erase isthmus");
+    expect(await run("ss -Hltn sport = 7221")).toBe("");
+    expect(await leftovers()).toBe("/var/log/isthmus\n");
+  });
+});
+
+describe.skipIf(why !== undefined)("install.sh, with a pair:", () => {
+  let first: Machine;
+  let second: Machine;
+  /** Runs a script of the package that `first` has. */
+  const script = (line: string, variables = "") =>
+    machines.run("sh", "-c", `${variables} ${first.root}/usr/share/isthmus/${line}`);
+  const version = (machine: Machine) => machine.run("dpkg-query --show isthmus | cut -f 2 | tr -d '\\n'");
+
+  /** The standby, then the active server. */
+  async function byRole(): Promise<[Machine, Machine]> {
+    const roles = () => Promise.all([first, second].map((each) => property(each, "StatusText")));
+    const isSettled = async () => `${(await roles()).sort()}` === "active, ready,standby, ready";
+    await until("one is active, and one the standby", isSettled, WAIT_MILLIS);
+    return (await roles())[0]!.startsWith("standby") ? [first, second] : [second, first];
+  }
+
+  beforeAll(async () => {
+    first = await machines.boot("gw-1");
+    second = await machines.boot("gw-2");
+  }, SETUP_MILLIS);
+
+  test("it configures a host that runs the package as shipped, and one without the package", async () => {
+    await machines.run("scp", DEB, "root@gw-1:/root/");
+    await first.run(`dpkg --install ${DEB} && systemctl start isthmus && useradd nats && mkdir /etc/nats`);
+    await Bun.write(
+      join(first.root, "etc/nats/nats.conf"),
+      "server_name: nats\naccounts { APP { users: [{ user: app, password: app }] } }\n",
+    );
+    await script("certificates.sh certificates gw-1 gw-2");
+    await machines.run("scp", "-r", "root@gw-1:/etc/nats", "east");
+    const words =
+      "import --sidecar east/nats.conf -o east/sidecar --region east --servers gw-1 east=gw-1,gw-2";
+    await machines.run("./isthmus", ...words.split(" "));
+    await script("install.sh nats-server east gw-1");
+    await first.run("systemd-run --working-directory /etc/nats nats-server -c nats.conf");
+    await script("install.sh sidecar east/sidecar gw-1 gw-2");
+    await byRole();
+  });
+
+  test("a bad upgrade stops at the standby, and the active server is not restarted beside it", async () => {
+    const [standby, active] = await byRole();
+    const pid = await property(active, "MainPID");
+    await standby.run(`sed -i s/:7422/:7423/ ${FILE}`);
+    const upgrade = (...order: Machine[]) =>
+      script(
+        `install.sh upgrade ${order.map(({ host }) => host).join(" ")}`,
+        "PACKAGES=newer READY_SECONDS=5",
+      );
+    await expect(upgrade(standby, active)).rejects.toThrow(
+      `${standby.host} is not ready, so the upgrade stops`,
+    );
+    await expect(upgrade(active, standby)).rejects.toThrow(`so ${active.host} stays as it is`);
+    expect([await version(active), await property(active, "MainPID")]).toEqual([PRODUCT_VERSION, pid]);
+
+    await standby.run(`sed -i s/:7423/:7422/ ${FILE}`);
+    await script(`install.sh upgrade ${standby.host}`);
+    expect(await version(standby)).toBe(PRODUCT_VERSION);
+  });
+
+  test("a good upgrade restarts both, with a switchover", async () => {
+    const [standby, active] = await byRole();
+    await script(`install.sh upgrade ${standby.host} ${active.host}`, "PACKAGES=newer");
+    expect([await version(standby), await version(active)]).toEqual(["99", "99"]);
+    expect(await byRole()).toEqual([active, standby]);
+    await eventually(standby, "journalctl -u isthmus", /is active, no longer .*: it stops/);
+  });
+});
