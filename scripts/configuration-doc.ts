@@ -35,7 +35,7 @@ FILE\` reports errors and risky settings.
   \`password_file\`, \`token_file\` and so on. When such a file changes, the server reloads its configuration.
 - **Quotes** are required around a text that begins with \`$\` or \`*\`, is only \`>\`, or consists of
   digits.
-- **Flags** override the file: \`-a -p -n -P -m -ms -l -T -D -V --ports_file_dir --log_size_limit\`
+- **Flags** override the file: \`-a -p -n -P -m -ms -l -T -D -V --admin --ports_file_dir --log_size_limit\`
   (\`isthmus --help\`).
 - **File paths** are relative to the working directory of the process.
 - **Reload** *yes* means that a reload applies the change (\`kill -HUP\`, \`POST /-/reload\` or

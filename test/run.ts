@@ -6,6 +6,7 @@
 //   old     all suites with old nats-servers
 //   sim     the simulation with 50 new seeds
 //   kubernetes  the chart against a real API server
+//   systemd the packages under a real systemd
 //   FILE…   these files, as they run in the other parts
 
 import { mkdtempSync, rmSync } from "node:fs";

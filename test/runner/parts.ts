@@ -21,7 +21,7 @@ const TEST_MILLIS = 60_000;
 const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
 
 /** These folders take minutes and need root, so they run only as a part of their own. */
-const BY_NAME = /^test\/(?:kubernetes)\//;
+const BY_NAME = /^test\/(?:kubernetes|systemd)\//;
 
 /** These start first, because a long job at the end would run alone. From the summary of a run. */
 const SLOWEST = [
@@ -77,6 +77,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
     real: [inOwnNetwork(testJob("test/kubernetes/"))],
     tools: ["2.15", "helm", "kubernetes"],
   }),
+  systemd: () => ({ unit: [], real: [testJob("test/systemd/")], tools: ["2.15", "cli"] }),
   sim: () => ({ unit: [withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" })], real: [], tools: [] }),
 };
 

@@ -42,9 +42,10 @@ test("the summary names the ten slowest jobs, and ends with the counts", () => {
   expect(lines.slice(-2)).toEqual(["(fail) x", "34 passed, 2 failed"]);
 });
 
-test("a whole run has each test file in exactly one job", () => {
-  const { unit, real } = partOf(["all"]);
-  const jobsOf = (file: string) => [...unit, ...real].filter(({ title }) => file.startsWith(title));
+test("a whole run and the parts that run by name have each test file in exactly one job", () => {
+  const parts = ["all", "kubernetes", "systemd"].map((name) => partOf([name]));
+  const jobs = parts.flatMap(({ unit, real }) => [...unit, ...real]);
+  const jobsOf = (file: string) => jobs.filter(({ title }) => file.startsWith(title));
   const files = [...new Glob("test/**/*.test.ts").scanSync()];
   expect(files.length).toBeGreaterThan(100);
   expect(files.filter((file) => jobsOf(file).length !== 1)).toEqual([]);
