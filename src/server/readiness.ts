@@ -63,7 +63,9 @@ export class Readiness {
     if (hubs.length === 0) return null;
     const conflict = failover.conflicts.problem;
     if (conflict !== null) return conflict;
-    if (!hubs.some(({ session }) => session?.ready === true || session?.isStandby === true))
+    // A connection that does not forward counts in a pair, or if it waits for another server on purpose.
+    const isWaiting = failover.hubs.values().some((hub) => pair !== null || hub.conflict?.problem === null);
+    if (!isWaiting && !hubs.some(({ session }) => session?.ready === true))
       return `not connected to the cluster${detail(hubs[0])}`;
     return pair === null ? null : this.#behindPeer(pair);
   }

@@ -26,6 +26,15 @@ const LAYOUT: Layout = { ...SMALLEST, accounts: ["APP", "BILLING"] };
 const wrongLogin = (account: string) => withLogin(account, { user: "nobody", password: "wrong" });
 const without = (account: string) => withRemotes((all) => all.filter((each) => each["account"] !== account));
 
+/** The server dials the others, but nobody reaches it. */
+const behindDeadBalancer: Change = (config) => {
+  const [listen, advertise] = [freePort(), freePort()].map((port) => `127.0.0.1:${port}`);
+  return {
+    ...config,
+    gateway: { ...(config["gateway"] as JsonObject), listen: listen!, advertise: advertise! },
+  };
+};
+
 /** "ok", or why the server is not ready. */
 async function readiness({ monitorUrl }: Member): Promise<string> {
   const { error = "ok" } = (await (await fetch(`${monitorUrl}/readyz`)).json()) as { error?: string };
@@ -41,9 +50,11 @@ async function says(server: Member, text: RegExp): Promise<void> {
 const isReady = (server: Member) => says(server, /^ok$/);
 
 /** Starts east/1, which becomes active. `upgrade` restarts east/2 with changes to its first configuration. */
-async function startPair(except: Layout["except"] = {}) {
+async function startPair({ except = {}, ...more }: Partial<Layout> = {}) {
   const stopped = { ...except["east/2"], stopped: true };
-  const world = await World.start(descriptionOf({ ...LAYOUT, except: { ...except, "east/2": stopped } }));
+  const world = await World.start(
+    descriptionOf({ ...LAYOUT, ...more, except: { ...except, "east/2": stopped } }),
+  );
   const [active, standby] = [world.member("east/1"), world.member("east/2")];
   const first = standby.config;
   const upgrade = async (...changes: Change[]): Promise<void> => {
@@ -64,28 +75,36 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await says(standby, /^missing what "east\/1" has: account BILLING \(.*Authorization Violation.*\)$/);
     const waited = await isthmus("healthcheck", "--ready", "--timeout", "4", "--url", standby.monitorUrl);
     expect(waited).toMatchObject({ code: 1, out: expect.stringContaining("account BILLING") });
-    const west = { name: "WEST", urls: [`nats://127.0.0.1:${freePort()}`] };
-    await upgrade(
-      withGateways((all) => all.map((each) => (each["name"] === "WEST" ? west : each))),
-      (config) => ({
-        ...config,
-        gateway: { ...(config["gateway"] as JsonObject), listen: `127.0.0.1:${freePort()}` },
-      }),
-    );
-    await says(standby, /^missing what "east\/1" has: region WEST/);
+    await upgrade(behindDeadBalancer);
+    await says(standby, /^missing what "east\/1" has: region WEST \(it has not dialed this server/);
   });
 
-  test("is not ready while only the cluster shows its active peer", async () => {
-    await using pair = await startPair();
-    await pair.upgrade((config) => {
-      const { listen: _, ...gateway } = config["gateway"] as JsonObject;
-      const gateways = [
-        { name: "east", urls: [`nats://127.0.0.1:${freePort()}`] },
-        { name: "WEST", urls: [`nats://127.0.0.1:${freePort()}`] },
-      ];
-      return { ...config, gateway: { ...gateway, listen: `127.0.0.1:${freePort()}`, gateways } };
-    });
-    await says(pair.standby, /^no gateway connection to "east\/1", which is active/);
+  test("is not ready with a wrong gateway password, when only the cluster shows its active peer", async () => {
+    const login = {
+      gateway: { authorization: { user: "gateway", password: "right" } },
+      credentials: Object.fromEntries(
+        ["east", "east/1", "east/2", "WEST"].map((name) => [name, "gateway:right"]),
+      ),
+    };
+    await using pair = await startPair({ except: { WEST: login, "east/1": login, "east/2": login } });
+    await pair.upgrade((config) => JSON.parse(JSON.stringify(config).replaceAll(/\bright\b/g, "wrong")));
+    await says(
+      pair.standby,
+      /^no gateway connection to "east\/1", which is active \(.*Authorization Violation/,
+    );
+  });
+
+  test("counts the accounts that a heartbeat does not name", async () => {
+    const accounts = Array.from({ length: 20 }, (_, at) => `A${at}`);
+    await using pair = await startPair({ accounts });
+    const broken = accounts.slice(2).map(wrongLogin);
+    await pair.active.reload((config) => broken.reduce((changed, change) => change(changed), config));
+    await pair.upgrade(...broken);
+    await isReady(pair.standby);
+    await pair.standby.stop();
+    await pair.active.reload(withLogin("A19", { user: "A19-user", password: "A19-pass" }));
+    await pair.upgrade(...broken);
+    await says(pair.standby, /^missing what "east\/1" has: account A18 .*, account A19/);
   });
 
   test("compares accounts by name, and needs none that its peer lacks or that it has removed", async () => {
@@ -114,6 +133,14 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await world.member("EAST").kill();
     for (const server of servers) await server.process.logged(/Error trying to connect as leafnode/, 10_000);
     expect(await Promise.all(servers.map(readiness))).toEqual(["ok", "ok"]);
+  });
+
+  test("is never ready beside a server whose name makes it no peer", async () => {
+    const layout = { ...LAYOUT, east: ["east-1", "east-2"], except: { "east-2": { stopped: true } } };
+    await using world = await World.start(descriptionOf(layout));
+    await isReady(world.member("east-1"));
+    await world.member("east-2").start();
+    await says(world.member("east-2"), /^"east-1" forwards the messages of this cluster/);
   });
 
   test("without a peer is ready once it has reached its cluster, as a sidecar or a bridge", async () => {
