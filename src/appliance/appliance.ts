@@ -15,6 +15,7 @@ import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
 import { OtherServers } from "../monitoring/common/other-servers.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import type { MonitorSource } from "../monitoring/common/source.ts";
+import { History } from "../monitoring/history/history.ts";
 import { watchProblems } from "../monitoring/problems/watch.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
@@ -36,7 +37,7 @@ import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
 import { ServerLog } from "./log/output.ts";
 import { logMachineWarnings } from "./machine-warnings.ts";
-import { connectionTls, logMonitoringListeners, monitorOptions } from "./monitoring.ts";
+import { connectionTls, logMonitoringListeners, monitorOptions, notReadyText } from "./monitoring.ts";
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
 import { stateOf } from "./state.ts";
@@ -52,6 +53,7 @@ interface StartedParts {
   /** Also serves the admin socket, with or without a monitoring port. */
   readonly monitor: MonitorServer;
   readonly system: SystemService;
+  readonly history: History;
 }
 
 /** How often to look whether a switchover has ended. Each of its steps has a time limit. */
@@ -153,7 +155,9 @@ export class IsthmusServer {
       () => this.#driver.planTurn(),
       monitor.clock,
     );
-    this.#started = { core, monitor, system };
+    this.#started = { core, monitor, system, history: source.history };
+    this.control.history = source.history;
+    source.history.start(monitor.clock);
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
@@ -269,6 +273,7 @@ export class IsthmusServer {
     this.#isReady = false;
     this.#certificates.stop();
     this.#credentials.stop();
+    this.#started?.history.stop();
     clearInterval(this.#problemTimer);
     if (this.#started !== null) {
       await this.switchOver("stop");
@@ -366,32 +371,24 @@ export class IsthmusServer {
     }
   }
 
-  #monitorSource(core: Core): MonitorSource {
+  #monitorSource(core: Core): MonitorSource & { readonly history: History } {
     const meter = new ProcessMeter();
+    const running = () => ({
+      configuration: withPorts(this.#loaded.configuration, this.#listeners.ports),
+      digest: this.#loaded.digest,
+      loadedAt: this.#loadedAt,
+      reloadFailed: this.control.reloadFailed,
+      notAfter: this.#tls.notAfter,
+    });
     return {
       core,
       servers: new OtherServers(this.#serverId),
-      running: () => ({
-        configuration: withPorts(this.#loaded.configuration, this.#listeners.ports),
-        digest: this.#loaded.digest,
-        loadedAt: this.#loadedAt,
-        reloadFailed: this.control.reloadFailed,
-        notAfter: this.#tls.notAfter,
-      }),
+      running,
+      history: new History({ core, running }),
       process: () => meter.figures(),
-      notReady: () => this.#notReady(),
+      notReady: () => notReadyText(this.#loaded.configuration, this.#isReady, this.#isLame),
       tls: (session) => connectionTls(this.#driver.tlsOf(session)),
       refusedConnections: () => this.#driver.connectionRates.refused(),
     };
-  }
-
-  /** In lame duck mode, nats-server's text with the closed listeners. */
-  #notReady(): string | null {
-    const { webSocket, leaf } = this.#loaded.configuration;
-    const gone = ["server"];
-    if (webSocket !== null) gone.push("websocket");
-    if (leaf !== null && leaf.listener !== null) gone.push("leafnode");
-    if (this.#isLame) return `failed to be ready for connections after 1ms: ${gone.join(", ")}`;
-    return this.#isReady ? null : "server is not ready";
   }
 }

@@ -6,6 +6,7 @@ import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
+import type { History } from "../monitoring/history/history.ts";
 import { SecretWatch } from "./secret-watch.ts";
 
 /** Reads the configuration file again, or parses `text` instead. Rejects with ConfigurationError for an
@@ -36,6 +37,8 @@ const RETRY_MILLIS: readonly Millis[] = [2_000, 10_000, 60_000, 600_000];
 export class Control {
   /** Whether the last reload failed, so that an older configuration is in use. */
   reloadFailed = false;
+  /** Gets the result of each reload; null before the start. */
+  history: History | null = null;
   #lastLoad: Promise<unknown> = Promise.resolve();
   #lastReload: Promise<unknown> = Promise.resolve();
   /** The reload that has not begun yet. */
@@ -92,6 +95,7 @@ export class Control {
       if (result.switched_over_to !== undefined) log.warn(switchoverLine(result.switched_over_to));
     }
     for (const line of errorLines(result)) log.error(`Reload failed, configuration not changed: ${line}`);
+    this.history?.reloaded("changes" in result ? result.changes.map(({ key }) => key) : publicError(result));
     return result;
   }
 
@@ -143,6 +147,13 @@ async function attempt(act: () => Promise<AppliedPlan>): Promise<ReloadResult> {
       return { diagnostics: error.diagnostics.filter(({ severity }) => severity === "error") };
     return { why: (error as Error).message };
   }
+}
+
+/** A diagnostic may quote the file. The monitoring port has no login, so it gets only the location. */
+function publicError(result: Exclude<ReloadResult, AppliedPlan>): string {
+  if ("why" in result) return result.why;
+  const { file = "", line = 0 } = result.diagnostics[0] ?? {};
+  return `an error in ${file}${line > 0 ? `, line ${line}` : ""}; see the log, or run isthmus check`;
 }
 
 /** Empty if the result is a list of changes. */

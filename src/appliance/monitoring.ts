@@ -53,3 +53,16 @@ export function logMonitoringListeners(
   logNew("http", now?.listen, ports.clear, before?.monitor?.listen);
   logNew("https", now?.secureListen, ports.secure, before?.monitor?.secureListen);
 }
+
+/** null: ready. In lame duck mode, nats-server's text with the closed listeners. */
+export function notReadyText(
+  { webSocket, leaf }: Configuration,
+  isReady: boolean,
+  isLame: boolean,
+): string | null {
+  const gone = ["server"];
+  if (webSocket !== null) gone.push("websocket");
+  if (leaf !== null && leaf.listener !== null) gone.push("leafnode");
+  if (isLame) return `failed to be ready for connections after 1ms: ${gone.join(", ")}`;
+  return isReady ? null : "server is not ready";
+}

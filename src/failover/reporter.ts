@@ -6,7 +6,13 @@ import { regionOf } from "../lib/region-name.ts";
 import type { Election } from "./election.ts";
 import type { Peer } from "./peer.ts";
 import type { Reach } from "./reach.ts";
-import { CHANGE_REASONS, type ChangeCause, type PairStatus, type RegionServer } from "./status.ts";
+import {
+  type ActiveChange,
+  CHANGE_REASONS,
+  type ChangeCause,
+  type PairStatus,
+  type RegionServer,
+} from "./status.ts";
 
 /** `name` is that of the third server, or else of the active one. */
 const WARNINGS = {
@@ -29,12 +35,16 @@ type Warning = keyof typeof WARNINGS;
 /** A condition must last this long for a warning. */
 const WARN_MILLIS: Millis = 3_000;
 
+/** More changes than happen between two samples of the history. */
+const RECENT_MAX = 8;
+
 export class Reporter {
   /** The last server that was known to be active. */
   #active = "";
   #since: Millis;
   #cause: ChangeCause = "start";
   readonly #changes: Partial<Record<ChangeCause, number>> = {};
+  #recent: readonly ActiveChange[] = [];
   #hasSeenPresence = false;
   #condition: Warning | null = null;
   #conditionSince: Millis = 0;
@@ -84,6 +94,7 @@ export class Reporter {
       third: this.election.third(now),
       standbys: states.filter((each) => each?.role === "standby" && each.accountsUp > 0).length,
       changes: this.#changes,
+      recent: this.#recent,
       damped: causes.filter(({ pauseMillis }) => pauseMillis > 0),
       presence: this.#warning === "lost" || this.#warning === "hidden" ? this.#warning : "seen",
     };
@@ -106,6 +117,7 @@ export class Reporter {
     this.#active = active;
     this.#since = now;
     this.#cause = cause;
+    this.#recent = [...this.#recent, { at: now, active, before, cause }].slice(-RECENT_MAX);
     if (before !== "") this.#changes[cause] = (this.#changes[cause] ?? 0) + 1;
     const instead = before === "" ? "" : `, no longer "${before}"`;
     const why = before === "" && cause !== "start" ? "" : `: ${CHANGE_REASONS[cause]}`;

@@ -23,6 +23,14 @@ export type ChangeCause = keyof typeof CHANGE_REASONS;
 /** The changes that an operator causes. */
 export type PlannedCause = Extract<ChangeCause, "yield" | "stop" | "reload">;
 
+export interface ActiveChange {
+  readonly at: Millis;
+  readonly active: string;
+  /** "": no active server was known. */
+  readonly before: string;
+  readonly cause: ChangeCause;
+}
+
 export interface RegionServer {
   readonly name: string;
   readonly role: RegionRole | "unknown";
@@ -48,6 +56,8 @@ export interface PairStatus {
   /** Number of servers that could take over now. A standby counts itself. */
   readonly standbys: number;
   readonly changes: Readonly<Partial<Record<ChangeCause, number>>>;
+  /** The last changes, oldest first. */
+  readonly recent: readonly ActiveChange[];
   /** The causes for which the next switchover waits, with the number of switchovers so far. */
   readonly damped: readonly {
     readonly cause: string;

@@ -2,6 +2,7 @@
 // and events.go.
 
 import type { Accstatz } from "../monitoring-api/shapes/clients.ts";
+import { jsonInSlices } from "./common/answer-text.ts";
 import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./common/options.ts";
 import { type BodyShape, RequestError } from "./common/request-body.ts";
 import type { Sliced } from "./common/slices.ts";
@@ -12,6 +13,7 @@ import { CONNZ_OPTIONS, connz } from "./endpoints/connz.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "./endpoints/explainz.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "./endpoints/gatewayz.ts";
 import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } from "./endpoints/healthz.ts";
+import { eventz, HISTORYZ_OPTIONS, historyz } from "./endpoints/history.ts";
 import { LEAFZ_OPTIONS, leafz } from "./endpoints/leafz.ts";
 import { ROUTEZ_OPTIONS, routez } from "./endpoints/routez.ts";
 import { SERVERSZ_OPTIONS, serversz } from "./endpoints/serversz.ts";
@@ -88,6 +90,11 @@ export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/routez", title: "Routes", server: "ROUTEZ" }, ROUTEZ_OPTIONS, routez),
   row({ path: "/leafz", title: "Leaf nodes", server: "LEAFZ" }, LEAFZ_OPTIONS, leafz),
   row({ path: "/serversz", title: "Servers of the super-cluster" }, SERVERSZ_OPTIONS, serversz),
+  row({ path: "/eventz", title: "Events" }, NO_OPTIONS, eventz),
+  // Not indented, which would give each number a line.
+  row({ path: "/historyz", title: "Recent traffic" }, HISTORYZ_OPTIONS, function* (source, options) {
+    return new HttpAnswer(yield* jsonInSlices(historyz(source, options), 0), JSON_TYPE);
+  }),
   row({ path: "/explainz", title: "Who gets a subject" }, EXPLAINZ_OPTIONS, explainz),
 
   // These belong to JetStream or the Go runtime, so the answers are empty.

@@ -7,7 +7,9 @@ import { Log, SILENT } from "../../src/lib/log.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
+import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import type { MonitorSource } from "../../src/monitoring/common/source.ts";
+import { History, SAMPLE_MILLIS } from "../../src/monitoring/history/history.ts";
 import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
@@ -190,6 +192,7 @@ export class MonitoredInstance {
   readonly core: Core;
   readonly dials: DialRequest[] = [];
   readonly leafDials: LeafDialRequest[] = [];
+  readonly history: History;
   readonly source: MonitorSource;
   notReady: string | null = null;
   #port = 40_000;
@@ -205,14 +208,24 @@ export class MonitoredInstance {
       dialRoute: () => {},
       passwordMatches: (given, wanted) => given === wanted,
     });
+    this.history = new History({ core: this.core, running: () => RUNNING });
     this.source = {
       core: this.core,
+      history: this.history,
       servers: new OtherServers(SERVER_ID),
       running: () => RUNNING,
       process: () => ({ memBytes: 12_345, cpuPercent: 1.5, cores: 2 }),
       notReady: () => this.notReady,
       tls: () => null,
     };
+  }
+
+  /** Advances the clock to the next samples of the history, and takes them. */
+  sample(times = 1): void {
+    for (let i = 0; i < times; i++) {
+      this.now += SAMPLE_MILLIS;
+      runAtOnce(this.history.sample());
+    }
   }
 
   client(user = "ann", name = "", password = user[0]!): ClientSession {

@@ -2,6 +2,7 @@
 
 import type { Running } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
+import type { Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { Core } from "../../server/core.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { OtherServers } from "./other-servers.ts";
@@ -32,10 +33,19 @@ export interface PeerCertificate {
   readonly digest: string;
 }
 
+/** What the server remembers, see monitoring/history. */
+export interface HistorySource {
+  /** The last samples of one series, or with "" of all. */
+  traffic(key: string, samples: number): Pick<Historyz, "at" | "series">;
+  /** Newest first. */
+  events(): readonly ServerEvent[];
+}
+
 export interface MonitorSource {
   readonly core: Core;
   /** Filled from the system account. */
   readonly servers: OtherServers;
+  readonly history: HistorySource;
   running(): Running;
   process(): ProcessFigures;
   /** Why connections are not accepted; null when all listeners accept. */

@@ -110,9 +110,10 @@ function chosenLinks(core: Core, { account, id, solicited }: LeafzOptions): Name
     .map((link) => ({ link, account: nameOf(core, link) }));
 }
 
-/** Remotes that are not connected come first, otherwise the order of the configuration. */
+/** Remotes that are down come first, otherwise the order of the configuration. */
 function worstFirst(remotes: readonly LeafRemote[]): LeafRemote[] {
-  const isUp = (remote: LeafRemote): number => (remoteState(remote) === "connected" ? 1 : 0);
+  const isUp = (remote: LeafRemote): number =>
+    Number(["connected", "standby", "disabled"].includes(remoteState(remote)));
   return remotes.toSorted((a, b) => isUp(a) - isUp(b));
 }
 

@@ -8,8 +8,11 @@ import { ClientSession } from "../../sessions/client/session.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { Kind } from "../../sessions/common/kind.ts";
 import type { Address, Session } from "../../sessions/common/session.ts";
+import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
+import { RouteSession } from "../../sessions/route/session.ts";
 
 /** A closed connection, as monitoring shows it. */
 export interface Closed {
@@ -37,7 +40,7 @@ export class EndedSession {
   /** A client, or a leaf node whose handshake was done. */
   readonly isListed: boolean = false;
   readonly user: string = "";
-  /** For a leaf node: the name of its server. */
+  /** For a leaf node or route: the name of its server. For a gateway: its gateway name. */
   readonly clientName: string = "";
   readonly lang: string = "";
   readonly version: string = "";
@@ -65,6 +68,10 @@ export class EndedSession {
       this.lang = keptText(session.lang);
       this.version = keptText(session.version);
       this.identity = shown(session.identity);
+    } else if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
+      this.clientName = keptText(session.gateway);
+    } else if (session instanceof RouteSession) {
+      this.clientName = keptText(session.serverName);
     } else if (session instanceof LeafSession) {
       this.account = session.account;
       this.isListed = session.ready;

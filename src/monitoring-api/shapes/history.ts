@@ -1,0 +1,49 @@
+// The shapes of /historyz and /eventz: the traffic of the last hour, and what has happened.
+
+import type { ResponseHead } from "./parts.ts";
+
+export interface Historyz extends ResponseHead {
+  /** The times of the samples in seconds since 1970, oldest first. */
+  readonly at: readonly number[];
+  /** By `total`, `gateway:SERVER`, `route:SERVER`, `hub:CLUSTER` or `spoke:CLUSTER`. */
+  readonly series: Readonly<Record<string, Series>>;
+}
+
+/** Rates per second since the sample before, the longest round trip, and the bytes that wait. */
+export const SERIES_COLUMNS = ["out_msgs", "in_msgs", "out_bytes", "in_bytes", "rtt_ms", "pending"] as const;
+
+/** One value for each time in `at`; null: there was no connection. */
+export type Series = Readonly<Record<(typeof SERIES_COLUMNS)[number], readonly (number | null)[]>>;
+
+export interface Eventz extends ResponseHead {
+  /** Newest first. */
+  readonly events: readonly ServerEvent[];
+}
+
+export interface ServerEvent {
+  readonly at: string;
+  readonly kind: EventKind;
+  /** The region that it concerns; "" for a server without gateways. */
+  readonly region: string;
+  readonly text: string;
+  /** "" if there is nothing to add. */
+  readonly cause: string;
+  /** The cause is the word of another region. */
+  readonly reported?: boolean;
+  /** The same has happened repeatedly since this time. */
+  readonly repeated_since?: string;
+}
+
+/** active: a server is active, and no cause is known. closed: connections to other servers have ended. mode:
+ *  an interest mode has changed. */
+export type EventKind =
+  | "start"
+  | "active"
+  | "failover"
+  | "switchover"
+  | "reload"
+  | "reload refused"
+  | "problem"
+  | "problem ended"
+  | "closed"
+  | "mode";

@@ -1,0 +1,50 @@
+// Events from what connections record anyway: their ends, and the changes of interest modes. All of one
+// reason or mode since the last sample are one event.
+
+import type { Millis } from "../../lib/clock.ts";
+import { regionOf } from "../../lib/region-name.ts";
+import type { Core } from "../../server/core.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
+import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
+import { type Happening, listText } from "./timeline.ts";
+
+/** These follow from a switchover or reload, which has its own event. */
+const PLANNED: ReadonlySet<CloseReason> = new Set(["Standby", "Configuration Changed"]);
+
+/** Connections to other servers that have ended or broken after `from`. `region`: our own. */
+export function* closedEvents(core: Core, region: string, from: Millis): Iterable<Happening> {
+  const closed = core.past.recent
+    .toArray()
+    .filter(({ at, session, reason }) => at > from && session.kind !== Kind.Client && !PLANNED.has(reason));
+  const groups = Map.groupBy(closed, ({ session, reason }) => `${KIND_WORDS[session.kind]} ${reason}`);
+  for (const all of groups.values()) {
+    const { at, session, reason: cause } = all.at(-1)!;
+    const peers = new Set(all.map(({ session: { clientName, remote } }) => clientName || remote.ip));
+    const text = `${KIND_WORDS[session.kind]} connections with ${listText([...peers].sort())}`;
+    yield { at, kind: "closed", region, text, cause };
+  }
+  for (const { name, history } of core.remotes?.all.values() ?? []) {
+    const broken = history.toArray().findLast(({ at, what }) => at > from && what === "paused");
+    if (broken === undefined) continue;
+    const text = `gateway connection to ${name}; messages wait for the next one`;
+    yield { at: broken.at, kind: "closed", region, text, cause: broken.why };
+  }
+}
+
+/** Accounts that have reached another mode after `from`. A connection keeps only its last changes. */
+export function* modeEvents(core: Core, from: Millis): Iterable<Happening> {
+  const ways = [["to", core.outbounds] as const, ["from", core.inbounds] as const];
+  for (const [way, sessions] of ways) {
+    for (const { gateway, modes } of sessions) {
+      const changes = modes.recent.toArray().filter(({ at }) => at > from);
+      const rest = changes.length === modes.recent.capacity ? " and more" : "";
+      for (const [mode, all] of Map.groupBy(changes, (change) => change.mode)) {
+        if (mode === "Transitioning") continue;
+        const names = [...new Set(all.map(({ account }) => core.accounts.text(account)))].sort();
+        const accounts = rest === "" ? listText(names) : listText(names, 0) + rest;
+        const text = `${mode} for messages ${way} ${gateway}: ${accounts}`;
+        yield { at: all.at(-1)!.at, kind: "mode", region: regionOf(gateway), text, cause: "" };
+      }
+    }
+  }
+}

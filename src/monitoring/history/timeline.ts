@@ -1,0 +1,66 @@
+// The events that the server remembers. Each source has a ring of its own, so that flapping connections or
+// another region's reports cannot push a failover out.
+
+import type { Clock, Millis } from "../../lib/clock.ts";
+import { Ring } from "../../lib/ring.ts";
+import type { ServerEvent } from "../../monitoring-api/shapes/history.ts";
+import { timeText } from "../common/format.ts";
+
+/** For each source. */
+export const EVENTS_MAX = 200;
+
+/** Longer texts are cut. */
+const TEXT_LENGTH_MAX = 400;
+
+/** Closed connections are one event while they repeat within this time. */
+const REPEAT_MILLIS: Millis = 60_000;
+
+export type EventOrigin = "server" | "problems" | "other regions" | "connections" | "modes";
+
+export interface Happening extends Omit<ServerEvent, "at" | "repeated_since"> {
+  readonly at: Millis;
+}
+
+interface Entry {
+  event: Happening;
+  readonly firstAt: Millis;
+}
+
+export class Timeline {
+  readonly #rings = new Map<EventOrigin, Ring<Entry>>();
+
+  add(source: EventOrigin, happening: Happening): void {
+    const event = { ...happening, text: cut(happening.text), cause: cut(happening.cause) };
+    const ring = this.#rings.get(source) ?? new Ring<Entry>(EVENTS_MAX);
+    this.#rings.set(source, ring);
+    const isRepeated = ({ event: { at, text, cause } }: Entry): boolean =>
+      event.at - at < REPEAT_MILLIS && text === event.text && cause === event.cause;
+    const earlier = event.kind === "closed" ? ring.toArray().findLast(isRepeated) : undefined;
+    if (earlier === undefined) ring.pushOver({ event, firstAt: event.at });
+    else earlier.event = event;
+  }
+
+  /** Newest first. */
+  read(clock: Clock): ServerEvent[] {
+    const entries = [...this.#rings.values()].flatMap((ring) => ring.toArray());
+    return entries
+      .sort((a, b) => a.event.at - b.event.at)
+      .reverse()
+      .map(({ event, firstAt }) => ({
+        ...event,
+        at: timeText(clock, event.at),
+        ...(firstAt < event.at ? { repeated_since: timeText(clock, firstAt) } : {}),
+      }));
+  }
+}
+
+/** Such as "A, B, C and 200 more". `count`: the number of all, if `names` are only the first. */
+export function listText(names: readonly string[], count = names.length): string {
+  const shown = names.slice(0, 3);
+  return `${shown.join(", ")}${count > shown.length ? ` and ${count - shown.length} more` : ""}`;
+}
+
+/** Copies the beginning, because a slice would keep the whole text in memory. */
+function cut(text: string): string {
+  return text.length <= TEXT_LENGTH_MAX ? text : `${Buffer.from(text.slice(0, TEXT_LENGTH_MAX))}…`;
+}
