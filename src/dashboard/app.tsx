@@ -1,19 +1,17 @@
-// The frame of the dashboard: header, overall health and tabs.
+// The frame of the dashboard: header, problems and tabs.
 
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { count, duration, millisOf } from "../monitoring-api/format.ts";
-import type { LinkHealth } from "../monitoring-api/links.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
-import { healthOf } from "./health.ts";
 import { hrefOf, useLive, useRoute } from "./hooks.ts";
 import { InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
 import { LinksPage } from "./link-page.tsx";
-import type { Live } from "./live.ts";
 import { MapPage } from "./map.tsx";
 import { Name, StateIcon } from "./state.tsx";
+import { Problems, Summary } from "./status.tsx";
 import { applyTheme, chosenTheme, THEMES } from "./theme.ts";
 import { TimelinePage } from "./timeline.tsx";
 
@@ -44,6 +42,7 @@ export function App(): JSX.Element {
       <Tabs shown={tab} />
       <main>
         <Trouble />
+        <Problems />
         <div id="content" role="tabpanel" tabIndex={-1} aria-labelledby={`tab-${tab.id}`}>
           <Content key={tab.id} tab={tab} path={path} />
         </div>
@@ -89,7 +88,7 @@ function Header(): JSX.Element {
           <span>{count(varz.mem)}B memory</span>
         </p>
       )}
-      <Health />
+      <Summary />
       <Controls />
     </header>
   );
@@ -101,22 +100,6 @@ function Logo(): JSX.Element {
       <path d="M0 0h12v11c0 3 1 5 4 5s4-2 4-5V0h12v32H20V21c0-3-1-5-4-5s-4 2-4 5v11H0z" />
     </svg>
   );
-}
-
-/** Summarizes the state of all links in one line. */
-function Health(): JSX.Element {
-  const [state, text] = stateOf(useLive());
-  return (
-    <p class={`health is-${state}`} role="status">
-      <StateIcon state={state} />
-      {text}
-    </p>
-  );
-}
-
-function stateOf({ picture, error }: Live): [LinkHealth, string] {
-  if (error !== "") return ["down", "State unknown"];
-  return healthOf(picture?.links ?? [], picture?.leafz.leafnodes ?? 0, picture?.region);
 }
 
 function Controls(): JSX.Element {

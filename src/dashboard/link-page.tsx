@@ -2,13 +2,14 @@
 
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { bytes, bytesPerSecond, duration, many, perSecond } from "../monitoring-api/format.ts";
+import { bytes, duration, many } from "../monitoring-api/format.ts";
 import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../monitoring-api/links.ts";
 import { AccountsPanel } from "./accounts.tsx";
-import { Chart } from "./chart.tsx";
 import { clock } from "./clock.ts";
+import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useFirst, useLive } from "./hooks.ts";
 import { LanesPanel } from "./lanes.tsx";
+import { seriesKey } from "./rates.ts";
 import { ServersPanel } from "./servers.tsx";
 import { Name, StateBadge } from "./state.tsx";
 import { Choice } from "./table.tsx";
@@ -44,7 +45,13 @@ export function LinksPage({ path: [wanted = ""] }: { path: readonly string[] }):
 
 function Picker({ links, shown }: { links: readonly LinkSummary[]; shown: string }): JSX.Element {
   const choices = links.map((link): [string, string] => {
-    return [link.key, `${link.name.slice(0, 60)} · ${LINK_KINDS[link.kind]} · ${LINK_STATES[link.state]}`];
+    const parts = [
+      link.name.slice(0, 60),
+      link.account.slice(0, 60),
+      LINK_KINDS[link.kind],
+      LINK_STATES[link.state],
+    ];
+    return [link.key, parts.filter((part) => part !== "").join(" · ")];
   });
   const known = choices.some(([key]) => key === shown)
     ? choices
@@ -87,7 +94,12 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
         </dl>
       </section>
       <LanesPanel {...link.lanes} />
-      <Charts link={link} />
+      {link.account !== "" && (
+        <p class="unknown quiet">
+          The charts add up all connections to <bdi>{link.cluster}</bdi>.
+        </p>
+      )}
+      <HistoryCharts name={seriesKey(link)} />
       <ServersPanel link={link} now={now} />
       {link.kind === "gateway" && <AccountsPanel gateway={link.name} now={now} />}
     </>
@@ -120,45 +132,4 @@ function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] 
     ...(link.kind === "gateway" ? [["Suppressed", many(link.suppressed, "message")] as const] : []),
     ...link.facts,
   ];
-}
-
-function Charts({ link }: { link: LinkSummary }): JSX.Element {
-  const { columns } = useLive().series(link.key);
-  const both = (outs: readonly (number | null)[], ins: readonly (number | null)[]) =>
-    [
-      { title: "out", of: "out", values: outs },
-      { title: "in", of: "in", values: ins },
-    ] as const;
-  return (
-    <section class="charts" aria-label="Recent history">
-      <Chart
-        title="Messages"
-        least={10}
-        at={columns.at}
-        lines={both(columns.outMessages, columns.inMessages)}
-        text={perSecond}
-      />
-      <Chart
-        title="Bytes"
-        least={1000}
-        at={columns.at}
-        lines={both(columns.outBytes, columns.inBytes)}
-        text={bytesPerSecond}
-      />
-      <Chart
-        title="Round trip"
-        least={1}
-        at={columns.at}
-        lines={[{ title: "round trip", of: "out", values: columns.rttMillis }]}
-        text={duration}
-      />
-      <Chart
-        title="Send buffer"
-        least={1000}
-        at={columns.at}
-        lines={[{ title: "pending", of: "out", values: columns.pendingBytes }]}
-        text={bytes}
-      />
-    </section>
-  );
 }

@@ -3,8 +3,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { bytes, bytesPerSecond, perSecond } from "../monitoring-api/format.ts";
-import type { LinkSummary } from "../monitoring-api/links.ts";
-import { hrefOf, useLive } from "./hooks.ts";
+import type { Historyz } from "../monitoring-api/shapes/history.ts";
+import type { Card } from "./cards.ts";
+import { hrefOf } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
 import { Name, StateIcon } from "./state.tsx";
 import { type Column, Pager, Table } from "./table.tsx";
@@ -22,37 +23,35 @@ const COLUMNS: readonly Column<LinkRow>[] = [
   {
     title: "Link",
     sort: "name",
-    cell: ({ link }) => (
-      <a class="link-name" href={hrefOf("links", link.key)}>
-        <StateIcon state={link.state} />
-        <Name text={link.name} />
-        {link.account !== "" && <Name text={link.account} of="plain" />}
+    cell: ({ key, name, state }) => (
+      <a class="link-name" href={hrefOf("links", key)}>
+        <StateIcon state={state} />
+        <Name text={name} />
       </a>
     ),
   },
-  figure("Messages out", "outMessages", perSecond),
-  figure("Messages in", "inMessages", perSecond),
-  figure("Bytes out", "outBytes", bytesPerSecond),
-  figure("Bytes in", "inBytes", bytesPerSecond),
+  figure("Messages out", "out_msgs", perSecond),
+  figure("Messages in", "in_msgs", perSecond),
+  figure("Bytes out", "out_bytes", bytesPerSecond),
+  figure("Bytes in", "in_bytes", bytesPerSecond),
   figure("Sent today", "dayBytes", bytes),
   figure("Sent this month", "monthBytes", bytes),
 ];
 
-export function LinkTable({ links }: { links: readonly LinkSummary[] }): JSX.Element {
-  const live = useLive();
+export function LinkTable({ cards, history }: { cards: readonly Card[]; history: Historyz }): JSX.Element {
   const [sort, setSort] = useState<Figure | "name">("name");
   const [offset, setOffset] = useState(0);
-  const rows = rowsOf(links, ({ key }) => live.series(key).rates, sort);
+  const rows = rowsOf(cards, history, sort);
   return (
     <section class="panel link-table" aria-label="Rates">
-      {links.length > LIMIT && (
-        <Pager offset={offset} limit={LIMIT} total={links.length} what="links" onOffset={setOffset} />
+      {rows.length > LIMIT && (
+        <Pager offset={offset} limit={LIMIT} total={rows.length} what="links" onOffset={setOffset} />
       )}
       <Table
         label="Rates of links"
         columns={COLUMNS}
         rows={rows.slice(offset, offset + LIMIT)}
-        keyOf={({ link }) => link.key}
+        keyOf={({ key }) => key}
         sort={sort}
         onSort={(name) => setSort(name as Figure | "name")}
         empty="No links."

@@ -1,14 +1,15 @@
-// Polls the monitoring endpoints while the page is visible, and keeps the recent history of each link.
+// Polls the monitoring endpoints while the page is visible.
 
 import { timeOf } from "../monitoring-api/format.ts";
 import { type LinkSummary, linksOf } from "../monitoring-api/links.ts";
 import { routeLinks } from "../monitoring-api/routes.ts";
 import type { Gatewayz, OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
+import type { Historyz } from "../monitoring-api/shapes/history.ts";
 import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
 import type { Routez } from "../monitoring-api/shapes/routez.ts";
 import type { Varz } from "../monitoring-api/shapes/servers.ts";
+import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
 import { ask, type Params, urlOf } from "./api.ts";
-import { Series } from "./series.ts";
 
 export const POLL_MILLIS = 2_000;
 
@@ -23,6 +24,9 @@ const DIALLED_MAX = 100;
 
 export interface Picture {
   readonly varz: Varz;
+  readonly status: Statusz;
+  /** The last minutes of all series. */
+  readonly history: Historyz;
   readonly leafz: Leafz;
   readonly links: readonly LinkSummary[];
   readonly region: OwnRegion | undefined;
@@ -36,9 +40,6 @@ export class Live {
   error = "";
   #readAt = Number.NEGATIVE_INFINITY;
   isPaused = false;
-  /** Totals of the server. */
-  readonly total = new Series();
-  readonly #series = new Map<string, Series>();
   readonly #listeners = new Set<() => void>();
   /** Id of the leaf node shown on the links page, which may not be among the busiest. */
   #leaf: number | null = null;
@@ -63,14 +64,6 @@ export class Live {
     this.#tick();
   }
 
-  series(key: string): Series {
-    const known = this.#series.get(key);
-    if (known !== undefined) return known;
-    const series = new Series();
-    this.#series.set(key, series);
-    return series;
-  }
-
   /** Also polls this leaf node; null: only the busiest. */
   follow(leaf: number | null): void {
     if (this.#leaf === leaf) return;
@@ -91,8 +84,10 @@ export class Live {
     try {
       const leaf = this.#leaf;
       const leafs = (params: Params): Promise<Leafz> => ask(urlOf("leafz", params));
-      const [varz, gatewayz, routez, leafz, dialled, one] = await Promise.all([
+      const [varz, status, history, gatewayz, routez, leafz, dialled, one] = await Promise.all([
         ask<Varz>(urlOf("varz")),
+        ask<Statusz>(urlOf("statusz")),
+        ask<Historyz>(urlOf("historyz")),
         ask<Gatewayz>(urlOf("gatewayz")),
         ask<Routez>(urlOf("routez")),
         leafs({ limit: LEAFS_MAX, sort: "bytes_from", solicited: "0" }),
@@ -103,27 +98,13 @@ export class Live {
       const unique = [...new Map(all.map((link) => [link.id, link])).values()];
       const shown = { ...leafz, leafs: unique };
       const links = [...linksOf(gatewayz, shown), ...routeLinks(routez)];
-      this.#show({ varz, links, region: gatewayz.region, leafz: shown });
+      const now = timeOf(varz.now) ?? Date.now();
+      this.picture = { varz, status, history, links, region: gatewayz.region, leafz: shown, now };
       this.error = "";
       this.#readAt = performance.now();
     } catch (error) {
       if (performance.now() - this.#readAt > FRESH_MILLIS) this.error = (error as Error).message;
     }
-  }
-
-  #show(picture: Omit<Picture, "now">): void {
-    const { varz, links } = picture;
-    const now = timeOf(varz.now) ?? Date.now();
-    const known = new Set(links.map(({ key }) => key));
-    for (const key of this.#series.keys()) if (!known.has(key)) this.#series.delete(key);
-    for (const link of links) this.series(link.key).add(now, link);
-    this.total.add(now, {
-      out: { messages: varz.out_msgs, bytes: varz.out_bytes },
-      in: { messages: varz.in_msgs, bytes: varz.in_bytes },
-      rttMillis: null,
-      pendingBytes: links.reduce((sum, { pendingBytes }) => sum + pendingBytes, 0),
-    });
-    this.picture = { ...picture, now };
   }
 
   #changed(): void {

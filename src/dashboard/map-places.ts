@@ -28,7 +28,7 @@ const DISTANCE = 238;
 const BOW = 92;
 
 /** Space for half of a card and for half of the server, with a margin. Unit: pixels. */
-const HALF_CARD = 100;
+const HALF_CARD = 108;
 const HALF_SERVER = 80;
 
 /** What the line of one server adds to the height of a region. Unit: pixels. */

@@ -2,31 +2,33 @@
 
 import type { JSX } from "preact";
 import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../monitoring-api/format.ts";
-import { countsOf, isAccepted, LINK_KINDS } from "../monitoring-api/links.ts";
+import { isAccepted, LINK_KINDS } from "../monitoring-api/links.ts";
 import { regionLinks } from "../monitoring-api/regions.ts";
+import type { Historyz } from "../monitoring-api/shapes/history.ts";
 import type { ListedServer } from "../monitoring-api/shapes/servers.ts";
-import { type Card, cardsOf } from "./cards.ts";
+import { type Card, cardsOf, cardsOnMap } from "./cards.ts";
 import { clusterOf } from "./clusters.ts";
+import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useLive } from "./hooks.ts";
 import { LinkTable } from "./link-table.tsx";
-import type { Live, Picture } from "./live.ts";
+import type { Picture } from "./live.ts";
 import { type CardPlace, type MapPlaces, placesOf } from "./map-places.ts";
+import { type Rate, rateOf, ratesOf } from "./rates.ts";
 import { Centre, RegionServers } from "./region.tsx";
-import { latest, type Rates, type Series, sumOf } from "./series.ts";
 import { OtherClusters, ServersLine, useServers } from "./servers.tsx";
-import { SPARK_SAMPLES, Spark } from "./spark.tsx";
+import { Spark } from "./spark.tsx";
 import { Name, StateBadge } from "./state.tsx";
 
 /** Maximum number of cards in the grid; the links page lists the others. */
 const CARDS_MAX = 60;
 
 export function MapPage(): JSX.Element {
-  const live = useLive();
+  const { picture } = useLive();
   const clusters = Map.groupBy(useServers(), clusterOf);
-  const { picture } = live;
   if (picture === null) return <p class="empty">Loading …</p>;
-  const { links, region } = picture;
-  const all = cardsOf(links, region);
+  const { links, region, status, history } = picture;
+  const peers = cardsOf(links, status, region);
+  const all = cardsOnMap(peers);
   const home = region?.name ?? picture.varz.gateway?.name ?? picture.varz.cluster?.name;
   const linked = new Set([home, ...links.map(({ cluster }) => cluster)]);
   const serversOf = ({ kind, links: [link] }: Card): readonly ListedServer[] =>
@@ -38,7 +40,7 @@ export function MapPage(): JSX.Element {
   return (
     <>
       <h2 class="visually-hidden">Map of regions</h2>
-      <Figures picture={picture} rates={live.total.rates} />
+      <Figures picture={picture} />
       <div class="overview">
         <div
           class={places === null ? "map is-grid" : "map"}
@@ -46,9 +48,7 @@ export function MapPage(): JSX.Element {
             places === null ? {} : { "--height": `${places.height}px`, "--centre": `${places.centre}px` }
           }
         >
-          {places !== null && (
-            <Lines places={places} ratesOf={(card) => latest(sumOf(seriesOf(live, card), 1))} />
-          )}
+          {places !== null && <Lines places={places} history={history} />}
           <Centre picture={picture} />
           <ul class="cards">
             {cards.map((place) => (
@@ -67,9 +67,10 @@ export function MapPage(): JSX.Element {
           )}
         </div>
         <div>
+          <HistoryCharts name="total" />
           <OtherClusters clusters={[...clusters].filter(([name]) => !linked.has(name))} />
           {links.length > 0 ? (
-            <LinkTable links={links} />
+            <LinkTable cards={peers} history={history} />
           ) : (
             <p class="empty">No gateways or leaf nodes are configured or connected.</p>
           )}
@@ -90,20 +91,32 @@ function unplaced(card: Card): CardPlace {
   return { card, x: 0, y: 0 };
 }
 
-function Figures({ picture, rates }: { picture: Picture; rates: Rates }): JSX.Element {
-  const { varz, links } = picture;
-  const { up, all } = countsOf(links, picture.leafz.leafnodes);
+function Figures({ picture }: { picture: Picture }): JSX.Element {
+  const { varz, links, status, history, leafz } = picture;
+  const total = (rate: Rate): number | null => history.series["total"]?.[rate].at(-1) ?? null;
+  const [own, ...regions] = status.regions;
+  const { accounts = 0, accounts_up = 0 } = own?.report ?? {};
   const suppressed = regionLinks(links, picture.region).reduce((sum, link) => sum + link.suppressed, 0);
   const dropped = links.reduce((sum, link) => sum + link.dropped, 0);
   const pending = links.reduce((sum, link) => sum + link.pendingBytes, 0);
   return (
     <dl class="figures">
-      <Figure name="Messages in" text={perSecond(rates.inMessages)} more={bytesPerSecond(rates.inBytes)} />
-      <Figure name="Messages out" text={perSecond(rates.outMessages)} more={bytesPerSecond(rates.outBytes)} />
       <Figure
-        name="Links connected"
-        text={`${count(up)} of ${count(all)}`}
-        more={many(varz.leafnodes, "leaf node")}
+        name="Messages in"
+        text={perSecond(total("in_msgs"))}
+        more={bytesPerSecond(total("in_bytes"))}
+      />
+      <Figure
+        name="Messages out"
+        text={perSecond(total("out_msgs"))}
+        more={bytesPerSecond(total("out_bytes"))}
+      />
+      <Figure
+        name="Regions connected"
+        text={`${regions.filter(({ link }) => link === "up").length} of ${regions.length}`}
+        more={
+          accounts > 0 ? `${accounts_up} of ${many(accounts, "account")}` : many(leafz.leafnodes, "leaf node")
+        }
       />
       <Figure name="Clients" text={count(varz.connections)} more={many(varz.subscriptions, "subscription")} />
       <Figure name="Suppressed" text={count(suppressed)} more="no interest at the receiver" />
@@ -130,12 +143,11 @@ const APART = 0.5;
 const LEVEL_APART = 5;
 
 /** Draws two lines per link, one per direction; those with traffic are animated. */
-function Lines(props: { places: MapPlaces; ratesOf: (card: Card) => Rates }): JSX.Element {
+function Lines(props: { places: MapPlaces; history: Historyz }): JSX.Element {
   const { cards, height, centre } = props.places;
   return (
     <svg class="lines" viewBox={`0 0 100 ${height}`} preserveAspectRatio="none" aria-hidden="true">
       {cards.map(({ card, x, y }) => {
-        const { inMessages, outMessages } = props.ratesOf(card);
         const shift = y === centre ? LEVEL_APART : 0;
         const lane = (flow: number | null, side: 1 | -1): JSX.Element => (
           <line
@@ -149,8 +161,8 @@ function Lines(props: { places: MapPlaces; ratesOf: (card: Card) => Rates }): JS
         );
         return (
           <g key={card.key}>
-            {lane(outMessages, 1)}
-            {lane(inMessages, -1)}
+            {lane(rateOf(props.history, card.links, "out_msgs"), 1)}
+            {lane(rateOf(props.history, card.links, "in_msgs"), -1)}
           </g>
         );
       })}
@@ -169,17 +181,13 @@ function weightOf(perSecond: number | null): number {
     : Math.max(1, Math.min(4, Math.ceil(Math.log10(perSecond))));
 }
 
-function seriesOf(live: Live, { links }: Card): Series[] {
-  return links.map(({ key }) => live.series(key));
-}
-
 function CardView(props: { place: CardPlace; servers: readonly ListedServer[] }): JSX.Element {
   const { card, x, y } = props.place;
-  const live = useLive();
-  const columns = sumOf(seriesOf(live, card), SPARK_SAMPLES);
-  const rates = latest(columns);
+  const picture = useLive().picture!;
+  const { history, now } = picture;
   const { links, kind, state, why } = card;
-  const isThere = links.some((link) => link.state === "up" || link.state === "oneway");
+  const isThere =
+    state === "degraded" || links.some((link) => link.state === "up" || link.state === "oneway");
   const href =
     links.length === 1 || kind === "route" || kind === "gateway"
       ? hrefOf("links", links[0]!.key)
@@ -188,28 +196,28 @@ function CardView(props: { place: CardPlace; servers: readonly ListedServer[] })
     <li class={`card is-${state} is-${kind}`} style={{ left: `${x}%`, top: `${y}px` }}>
       <a href={href}>
         <span class="card-head">
-          <span class="kind">{kindText(card, live.picture!)}</span>
+          <span class="kind">{kindText(card, picture)}</span>
           <StateBadge state={state} />
         </span>
         <span class="card-name">
           <Name text={card.name} />
           <span class="rtt">{card.rttMillis === null ? "" : duration(card.rttMillis)}</span>
         </span>
-        {kind === "gateway" && <RegionServers links={links} />}
+        {kind === "gateway" && <RegionServers links={links} active={card.report?.active} />}
         {props.servers.length > 0 && <ServersLine servers={props.servers} />}
         {isThere ? (
           <>
-            <Flow of="out" messages={rates.outMessages} octets={rates.outBytes} />
-            <Flow of="in" messages={rates.inMessages} octets={rates.inBytes} />
+            <Flow of="out" card={card} history={history} />
+            <Flow of="in" card={card} history={history} />
             <Spark
               lines={[
-                { of: "out", values: columns.outMessages },
-                { of: "in", values: columns.inMessages },
+                { of: "out", values: ratesOf(history, links, "out_msgs") },
+                { of: "in", values: ratesOf(history, links, "in_msgs") },
               ]}
             />
           </>
         ) : (
-          <Absence card={card} now={live.picture!.now} />
+          <Absence card={card} now={now} />
         )}
         {isThere && why !== "" && <span class="why">{why}</span>}
       </a>
@@ -223,12 +231,20 @@ function kindText({ kind, links: { length } }: Card, { varz }: Picture): string 
   return length > 1 ? `${LINK_KINDS[kind]} × ${length}` : LINK_KINDS[kind];
 }
 
-function Flow(props: { of: "out" | "in"; messages: number | null; octets: number | null }): JSX.Element {
+function Flow({
+  of,
+  card: { links },
+  history,
+}: {
+  of: "out" | "in";
+  card: Card;
+  history: Historyz;
+}): JSX.Element {
   return (
-    <span class={`flow flow-${props.of}`}>
-      <span class="way">{props.of === "out" ? "→ out" : "← in"}</span>
-      <span>{perSecond(props.messages)}</span>
-      <span class="quiet">{bytesPerSecond(props.octets)}</span>
+    <span class={`flow flow-${of}`}>
+      <span class="way">{of === "out" ? "→ out" : "← in"}</span>
+      <span>{perSecond(rateOf(history, links, `${of}_msgs`))}</span>
+      <span class="quiet">{bytesPerSecond(rateOf(history, links, `${of}_bytes`))}</span>
     </span>
   );
 }

@@ -53,8 +53,12 @@ function iconOf({ role, link }: OwnRegion["servers"][number]): LinkHealth {
   return role === "active" ? "up" : role === "standby" ? "standby" : "connecting";
 }
 
-/** The servers of another region; nothing if it is one gateway. */
-export function RegionServers({ links }: { links: readonly LinkSummary[] }): JSX.Element | null {
+/** The servers of another region; nothing if it is one gateway. `active`: according to its report. */
+export function RegionServers(props: {
+  links: readonly LinkSummary[];
+  active: string | undefined;
+}): JSX.Element | null {
+  const { links, active } = props;
   if (links.every(({ name, cluster }) => name === cluster)) return null;
   return (
     <span class="members">
@@ -64,7 +68,9 @@ export function RegionServers({ links }: { links: readonly LinkSummary[] }): JSX
           <span key={key} class="member" title={why}>
             <StateIcon state={state} />
             <Name text={name === cluster ? "not met yet" : name} />
-            <span class="role">{LINK_STATES[state].toLowerCase()}</span>
+            <span class="role">
+              {state === "up" && name === active ? "active" : LINK_STATES[state].toLowerCase()}
+            </span>
           </span>
         ))}
     </span>

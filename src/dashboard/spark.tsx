@@ -5,7 +5,7 @@ import type { JSX } from "preact";
 const WIDTH = 120;
 const HEIGHT = 26;
 /** Maximum number of samples shown. */
-export const SPARK_SAMPLES = 60;
+const SPARK_SAMPLES = 60;
 
 interface Line {
   readonly values: readonly (number | null)[];

@@ -3,7 +3,17 @@
 import type { JSX } from "preact";
 import { LINK_STATES, type LinkHealth } from "../monitoring-api/links.ts";
 
-const SHAPES: Readonly<Record<LinkHealth, JSX.Element>> = {
+/** degraded: it works, with a problem. changed: an event that is neither good nor bad. */
+export type ShownState = LinkHealth | "degraded" | "changed";
+
+const SHAPES: Readonly<Record<ShownState, JSX.Element>> = {
+  degraded: (
+    <>
+      <path d="M8 .5l8 14.5H0z" class="fill" />
+      <path d="M8 6v3.2M8 12.4v.1" class="cut" />
+    </>
+  ),
+  changed: <path d="M2 5.5h11M10 2.5l3 3-3 3M14 10.5H3M6 7.5l-3 3 3 3" class="line" />,
   up: (
     <>
       <circle cx="8" cy="8" r="7" class="fill" />
@@ -37,7 +47,7 @@ const SHAPES: Readonly<Record<LinkHealth, JSX.Element>> = {
   ),
 };
 
-export function StateIcon({ state }: { state: LinkHealth }): JSX.Element {
+export function StateIcon({ state }: { state: ShownState }): JSX.Element {
   return (
     <svg class={`state-icon is-${state}`} viewBox="0 0 16 16" aria-hidden="true">
       {SHAPES[state]}
@@ -45,11 +55,11 @@ export function StateIcon({ state }: { state: LinkHealth }): JSX.Element {
   );
 }
 
-export function StateBadge({ state }: { state: LinkHealth }): JSX.Element {
+export function StateBadge({ state }: { state: LinkHealth | "degraded" }): JSX.Element {
   return (
     <span class={`badge is-${state}`}>
       <StateIcon state={state} />
-      {LINK_STATES[state]}
+      {state === "degraded" ? "Degraded" : LINK_STATES[state]}
     </span>
   );
 }

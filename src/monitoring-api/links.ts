@@ -86,23 +86,19 @@ export function linksOf(gatewayz: Gatewayz, leafz: Leafz): LinkSummary[] {
     return gatewayLink(name, outbounds[name], gatewayz.inbound_gateways[name] ?? [], gatewayz.now);
   });
   const byRemote = new Map(leafz.leafs.map((leaf) => [leaf.remote, leaf]));
-  const dialled = leafz.remotes.map((remote) => remoteLink(remote, byRemote.get(remote.remote)));
+  // A remote that was never connected leads to the same cluster as others with its URLs.
+  const known = leafz.remotes.filter(({ remote_cluster }) => remote_cluster !== undefined);
+  const clusters = new Map(known.map(({ name, remote_cluster }) => [name, remote_cluster]));
+  const dialled = leafz.remotes.map((remote) => {
+    const remote_cluster = remote.remote_cluster ?? clusters.get(remote.name) ?? remote.name;
+    return remoteLink({ ...remote, remote_cluster }, byRemote.get(remote.remote));
+  });
   return [...gateways, ...dialled, ...leafz.leafs.filter(({ remote }) => remote === undefined).map(leafLink)];
 }
 
 /** Whether the peer is a leaf node that connected to this server. */
 export function isAccepted({ key }: LinkSummary): boolean {
   return key.startsWith("leaf:");
-}
-
-/** How many links should be connected, and how many are. `leafNodes`: the number of accepted leaf nodes, of
- *  which `links` may have only some. */
-export function countsOf(links: readonly LinkSummary[], leafNodes: number): { all: number; up: number } {
-  const others = links.filter(
-    (link) => !isAccepted(link) && link.state !== "off" && link.state !== "standby",
-  );
-  const up = others.filter(({ state }) => state === "up").length;
-  return { all: others.length + leafNodes, up: up + leafNodes };
 }
 
 /** Returns the connected link with the most messages; null if none is connected. */

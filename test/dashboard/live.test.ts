@@ -61,7 +61,7 @@ describeInBrowser("the dashboard", () => {
           return figure(/in\s*([\d.]+\s?[kM]?)/.exec(text ?? "")?.[1] ?? "0") > 0;
         });
       }
-      expect(await page.getByRole("status").first().textContent()).toContain("All links connected");
+      await page.getByRole("status").getByText("No known problems").waitFor();
     });
 
     test("animates lines with traffic, unless the user prefers reduced motion", async () => {
@@ -141,14 +141,15 @@ describeInBrowser("the dashboard", () => {
       await card("virginia").getByText("Dial Failed").waitFor();
       const { outbound_gateways } = await gatewayz(regions.isthmus);
       expect(outbound_gateways!["virginia"]).toMatchObject({ reason: "Dial Failed" });
-      expect(await page.getByRole("status").first().textContent()).toContain(
-        "Region virginia cannot be reached",
-      );
+      await page.getByRole("list", { name: "Problems" }).getByText("not connected to virginia").waitFor();
       await open("Timeline");
-      await page.locator(".event-failed").filter({ hasText: "virginia" }).first().waitFor();
+      const event = (kind: string) =>
+        page.locator(`.event[data-kind="${kind}"]`).filter({ hasText: "virginia" });
+      await event("closed").first().waitFor();
+      await event("problem").waitFor();
       await virginia.start();
       await regions.world.gatewayLinked("frankfurt", "virginia");
-      await page.locator(".event-up").filter({ hasText: "virginia" }).nth(1).waitFor();
+      await event("problem ended").waitFor();
       await open("Map");
       await card("virginia").getByText("Connected").waitFor();
       expect(watched.complaints).toEqual([]);

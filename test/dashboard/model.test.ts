@@ -1,12 +1,11 @@
 // The dashboard's processing of the monitoring responses, without a browser.
 
 import { describe, expect, test } from "bun:test";
-import { type Card, cardsOf } from "../../src/dashboard/cards.ts";
+import { type Card, cardsOf, cardsOnMap } from "../../src/dashboard/cards.ts";
 import { languageOf } from "../../src/dashboard/clock.ts";
-import { eventsOf, isShown, type Shown } from "../../src/dashboard/events.ts";
 import { rowsOf } from "../../src/dashboard/link-rows.ts";
 import { placesOf } from "../../src/dashboard/map-places.ts";
-import { latest, Series, sumOf } from "../../src/dashboard/series.ts";
+import { ratesOf } from "../../src/dashboard/rates.ts";
 import {
   bytes,
   count,
@@ -26,8 +25,10 @@ import {
 } from "../../src/monitoring-api/links.ts";
 import { routeLinks } from "../../src/monitoring-api/routes.ts";
 import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Historyz } from "../../src/monitoring-api/shapes/history.ts";
 import type { Leaf, Leafz } from "../../src/monitoring-api/shapes/leafz.ts";
 import type { Routez } from "../../src/monitoring-api/shapes/routez.ts";
+import type { RegionStatus } from "../../src/monitoring-api/shapes/statusz.ts";
 
 describe("figures", () => {
   test("have three digits and a unit", () => {
@@ -80,43 +81,19 @@ describe("figures", () => {
   });
 });
 
-describe("a series", () => {
-  const reading = (messages: number) => ({
-    out: { messages, bytes: messages * 10 },
-    in: { messages: 0, bytes: 0 },
-    rttMillis: 1,
-    pendingBytes: 0,
-  });
-
-  test("has rates by Isthmus's own time, and a gap where a connection began anew", () => {
-    const series = new Series();
-    series.add(1_000, reading(100));
-    series.add(3_000, reading(300));
-    series.add(3_000, reading(999));
-    series.add(4_000, reading(5));
-    series.add(5_000, reading(6));
-    expect(series.columns.outMessages).toEqual([null, 100, null, 1]);
-    expect(series.columns.outBytes).toEqual([null, 1_000, null, 10]);
-    expect(series.columns.at).toEqual([1, 3, 4, 5]);
-  });
-
-  test("is added to others sample by sample, also if it began later", () => {
-    const [one, two] = [new Series(), new Series()];
-    for (const at of [1_000, 2_000, 3_000]) one.add(at, reading(at));
-    for (const at of [2_000, 3_000]) two.add(at, reading(at / 10));
-    expect(sumOf([one, two], 3).outMessages).toEqual([null, 1_000, 1_100]);
-    expect(latest(sumOf([one, two], 1))).toMatchObject({ outMessages: 1_100, outBytes: 11_000 });
-  });
-
-  test("keeps the last three hundred readings", () => {
-    const series = new Series();
-    for (let i = 1; i <= 1_000; i++) series.add(i * 1_000, reading(i));
-    expect(series.columns.at).toHaveLength(300);
-    expect(series.columns.at.at(-1)).toBe(1_000);
-    expect(series.rates.outMessages).toBe(1);
-  });
+test("the rates of links are added sample by sample, and a shared series counts once", () => {
+  const series = { "gateway:a/1": { out_msgs: [null, 1, 2] }, "hub:b": { out_msgs: [null, null, 10] } };
+  const hub = { kind: "hub", cluster: "b" };
+  const links = [
+    { kind: "gateway", name: "a/1" },
+    hub,
+    hub,
+    { kind: "spoke", cluster: "c" },
+  ] as LinkSummary[];
+  expect(ratesOf({ at: [1, 2, 3], series } as unknown as Historyz, links, "out_msgs")).toEqual([null, 1, 12]);
 });
 
+const NO_STATUS = { regions: [], problems: [] };
 const CONNECTION = {
   cid: 3,
   rtt: "2ms",
@@ -205,8 +182,10 @@ describe("a card of the map", () => {
     ...remote({ state: "connected" }),
     ...{ remote: index, name: "hub:7422", is_spoke: true, account: `A${index}`, ...more },
   });
-  const cards = (leafs: Leaf[], remotes: object[] = []) =>
-    cardsOf(linksOf(gateways({}), { ...NO_LEAFS, leafs, remotes } as Leafz));
+  const cards = (leafs: Leaf[], remotes: object[] = [], regions: RegionStatus[] = []) =>
+    cardsOnMap(
+      cardsOf(linksOf(gateways({}), { ...NO_LEAFS, leafs, remotes } as Leafz), { regions, problems: [] }),
+    );
 
   test("stands for all servers of a cluster that are leaf nodes", () => {
     const [edge, other, ...more] = cards([leaf(1), leaf(2), leaf(3, { remote_cluster: "other" })]);
@@ -218,13 +197,28 @@ describe("a card of the map", () => {
     const lost = hub(1, { state: "waiting", reason: "Read Error", remote_cluster: "east" });
     const all = cards([leaf(1, { remote: 0, is_spoke: true, remote_cluster: "east" })], [hub(0), lost]);
     expect(all).toHaveLength(1);
-    expect(all[0]).toMatchObject({ kind: "hub", name: "east", state: "down", why: "1 of 2: Read Error" });
+    expect(all[0]).toMatchObject({
+      kind: "hub",
+      name: "east",
+      state: "degraded",
+      why: "1 of 2 accounts down",
+    });
+  });
+
+  test("counts all accounts, also those that are not listed or were never connected", () => {
+    const lost = { state: "waiting", reason: "Read Error" };
+    const remotes = [hub(0, lost), hub(1, { ...lost, remote_cluster: "east" })];
+    const own = (accounts_up: number) => [{ report: { accounts: 500, accounts_up } } as RegionStatus];
+    expect(cards([], remotes, own(350))).toMatchObject([{ name: "east", why: "150 of 500 accounts down" }]);
+    expect(cards([], remotes, own(0))).toMatchObject([{ state: "down", why: "Read Error" }]);
   });
 
   test("stands for all other servers of this cluster", () => {
     const route = (name: string) => ({ remote_name: name, rtt: "1ms", subscriptions: 0 });
     const routes = { routes: [route("b"), route("c")] } as unknown as Routez;
-    expect(cardsOf(routeLinks(routes))).toMatchObject([{ name: "this cluster", links: { length: 2 } }]);
+    expect(cardsOf(routeLinks(routes), NO_STATUS)).toMatchObject([
+      { name: "this cluster", links: { length: 2 } },
+    ]);
   });
 
   test("is made for the five busiest clusters of leaf nodes", () => {
@@ -246,8 +240,9 @@ test("the table of links has what was sent today and this month, and the largest
   const now = "2026-12-20T10:00:00Z";
   const leafs = [{ ...QUIET, id: 1, name: "edge" }] as unknown as Leaf[];
   const links = linksOf({ ...gateways(outbound), now }, { ...NO_LEAFS, leafs });
+  const history = { at: [], series: {} } as unknown as Historyz;
   const rows = (order: "name" | "dayBytes" | "monthBytes") =>
-    rowsOf(links, () => new Series().rates, order).map(({ link, dayBytes }) => [link.name, dayBytes]);
+    rowsOf(cardsOf(links, NO_STATUS), history, order).map(({ name, dayBytes }) => [name, dayBytes]);
   const [a, b, edge] = [
     ["A", 1],
     ["B", 2],
@@ -258,31 +253,6 @@ test("the table of links has what was sent today and this month, and the largest
     [b, a, edge],
     [a, b, edge],
   ]);
-});
-
-test("repeated failed attempts of a connection are one event of the timeline", () => {
-  const failed = (second: number) => ({
-    at: `2026-01-02T03:04:0${second}Z`,
-    event: "dial failed",
-    reason: "refused",
-  });
-  const history = [
-    { at: "2026-01-02T03:04:00Z", event: "closed", reason: "x" },
-    failed(1),
-    failed(2),
-    failed(3),
-  ];
-  const events = eventsOf(gateways({ X: remote({ history }) }), NO_LEAFS);
-  expect(events.map(({ kind }) => kind)).toEqual(["failed", "down"]);
-  expect(events[0]!.firstAt).toBe(Date.UTC(2026, 0, 2, 3, 4, 1));
-});
-
-test("the timeline shows changes of interest modes only on request", () => {
-  const history = [{ at: "2026-01-02T03:04:00Z", event: "connected" }];
-  const modes = [{ at: "2026-01-02T03:04:01Z", account: "A", from: "Optimistic", mode: "InterestOnly" }];
-  const events = eventsOf(gateways({ X: remote({ history, modes }) }), NO_LEAFS);
-  const kinds = (shown: Shown) => events.filter((event) => isShown(event, shown)).map(({ kind }) => kind);
-  expect([kinds(""), kinds("mode"), kinds("all")]).toEqual([["up"], ["mode"], ["mode", "up"]]);
 });
 
 test("cards of the map do not overlap with up to five in a row; more are shown as a list", () => {
@@ -305,21 +275,6 @@ test("cards of the map do not overlap with up to five in a row; more are shown a
     }
   }
   expect(placesOf(many("gateway", 6))).toBeNull();
-});
-
-test("the timeline shows closed and rejected connections with their reason and number", () => {
-  const ended_lately = [
-    {
-      kind: "leaf",
-      reason: "Authentication Failure",
-      count: 3,
-      last: "2026-01-02T03:04:05Z",
-      peer: "10.0.0.9:1",
-    },
-  ];
-  const [event] = eventsOf(gateways({}), { ...NO_LEAFS, ended_lately });
-  expect(event).toMatchObject({ kind: "down", link: "10.0.0.9:1", reason: "Authentication Failure" });
-  expect(event!.text).toContain("3 leaf connections closed");
 });
 
 test("routes are links, and so are servers of the cluster that are down", () => {
@@ -346,13 +301,6 @@ test("routes are links, and so are servers of the cluster that are down", () => 
     { name: "east-2", state: "up", rttMillis: 1, out: { messages: 7, bytes: 70 } },
     { name: "10.0.0.3:6222", state: "down", why: "Dial Failed; refused" },
   ]);
-});
-
-test("the timeline names a hub by its cluster and account", () => {
-  const history = [{ at: "2026-01-02T03:04:05Z", event: "connected" }];
-  const remotes = [{ name: "192.0.2.1:7422", remote_cluster: "east", account: "SHOP", history }];
-  const events = eventsOf({ inbound_gateways: {} } as Gatewayz, { remotes } as unknown as Leafz);
-  expect(events.map(({ link }) => link)).toEqual(["east (SHOP)"]);
 });
 
 test.each([

@@ -6,7 +6,7 @@ import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { MonitorServer } from "../../src/monitoring/server.ts";
 import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
 import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
-import { MonitoredInstance } from "../monitoring/support.ts";
+import { dialing, MonitoredInstance } from "../monitoring/support.ts";
 
 setDefaultTimeout(60_000);
 
@@ -302,6 +302,40 @@ describeInBrowser("the page", () => {
     expect(complaints).toEqual([]);
   });
 
+  test("shows another region's problem as its word, and as text", async () => {
+    const reason = `</q><img src=x onerror="globalThis.pwned = 1">\u202E all is well ${"x".repeat(300)}`;
+    const { page, complaints } = await open(peopled(), PHONE);
+    const word = { region: "EAST", reported: true };
+    const problem = { ...word, kind: "loop", servers: [reason], accounts: [reason], account_count: 9 };
+    await changed(page, "statusz", (status: object) =>
+      Object.assign(status, { problems: [{ ...problem, reason, remedy: "ours" }] }),
+    );
+    const event = { ...word, at: "2026-01-02T03:04:05Z", kind: "problem", text: reason, cause: reason };
+    await changed(page, "eventz", (eventz: object) => Object.assign(eventz, { events: [event] }));
+    await page.locator(".card.is-degraded").getByText("Reports: loop").waitFor();
+    await page.getByRole("tab", { name: "Timeline" }).click();
+    for (const row of [".problems li", ".event"]) {
+      await page.locator(row).getByText("EAST says:").waitFor();
+      expect(await page.locator(`${row} q > bdi`).textContent()).toBe(reason);
+    }
+    expect([await page.locator("#app img").count(), await tooWide(page), complaints]).toEqual([0, [], []]);
+  });
+
+  test.each([1, 150])("shows a cluster with %d of 203 accounts down as degraded", async (down) => {
+    const names = Array.from({ length: 203 }, (_, i) => `A${i}`);
+    const options = dialing(...names.map((account) => ({ account })));
+    const accounts = { ...options.accounts, names: [...options.accounts.names, ...names] };
+    const instance = new MonitoredInstance({ ...options, accounts });
+    instance.core.start(instance.now);
+    for (let i = down; i < names.length; i++) instance.hub("hub");
+    for (const dial of instance.leafDials) instance.core.leafDialFailed(dial, "refused", instance.now);
+    const { page } = await open(instance);
+    const card = page.locator(".card").filter({ hasText: "Our cluster" });
+    await card.getByText(`${down} of 203 accounts down`).waitFor();
+    expect(await card.locator(".badge").allTextContents()).toEqual(["Degraded"]);
+    expect(await page.locator(".problems li").filter({ hasText: "account down" }).count()).toBe(1);
+  });
+
   test("says in one sentence for each region whether it gets a message", async () => {
     const instance = peopled();
     instance.feed(instance.client("sam", "<i>billing</i>"), "SUB orders.* 1\r\n");
@@ -340,8 +374,11 @@ describeInBrowser("the page", () => {
     await page.getByLabel("Filter").fill("edge-99");
     await page.getByText("1–11 of 11 leaf nodes").waitFor();
     await page.getByRole("tab", { name: "Timeline" }).click();
-    await page.getByLabel("Show").selectOption("mode");
-    await page.locator(".event-mode").first().waitFor();
+    await page.getByLabel("Show").selectOption("interest modes");
+    await page
+      .locator(".event[data-kind=mode]")
+      .getByText(/to EAST: account-.* and more$/)
+      .waitFor();
     expect(sizes.length).toBeGreaterThan(5);
     expect(Math.max(...sizes)).toBeLessThan(300_000);
     expect(await page.evaluate("document.querySelectorAll('*').length")).toBeLessThan(5_000);
@@ -391,6 +428,7 @@ function crowded(): MonitoredInstance {
     instance.command(east, 3, `account-${i}`);
   }
   for (let i = 0; i < 1_000; i++) instance.feed(instance.spoke(`edge-${i}`), `LS+ sensors.${i}.>\r\n`);
+  instance.sample(60);
   return instance;
 }
 
@@ -398,6 +436,8 @@ test("one refresh with 10,000 accounts and 1,000 leaf nodes takes at most a fift
   const base = serve(crowded()).replace(/ui\/$/, "");
   const refresh = [
     "varz",
+    "statusz",
+    "historyz",
     "gatewayz",
     "leafz?limit=50&sort=bytes_from&solicited=0",
     "leafz?limit=100&solicited=1",

@@ -1,8 +1,7 @@
-// The servers of a region make one card, one line in the header and one sentence of an explanation.
+// The servers of a region make one card and one sentence of an explanation.
 
 import { expect, test } from "bun:test";
 import { cardsOf } from "../../src/dashboard/cards.ts";
-import { healthOf } from "../../src/dashboard/health.ts";
 import { placesOf } from "../../src/dashboard/map-places.ts";
 import { regionOf } from "../../src/lib/region-name.ts";
 import { explanationOf } from "../../src/monitoring-api/explanation.ts";
@@ -24,7 +23,7 @@ test("a region is one card with its best state and all its messages; our cluster
     link("west/2", "up"),
     link("east", "up", "hub"),
   ];
-  const { cards, centre } = placesOf(cardsOf(links, EAST), 2)!;
+  const { cards, centre } = placesOf(cardsOf(links, { regions: [], problems: [] }, EAST), 2)!;
   expect(cards).toMatchObject([
     {
       card: {
@@ -36,13 +35,6 @@ test("a region is one card with its best state and all its messages; our cluster
     },
     { card: { kind: "hub" }, y: centre },
   ]);
-});
-
-test("the header warns of a missing server, and alarms for a lost region", () => {
-  const links = [link("east/2", "down"), link("west/1", "down"), link("west/2", "up")];
-  expect(healthOf(links, 0, EAST)).toEqual(["connecting", "2 of 3 links not connected"]);
-  expect(healthOf(links.slice(0, 2), 0, EAST)).toEqual(["down", "Region west cannot be reached"]);
-  expect(healthOf(links, 0, { ...EAST, active: "" })).toEqual(["down", "No server of east is active"]);
 });
 
 test("an explanation has one sentence for a region", () => {

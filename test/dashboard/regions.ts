@@ -1,4 +1,4 @@
-// A running topology for the dashboard's tests and screenshots: a server, regions around it, edge servers
+// A running topology for the dashboard's tests: a server, regions around it, edge servers
 // below it, and clients that exchange messages.
 
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -46,17 +46,7 @@ const LISTENERS: readonly (readonly [at: string, account: Account, subject: stri
   ["singapore", "SENSORS", "sensors.*.temperature"],
 ];
 
-/** What Isthmus does when a region is slow, and what it costs to send to it. */
-const LINK = {
-  price_per_gb: 0.09,
-  max_age: "5s",
-  lanes: [
-    { name: "sensors", accounts: ["SENSORS"], subjects: ["sensors.>"], priority: 10 },
-    { name: "audit", accounts: ["ORDERS"], subjects: ["orders.audit.>"], priority: -10, max_pending: "64KB" },
-  ],
-};
-
-export interface Spoke {
+interface Spoke {
   readonly name: string;
   readonly account: Account;
   /** Messages per second. */
@@ -83,7 +73,6 @@ export class Regions {
       name: HOME,
       kind: "isthmus",
       accounts: ACCOUNTS,
-      gateway: { link: LINK },
       top: { leafnodes },
     };
     const all = [home, ...regions.map((spec) => ({ accounts: ACCOUNTS, ...spec }))];
@@ -100,8 +89,8 @@ export class Regions {
     return new Regions(world);
   }
 
-  /** Starts all subscribers and publishers; they run until `close`. `speed` multiplies the rates. */
-  async talk(spokes: readonly Spoke[] = [], speed = 1): Promise<void> {
+  /** Starts all subscribers and publishers; they run until `close`. */
+  async talk(spokes: readonly Spoke[] = []): Promise<void> {
     for (const [at, account, subject, queue] of LISTENERS) {
       if (!this.#has(at)) continue;
       const client = await this.world.client(at, {
@@ -117,11 +106,11 @@ export class Regions {
         account,
         more: { name: `${talk.subject.split(".")[0]}-api` },
       });
-      this.#speak(client, talk.subject, talk.bytes, talk.perSecond * speed);
+      this.#timers.push(speak(client, talk.subject, talk.bytes, talk.perSecond));
     }
     for (const { name, perSecond } of spokes) {
       const client = await this.world.client(name);
-      this.#speak(client, `sensors.${name}.temperature`, 120, perSecond * speed);
+      this.#timers.push(speak(client, `sensors.${name}.temperature`, 120, perSecond));
     }
   }
 
@@ -138,20 +127,19 @@ export class Regions {
   #has(cluster: string): boolean {
     return this.world.members().some(({ name, running }) => name === `${cluster}1` && running);
   }
+}
 
-  /** The rate varies around the given one, as with real users. */
-  #speak(client: NatsConnection, subject: string, bytes: number, perSecond: number): void {
-    let owed = 0;
-    let last = performance.now();
-    const timer = setInterval(() => {
-      const now = performance.now();
-      const wave = 1 + 0.35 * Math.sin(now / 7_000 + perSecond) + 0.15 * Math.sin(now / 1_900);
-      owed += ((now - last) / 1_000) * perSecond * wave;
-      last = now;
-      for (; owed >= 1; owed--) if (!client.isClosed()) client.publish(subject, orderOf(bytes));
-    }, 100);
-    this.#timers.push(timer);
-  }
+/** The rate varies around the given one, as with real users. */
+export function speak(client: NatsConnection, subject: string, bytes: number, perSecond: number): Timer {
+  let owed = 0;
+  let last = performance.now();
+  return setInterval(() => {
+    const now = performance.now();
+    const wave = 1 + 0.35 * Math.sin(now / 23_000 + perSecond) + 0.15 * Math.sin(now / 6_100);
+    owed += ((now - last) / 1_000) * perSecond * wave;
+    last = now;
+    for (; owed >= 1; owed--) if (!client.isClosed()) client.publish(subject, orderOf(bytes));
+  }, 100);
 }
 
 /** A payload that can be compressed about as well as real ones. */

@@ -1,0 +1,132 @@
+// The dashboard of a sidecar with 12 accounts, in a real browser with real servers. It is opened after the
+// faults, as at night.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Browser } from "playwright-core";
+import type { Eventz, Historyz } from "../../src/monitoring-api/shapes/history.ts";
+import type { Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
+import { guardProcesses } from "../lab/process.ts";
+import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
+import { withLogin } from "../lab/topology/sidecars.ts";
+import { describeWith } from "../lab/topology/sides.ts";
+import type { World } from "../lab/topology/world.ts";
+import { reaches } from "../lab/traffic/messages.ts";
+import { until } from "../lab/wait.ts";
+import { clientsAt, sidecarsUp, yields } from "./sidecars.ts";
+
+setDefaultTimeout(120_000);
+guardProcesses();
+
+const WAIT_MILLIS = 40_000;
+const BURST = 20_000;
+
+describeInBrowser("the dashboard", () => {
+  describeWith("of a sidecar", ["isthmus", "2.15"], () => {
+    let world: World;
+    let browser: Browser;
+    let watched: Watched;
+
+    const server = () => world.member("frankfurt/1");
+    const ask = async <T>(path: string) =>
+      (await (await fetch(`${server().monitorUrl}/${path}`)).json()) as T;
+    const sentToSingapore = async (): Promise<number> => {
+      const { at, series } = await ask<Historyz>("historyz");
+      const rates = ["singapore/1", "singapore/2"].map((name) => series[`gateway:${name}`]?.out_msgs ?? []);
+      const sent = rates.flatMap((each) =>
+        each.map((rate, i) => (rate ?? 0) * (at[i]! - (at[i - 1] ?? at[i]! - 5))),
+      );
+      return sent.reduce((a, b) => a + b, 0);
+    };
+    const card = (name: string) => watched.page.locator(".card").filter({ hasText: name });
+    const open = (tab: string) => watched.page.getByRole("tab", { name: tab }).click();
+    const events = (kind: string) => watched.page.locator(`.event[data-kind="${kind}"] .event-text`);
+
+    beforeAll(async () => {
+      world = await sidecarsUp(Array.from({ length: 10 }, (_, i) => `T${100 + i}`));
+      const [here, there] = await clientsAt(world, "frankfurt-nats", "singapore-nats");
+      const isIdle = async () => (await ask<Statusz>("statusz")).problems.length === 0;
+      await until("all is connected", isIdle, WAIT_MILLIS);
+      const isActive = async () =>
+        (await ask<Statusz>("statusz")).regions[0]!.report!.active === "frankfurt/1";
+      // On a busy machine, the servers may have switched over by themselves.
+      if (!(await isActive())) await until("frankfurt/1 is active", () => yields("frankfurt/2"), WAIT_MILLIS);
+      const burst = there!.subscribe("burst", { callback: () => {} });
+      await reaches(here!, there!);
+      for (let i = 0; i < BURST; i++) here!.publish("burst");
+      await until("the burst has crossed", () => burst.getReceived() === BURST, WAIT_MILLIS);
+      await until("it is sampled", async () => (await sentToSingapore()) > 0.8 * BURST, WAIT_MILLIS);
+      await until("the standby takes over", () => yields("frankfurt/1"), WAIT_MILLIS);
+      await until("all is connected again", isIdle, WAIT_MILLIS);
+      await world.member("frankfurt/2").kill();
+      await server().process.logged(/"frankfurt\/1" is active, no longer/, WAIT_MILLIS);
+      await server().reload(withLogin("T105", { user: "T105-user", password: "wrong" }));
+      await server().reload((config) => ({ ...config, "s3cret-in-the-wrong-place": 1 }));
+      await world.member("singapore-nats").kill();
+      const hasFailover = async () =>
+        (await ask<Eventz>("eventz")).events.some(({ kind }) => kind === "failover");
+      await until("the failover is sampled", hasFailover, WAIT_MILLIS);
+      browser = await launchBrowser();
+      watched = await openPage(browser, `${server().monitorUrl}/ui/`);
+    });
+    afterAll(async () => {
+      await browser?.close();
+      await world?.close();
+    });
+
+    test("has the traffic of the time before it was opened", async () => {
+      expect(await sentToSingapore()).toBeLessThan(1.3 * BURST);
+      // The burst is the top of the chart, and what followed is at its bottom.
+      expect(await card("singapore").locator(".spark-out").getAttribute("d")).toMatch(/ 2\.0L.* 2[34]\.\d/);
+      await watched.page.getByRole("img", { name: /^Messages: out \d/ }).waitFor();
+    });
+
+    test("shows a cluster with one account down as degraded, and not as leaf nodes", async () => {
+      await card("Our cluster").getByText("1 of 12 accounts down").waitFor();
+      expect(await card("Our cluster").locator(".badge").allTextContents()).toEqual(["Degraded"]);
+      expect(await watched.page.getByRole("tabpanel").textContent()).not.toContain("leaf node");
+    });
+
+    test("lists the problems of /statusz, and says what it cannot know", async () => {
+      const { page } = watched;
+      const rows = page.getByRole("list", { name: "Problems" }).getByRole("listitem");
+      await until("both lists are equal", async () => {
+        const [{ problems }, texts] = [await ask<Statusz>("statusz"), await rows.allTextContents()];
+        const isShown = problems.every(({ region, reason, remedy }, i) =>
+          [region, reason, remedy].every((text) => texts[i]?.includes(text)),
+        );
+        return (
+          isShown && (await page.getByRole("status").first().textContent()) === `${texts.length} problems`
+        );
+      });
+      await rows.filter({ hasText: "T105" }).getByText(/Auth/).waitFor();
+      await page.getByText("virginia: nats-servers send no report").waitFor();
+    });
+
+    test("marks a region that is connected but has lost its cluster, and quotes it", async () => {
+      await card("singapore")
+        .getByText(/Reports: .*account down/)
+        .waitFor();
+      expect(await card("singapore").locator(".badge").textContent()).toBe("Degraded");
+      const row = watched.page
+        .locator(".problems li")
+        .filter({ hasText: /singapore account down: .* and 7 more/ });
+      expect(await row.first().textContent()).toMatch(/singapore says:\s+not connected/);
+    });
+
+    test("shows a switchover, a failover and each reload as one event with its cause", async () => {
+      await open("Timeline");
+      await events("problem").filter({ hasText: "account down: T105" }).waitFor();
+      const kinds = ["switchover", "failover", "reload", "reload refused"];
+      const texts = await Promise.all(kinds.map((kind) => events(kind).allTextContents()));
+      expect(texts).toEqual([
+        [expect.stringMatching(/frankfurt\/2 replaces frankfurt\/1.*isthmus yield/)],
+        [expect.stringMatching(/frankfurt\/1 replaces frankfurt\/2.*its connections have ended/)],
+        [expect.stringMatching(/changed leafnodes\.remotes/)],
+        [expect.stringMatching(/an error in .*frankfurt-1\.yaml, line \d+/)],
+      ]);
+      expect(await watched.page.getByRole("tabpanel").textContent()).not.toContain("s3cret");
+      expect(await watched.page.locator(".event").count()).toBeLessThan(25);
+      expect(watched.complaints).toEqual([]);
+    });
+  });
+});
