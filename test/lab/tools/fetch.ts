@@ -22,7 +22,7 @@ import {
   versionOf,
 } from "./nats-server.ts";
 import { CACHED_NSC, findNsc, NSC_VERSION } from "./nsc.ts";
-import { cachedTool, findTool, PROMTOOL } from "./promtool.ts";
+import { cachedTool, findTool } from "./promtool.ts";
 
 const STEP_MILLIS = 600_000;
 const NATS_MODULE = "github.com/nats-io/nats-server/v2";
@@ -51,10 +51,14 @@ const TOOLS: Readonly<Record<string, () => Promise<void>>> = {
   "2.9": () => provide("2.9"),
   "2.8": () => provide("2.8"),
   helm: provideHelm,
-  promtool: providePromtool,
+  // Older distributions have it in the package of the server.
+  promtool: () => provideDebian("promtool", "prometheus"),
+  mmdebstrap: () => provideDebian("mmdebstrap"),
   cli: provideCli,
   nsc: provideNsc,
-  exporter: provideExporter,
+  exporter: () =>
+    provideGo("prometheus-nats-exporter", "github.com/nats-io/prometheus-nats-exporter@v0.20.2"),
+  actionlint: () => provideGo("actionlint", "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"),
   release: provideLastRelease,
 };
 
@@ -119,12 +123,11 @@ async function provideNsc(): Promise<void> {
     shout("nsc: NOT THERE, the guide will not be tested with an operator", [problem, "install Go, or nsc"]);
 }
 
-async function provideExporter(): Promise<void> {
-  const name = "prometheus-nats-exporter";
+async function provideGo(name: string, module: string): Promise<void> {
   if (findTool(name) !== undefined) return console.log(`${name}: ${findTool(name)}`);
-  const problem = await goInstall(`github.com/nats-io/${name}@v0.20.2`, cachedTool(name), QUICK_BUILD);
+  const problem = await goInstall(module, cachedTool(name), QUICK_BUILD);
   if (problem === undefined) console.log(`${name}: fetched`);
-  else shout(`${name}: NOT THERE, its test will be skipped`, [problem, "install Go, or the exporter"]);
+  else shout(`${name}: NOT THERE, its test will be skipped`, [problem, `install Go, or ${name}`]);
 }
 
 async function provideLastRelease(): Promise<void> {
@@ -187,24 +190,22 @@ async function provideKubernetes(): Promise<void> {
 
 /** From the packages of Debian or Ubuntu. It installs nothing, and has a package list of its own, so it needs
  *  no root. */
-async function providePromtool(): Promise<void> {
-  if (PROMTOOL !== undefined) return console.log(`promtool: ${PROMTOOL}`);
+async function provideDebian(name: string, otherPackage = name): Promise<void> {
+  if (findTool(name) !== undefined) return console.log(`${name}: ${findTool(name)}`);
   const problem = await inScratch(async (scratch) => {
     if (Bun.which("apt-get") === null) return "there is no apt-get on this machine";
     const folders = ["-o", `Dir::State::Lists=${scratch}`, "-o", `Dir::Cache=${scratch}`];
     const apt = (...words: string[]) => run(["apt-get", ...folders, ...words], scratch);
-    // Older distributions have it in the package of the server.
-    const download = async () => (await apt("download", "promtool")) && apt("download", "prometheus");
+    const download = async () => (await apt("download", name)) && apt("download", otherPackage);
     return (
       (await apt("update")) ??
       (await download()) ??
       (await run(["sh", "-c", "dpkg -x *.deb unpacked"], scratch)) ??
-      adopt(join(scratch, "unpacked/usr/bin/promtool"), cachedTool("promtool"))
+      adopt(join(scratch, "unpacked/usr/bin", name), cachedTool(name))
     );
   });
-  if (problem === undefined) return console.log("promtool: fetched");
-  const remedy = "install Prometheus, or set $PROMTOOL to its path";
-  shout("promtool: NOT THERE, the tests of the alerts will be skipped", [problem, remedy]);
+  if (problem === undefined) return console.log(`${name}: fetched`);
+  shout(`${name}: NOT THERE, its tests will be skipped`, [problem, `install ${name}`]);
 }
 
 /** The package's own font comes first, so that screenshots look alike on every machine; the system's fonts

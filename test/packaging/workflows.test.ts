@@ -1,0 +1,21 @@
+// The workflows pass actionlint, which also runs shellcheck where that is installed.
+
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { $ } from "bun";
+import { PRODUCT_VERSION } from "../../src/lib/version.ts";
+import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+import { findTool } from "../lab/tools/promtool.ts";
+
+const actionlint = findTool("actionlint");
+if (actionlint === undefined) console.error("SKIPPED the workflows: there is no actionlint");
+
+test.skipIf(actionlint === undefined)("the linter finds nothing in the workflows", async () => {
+  const { stdout, exitCode } = await $`${actionlint} .github/workflows/*`.cwd(REPO_ROOT).nothrow().quiet();
+  expect([`${stdout}`, exitCode]).toEqual(["", 0]);
+});
+
+test("the changelog has the section from which the release takes its notes", async () => {
+  const changelog = await Bun.file(join(REPO_ROOT, "CHANGELOG.md")).text();
+  expect(/^## (\S+)/m.exec(changelog)![1]).toBe(PRODUCT_VERSION);
+});
