@@ -1,6 +1,6 @@
 // `bun run build`: writes all files of a release to dist/: for each platform an executable, a .deb and an .rpm;
-// the Helm chart, a list of components with their licences, and checksums. Arguments name the platforms to
-// build for, and --to another folder.
+// the container image, the Helm chart, a list of components with their licences, and checksums. Arguments
+// name the platforms to build for, and --to another folder.
 
 import { linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import { PRODUCT_VERSION } from "../src/lib/version.ts";
 import { componentList } from "./components.ts";
 import { compileExecutable } from "./executable.ts";
+import { writeImage } from "./image.ts";
 import { writePackages } from "./packages.ts";
 
 const ROOT = join(import.meta.dir, "..");
@@ -50,17 +51,19 @@ async function main(): Promise<void> {
     throw new Error(`unknown platform ${unknown}; use ${Object.keys(PLATFORMS).join(" or ")}`);
   mkdirSync(folder, { recursive: true });
   const files: string[] = [];
+  const executables = new Map<string, string>();
   for (const platform of platforms) {
     const { target, architecture } = PLATFORMS[platform];
     const name = `isthmus-${PRODUCT_VERSION}-${platform}`;
     await compileExecutable({ target, outfile: join(folder, name) });
+    executables.set(architecture, join(folder, name));
     files.push(name, ...(await writePackages(join(folder, name), architecture, folder)));
     if (platform !== HERE) continue;
     // The documents call the executable for this machine dist/isthmus.
     rmSync(join(folder, "isthmus"), { force: true });
     linkSync(join(folder, name), join(folder, "isthmus"));
   }
-  files.push(packChart(folder), COMPONENTS);
+  files.push(...(await writeImage(executables, folder)), packChart(folder), COMPONENTS);
   writeFileSync(join(folder, COMPONENTS), `${JSON.stringify(componentList(), null, 2)}\n`);
   const sums = await Promise.all(
     files.map(async (name) => `${await checksum(join(folder, name))}  ${name}\n`),

@@ -1,10 +1,10 @@
 # Two regions on one machine: in each a cluster of two nats-servers with two Isthmus servers beside it, an active one and its
 # standby. Prometheus and Grafana watch them. Run in the root folder of the repository:
 #
-#   bun run build
+#   bun run build && skopeo copy oci-archive:dist/isthmus-0.5.0-image.tar docker-daemon:isthmus:0.5.0
 #   packaging/certificates.sh packaging/compose/certificates {east,west}-{1,2} {east,west}-nats-{1,2} client
 #   chmod -R a+rX packaging/compose/certificates/*/    # for the users in the containers; others cannot open the folder above
-#   docker compose -f packaging/compose.yaml up --build
+#   docker compose -f packaging/compose.yaml up
 #
 # Every connection needs a certificate, also those of clients:
 #
@@ -18,8 +18,9 @@
 name: isthmus
 
 x-isthmus: &isthmus
-  image: isthmus
-  build: { context: .., dockerfile: packaging/Dockerfile }
+  image: isthmus:0.5.0
+  pull_policy: never
+  healthcheck: { test: [CMD, isthmus, healthcheck, --timeout, "2"], interval: 10s }
   restart: unless-stopped
   # The active server switches over before it stops, which can take longer than Docker's 10 seconds.
   stop_grace_period: 30s

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { parseArguments } from "../../src/cli/flags.ts";
+import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
 
@@ -15,9 +16,6 @@ setDefaultTimeout(20_000);
 
 const FILES = filesOf("packaging");
 const YAML_FILES = FILES.filter((path) => path.endsWith(".yaml") && !path.includes("/templates/"));
-
-/** The usual ports: clients, leaf nodes, gateways, monitoring without and with TLS. */
-const PORTS = [4222, 7422, 7222, 8222, 8443];
 
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 
@@ -33,20 +31,8 @@ test("every YAML file is YAML", () => {
   for (const path of YAML_FILES) expect(documents(path).length).toBeGreaterThan(0);
 });
 
-test("the image opens the ports of the product, and has files that the build sends", () => {
-  const dockerfile = read("packaging/Dockerfile");
-  expect(/^EXPOSE (.*)$/m.exec(dockerfile)![1]!.split(" ").map(Number)).toEqual(PORTS);
-  const copied = [...dockerfile.matchAll(/^COPY (?:--\S+ )*(\S+) \S+$/gm)].map(([, file]) => file!);
-  const sent = read("packaging/Dockerfile.dockerignore").split("\n");
-  expect(copied).toEqual(["dist/isthmus-*-linux-$TARGETARCH", "appliance.yaml"]);
-  for (const file of copied) expect(sent).toContain(`!${file.replace("$TARGETARCH", "*")}`);
-  expect(/^USER (\d+):\d+$/m.exec(dockerfile)![1]).not.toBe("0");
-  const probe = JSON.parse(/^HEALTHCHECK [^\n]*\n +CMD (\[.*\])$/m.exec(dockerfile)![1]!) as string[];
-  expect(probe[1]).toBe("healthcheck");
-  expect(() => parseArguments(COMMANDS["healthcheck"]!, probe.slice(2))).not.toThrow();
-  expect(
-    parseArguments(COMMANDS[""]!, JSON.parse(/^CMD (\[.*\])$/m.exec(dockerfile)![1]!) as string[]).flags,
-  ).toHaveProperty("config");
+test("compose runs the image of this version", () => {
+  expect(read("packaging/compose.yaml")).toContain(`  image: isthmus:${PRODUCT_VERSION}\n`);
 });
 
 test("Grafana of compose asks its Prometheus, and shows the dashboard that is mounted where it looks", () => {

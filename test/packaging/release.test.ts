@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
@@ -13,8 +13,10 @@ import { freePort } from "../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { findHelm } from "../lab/tools/helm.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
+import { findTool } from "../lab/tools/promtool.ts";
 import { collect, reaches, unique } from "../lab/traffic/messages.ts";
 import { until } from "../lab/wait.ts";
+import { execCommand, runCommand, unpackImage } from "./image.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -52,12 +54,16 @@ function whyNoContainer(): string | undefined {
   return tried.success ? undefined : `${tried.stderr}`.trim();
 }
 
+const mmdebstrap = findTool("mmdebstrap");
+if (mmdebstrap === undefined) console.error("SKIPPED the image: there is no mmdebstrap");
+
 /** Undefined if the release was built. */
 const whyNot = build();
 
 function build(): string | undefined {
   const run = Bun.spawnSync([process.execPath, "packaging/build.ts", "--to", dir], {
     cwd: REPO_ROOT,
+    env: { ...process.env, PATH: `${process.env["PATH"]}:${dirname(mmdebstrap ?? "/")}` },
     stdout: "pipe",
     stderr: "pipe",
     timeout: BUILD_MILLIS,
@@ -69,6 +75,7 @@ function build(): string | undefined {
   throw new Error(`the build failed: ${said}`);
 }
 
+const IMAGE = `isthmus-${PRODUCT_VERSION}-image.tar`;
 const CHART = `isthmus-chart-${PRODUCT_VERSION}.tgz`;
 /** The machine in the head of an executable for Linux. Source: elf.h, EM_X86_64 and EM_AARCH64. */
 const MACHINES = { amd64: 62, arm64: 183 };
@@ -98,7 +105,12 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
       ...(hasDeb ? [debOf(cpu)] : []),
       ...(hasRpm ? [rpmOf(cpu)] : []),
     ]);
-    expect(files).toEqual([...ofPlatforms, CHART, "isthmus.cdx.json"]);
+    expect(files).toEqual([
+      ...ofPlatforms,
+      ...(mmdebstrap === undefined ? [] : [IMAGE]),
+      CHART,
+      "isthmus.cdx.json",
+    ]);
     const small = files.slice(-2);
     for (const name of small) {
       const digest = new Bun.CryptoHasher("sha256").update(readFileSync(join(dir, name))).digest("hex");
@@ -157,6 +169,38 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
   test.skipIf(helm === undefined)("Helm can read the packed chart", () => {
     const shown = Bun.spawnSync([helm!, "show", "chart", join(dir, CHART)], { stdout: "pipe" });
     expect(`${shown.stdout}`).toContain(`version: ${PRODUCT_VERSION}\n`);
+  });
+});
+
+describe.skipIf(whyNot !== undefined || mmdebstrap === undefined)("the image", () => {
+  const unpack = (cpu: string) => unpackImage(join(dir, IMAGE), cpu, mkdtempSync(join(elsewhere, "image-")));
+
+  test("has the executable and the C library of each platform", async () => {
+    for (const [cpu, machine] of Object.entries(MACHINES)) {
+      const { root } = await unpack(cpu);
+      const files = ["usr/bin/isthmus", ...new Bun.Glob("lib/*/libc.so.6").scanSync(root)];
+      expect(files.map((file) => readFileSync(join(root, file)).readUInt16LE(18))).toEqual([
+        machine,
+        machine,
+      ]);
+    }
+  });
+
+  const why = whyNoContainer();
+  if (why !== undefined) console.error(`SKIPPED running the image: ${why}`);
+  test.skipIf(why !== undefined)("starts as it is, compresses, and answers status and diag", async () => {
+    const image = await unpack(process.arch === "x64" ? "amd64" : process.arch);
+    const ready = /Server is ready/;
+    const server = await ServerProcess.start({ name: "image", command: runCommand(image), cwd: dir, ready });
+    try {
+      const exec = (...words: string[]) => $`${execCommand(image, server.pid, ...words)}`.nothrow();
+      expect(await exec("status").text()).toMatch(/^east +this region /m);
+      const archive = await new Bun.Archive(await exec("diag", "-o", "-").blob()).files("*/log.txt");
+      expect(await [...archive.values()][0]!.text()).toContain("/run/isthmus/admin.sock");
+      expect(server.log).not.toContain(NO_SNAPPY);
+    } finally {
+      expect(await server.stop()).toBe(0);
+    }
   });
 });
 
