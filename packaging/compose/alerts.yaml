@@ -51,7 +51,7 @@ groups:
         expr: >-
           count by (region, cause) (
             increase(isthmus_gateway_dropped_messages_total[5m]) > 0
-            unless isthmus_gateway_dropped_messages_total{gateway=~".+/.+", cause="closed"}
+            unless isthmus_gateway_dropped_messages_total{gateway=~".+/.+", cause=~"closed|unconfirmed"}
             unless on (instance, gateway) min_over_time(isthmus_gateway_up{gateway=~".+/.+"}[6m]) == 0
           )
         labels: { severity: warning }

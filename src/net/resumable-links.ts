@@ -169,10 +169,10 @@ export class ResumableLinks {
           driver.core.world.log.warn(`${session.name} - Link given up: ${why}`, fields);
           session.lastError = why;
         }
-        session.resumable!.unconfirmedBytes = transport.unconfirmedBytes;
         driver.linkClosed(above, reason);
       },
     });
+    session.resumable!.sent = transport;
     transport.wireBytes = session.egress.wireBytes;
     const above = new Link(clock, transport);
     above.tls = link.tls;

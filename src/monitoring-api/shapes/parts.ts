@@ -124,7 +124,7 @@ export interface LaneFields {
 export interface LaneDrop {
   readonly lane: string;
   readonly account: string;
-  readonly cause: "max_age" | "max_pending" | "closed";
+  readonly cause: "max_age" | "max_pending" | "closed" | "unconfirmed";
   readonly msgs: number;
   readonly bytes: number;
 }

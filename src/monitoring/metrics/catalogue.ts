@@ -71,7 +71,7 @@ const PROCESS = {
   ),
   isthmus_dropped_messages_total: counter(
     "kind cause",
-    "Dropped messages: buffer full (egress_full), too large (payload_too_large) or not permitted (permission).",
+    "Dropped messages: a slow or closed connection (egress_full), too large (payload_too_large) or not permitted (permission).",
   ),
   isthmus_lost_bytes_total: counter(
     "",

@@ -18,7 +18,7 @@ import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { remoteState } from "../common/remote.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
-import { dropsOf, scrapeLanes } from "./lanes.ts";
+import { scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, NO_LABELS, withLabels } from "./text.ts";
 
 /** Maximum number of gateways with series; the others are counted as left out. */
@@ -135,7 +135,7 @@ function scrapeDirection(
     link,
     out ? totals.counters[Count.OutBytes]! : totals.counters[Count.InBytes]!,
   );
-  const drops = { ...dropsOf(totals), line_too_long: totals.counters[Count.TooLarge]! };
+  const drops = { ...totals.losses.byCause(), line_too_long: totals.counters[Count.TooLarge]! };
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
   }

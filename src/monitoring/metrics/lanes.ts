@@ -1,20 +1,11 @@
 // Metrics of the lanes in which messages wait for a slow link: what waits, how old it is, and what was
 // dropped.
 
-import { Count } from "../../lib/counters.ts";
-import type { LinkTotals } from "../../server/statistics/totals.ts";
 import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { LinkOptions } from "../../sessions/common/lanes/options.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, withLabels } from "./text.ts";
-
-/** Dropped messages by cause, except those that were too large. */
-export function dropsOf({ counters, losses }: LinkTotals): Record<string, number> {
-  const { max_age, max_pending, closed } = losses.byCause();
-  const dropped = counters[Count.Dropped]! - counters[Count.TooLarge]!;
-  return { egress_full: dropped - max_age - max_pending, max_age, max_pending, closed };
-}
 
 /** Configured lanes have series whether the link is connected or not. */
 export function scrapeLanes(

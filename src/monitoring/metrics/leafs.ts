@@ -12,7 +12,7 @@ import { remoteState } from "../common/remote.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { blockedSeconds, pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";
-import { dropsOf, scrapeLanes } from "./lanes.ts";
+import { scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** Maximum number of leaf nodes, and of entries of `remotes`, with series. */
@@ -76,7 +76,7 @@ function scrapeTraffic(scrape: MetricsWriter, of: Labels, totals: LinkTotals): v
   scrape.add("isthmus_leaf_payload_bytes_total", outgoing, totals.counters[Count.OutBytes]!);
   scrape.add("isthmus_leaf_sent_wire_bytes_total", of, totals.wireBytes);
   scrapeCompression(scrape, "isthmus_leaf_compression_bytes_total", of, totals);
-  const drops = { ...dropsOf(totals), payload_too_large: totals.counters[Count.TooLarge]! };
+  const drops = { ...totals.losses.byCause(), payload_too_large: totals.counters[Count.TooLarge]! };
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_leaf_dropped_messages_total", withLabels(of, { cause }), messages);
   }

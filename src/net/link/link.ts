@@ -128,6 +128,7 @@ export class Link extends LinkInput {
     }
     const { wireBytes } = transport;
     if (wireBytes !== undefined) egress.wireBytes = wireBytes;
+    if (progress && egress.isTakenUpToLanes) transport.tookMessages?.(session.sentMessages);
     const now = this.clock.now();
     const waits = egress.pendingBytes > 0;
     if (!waits || isDisconnected) session.blockedSince = NEVER;

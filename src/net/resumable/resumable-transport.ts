@@ -11,6 +11,7 @@ import { Compression } from "./compression.ts";
 import { CompressionLevel } from "./compression-level.ts";
 import { Decompression } from "./decompression.ts";
 import { type ChunkFrame, End, endFrame } from "./frame.ts";
+import { MessageMarks } from "./message-marks.ts";
 import { ENDINGS, type Ending, ResumableLink } from "./resumable-link.ts";
 import { PLAIN_BYTES_MAX } from "./zstd.ts";
 
@@ -55,6 +56,7 @@ interface Asked {
 export class ResumableTransport implements Transport, Carried {
   readonly #resumable: ResumableLink;
   readonly #compression = new Compression();
+  readonly #marks = new MessageMarks();
   readonly #level = new CompressionLevel();
   readonly #decompression: Decompression;
   #link: Link | null = null;
@@ -100,9 +102,17 @@ export class ResumableTransport implements Transport, Carried {
     return this.#resumable.id;
   }
 
-  /** Bytes that were sent and may not have arrived. */
+  /** Bytes that were sent and may not have arrived. An orderly end is trusted if the peer still answers. */
   get unconfirmedBytes(): number {
-    return this.#hasSentAll ? 0 : this.#resumable.keptBytes;
+    return this.#hasSentAll && !this.#isOverdue ? 0 : this.#resumable.keptBytes;
+  }
+
+  get confirmedMessages(): number {
+    return this.#marks.acknowledged;
+  }
+
+  tookMessages(count: number): void {
+    this.#marks.add(this.#resumable.acknowledged + this.#resumable.keptBytes, count);
   }
 
   get connection(): Link | null {
@@ -164,6 +174,7 @@ export class ResumableTransport implements Transport, Carried {
    *  cannot continue from there; it then stays as it is. */
   accepted(link: Link, received: number): boolean {
     if (!this.#resumable.accepted(received)) return false;
+    this.#marks.acknowledge(received);
     this.#attach(link);
     this.#opened();
     return true;
@@ -269,6 +280,7 @@ export class ResumableTransport implements Transport, Carried {
   #fed(link: Link | null, ending: Ending | null): void {
     // The session may have closed the connection meanwhile.
     if (link !== this.#link) return;
+    this.#marks.acknowledge(this.#resumable.acknowledged);
     this.#silentSince = NEVER;
     if (ending === "closed") return this.giveUp("");
     if (ending !== null)

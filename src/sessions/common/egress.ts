@@ -108,6 +108,11 @@ export class Egress implements ArenaBlock {
     return this.#unsortedBytes + (this.lanes?.lineBytes ?? 0);
   }
 
+  /** Whether the transport has taken everything that does not wait in the lanes. */
+  get isTakenUpToLanes(): boolean {
+    return this.#unsortedBytes === 0;
+  }
+
   get #unsortedBytes(): number {
     return this.#encodedOf + this.#sealedBytes + (this.to - this.from);
   }

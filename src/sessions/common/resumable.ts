@@ -38,8 +38,8 @@ export function isPlain({ resumeMillisMax, compression }: ResumableOptions): boo
 export class ResumableState {
   /** Since when the resumable link is without a connection; NEVER while it has one. */
   disconnectedAt: Millis = NEVER;
-  /** Bytes that may not have arrived when the resumable link was over. */
-  unconfirmedBytes = 0;
+  /** The bytes that may not have arrived, and the messages that have. Set while the link exists. */
+  sent: { readonly unconfirmedBytes: number; readonly confirmedMessages: number } | null = null;
 
   /** While there is a `request`, the driver flushes pending bytes, starts the resumable link and calls the
    *  session's resumableBegins(). */

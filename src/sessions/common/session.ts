@@ -233,9 +233,22 @@ export abstract class Session {
     this.held = null;
     // Cached results may refer to the session for a while, so its buffers are released now.
     this.reader?.drop();
-    this.lostBytes = this.egress.pendingBytes + (this.resumable?.unconfirmedBytes ?? 0);
-    this.egress.clear();
+    this.#dropOutput();
     this.onEnd(this.closing, now);
+  }
+
+  #dropOutput(): void {
+    const { egress, resumable } = this;
+    const { unconfirmedBytes = 0, confirmedMessages = 0 } = resumable?.sent ?? {};
+    if (resumable !== null) resumable.sent = null;
+    this.lostBytes = egress.pendingBytes + unconfirmedBytes;
+    egress.clear();
+    if (unconfirmedBytes > 0) egress.lanes?.addUnconfirmed(this.sentMessages - confirmedMessages);
+  }
+
+  /** Messages that were written, less those that wait in the lanes or were dropped there. */
+  get sentMessages(): number {
+    return this.counters[Count.OutMessages]! - (this.egress.lanes?.unsentMessages ?? 0);
   }
 
   /** Closes the connection, and first sends `answer` as -ERR if there is one. */

@@ -85,6 +85,13 @@ export class LaneQueue {
     return this.#lines.bytes;
   }
 
+  /** Messages that wait here, or were dropped. */
+  get unsentMessages(): number {
+    let count = this.losses.messages;
+    for (const lane of this.#lanes) count += lane.messages;
+    return count;
+  }
+
   /** The age of the oldest message that waits here, or in one lane. */
   ageMillis(lanes: readonly Lane[] = this.#lanes): Millis {
     const now = this.now();
@@ -324,6 +331,14 @@ export class LaneQueue {
     this.#lines = new WaitingMessages();
     this.bytes = 0;
     this.#forget();
+  }
+
+  /** A resumable link has ended without an acknowledgement of this many messages. Their lanes, accounts and
+   *  sizes are no longer known. */
+  addUnconfirmed(messages: number): void {
+    if (messages <= 0) return;
+    this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0);
+    this.counters[Count.Dropped]! += messages;
   }
 
   /** Nothing waits: the accounts are no longer needed. */

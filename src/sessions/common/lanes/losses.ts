@@ -3,8 +3,8 @@
 import type { Millis } from "../../../lib/clock.ts";
 
 /** max_age: waited too long. max_pending: too many bytes waited. closed: still waited when the connection
- *  ended. */
-export type LossCause = "max_age" | "max_pending" | "closed";
+ *  ended. unconfirmed: sent, but not acknowledged when the resumable link ended; some may have arrived. */
+export type LossCause = "max_age" | "max_pending" | "closed" | "unconfirmed";
 
 export interface Loss {
   readonly lane: string;
@@ -37,7 +37,7 @@ export class Losses {
 
   /** Numbers of messages. */
   byCause(): Record<LossCause, number> {
-    const sums = { max_age: 0, max_pending: 0, closed: 0 };
+    const sums = { max_age: 0, max_pending: 0, closed: 0, unconfirmed: 0 };
     for (const { cause, messages } of this.#counts.values()) sums[cause] += messages;
     return sums;
   }
