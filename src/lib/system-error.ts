@@ -21,9 +21,11 @@ export function listenError(place: string, error: unknown): Error & { readonly c
   return Object.assign(new Error(`cannot listen on ${place}: ${causeOf(error as SystemError)}`), { code });
 }
 
-/** "dial 127.0.0.1:7222: connection refused", as nats-server has it. `cause`: an error, or its words. */
+/** "dial 127.0.0.1:7222: i/o timeout", as nats-server has it. `cause`: an error, or its words. */
 export function dialFault(place: string, cause: SystemError | string): string {
-  return `dial ${place}: ${typeof cause === "string" ? cause : causeOf(cause)}`;
+  if (typeof cause === "string") return `dial ${place}: ${cause}`;
+  // Bun 1.4 reports EHOSTUNREACH and ENETUNREACH as ECONNREFUSED too.
+  return `dial ${place}: ${causeOf(cause)}${cause.code === "ECONNREFUSED" ? " or no route to host" : ""}`;
 }
 
 /** The system's words for the error's code; the error's own message where it has none. */

@@ -26,7 +26,8 @@ export function socketHandlers(driver: Driver, beforeSession: () => void = () =>
       socket.data.drained();
       driver.planTurn();
     },
-    close: (socket: Socket<Link>) => gone(socket.data, "Client Closed"),
+    // With an error, the connection was reset or timed out.
+    close: (socket: Socket<Link>, error?: Error) => gone(socket.data, error ? "Read Error" : "Client Closed"),
     error: (socket: Socket<Link>, error: Error) => {
       // Bun also passes exceptions of our own handlers to this one.
       if (error instanceof BrokenInvariant) throw error;

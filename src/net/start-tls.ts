@@ -65,9 +65,9 @@ export function startTls(
         if (!isServer && sockets !== undefined) sockets[0].reload({ socket: withoutData });
         end(refusal, success || refusal === null ? secure : undefined);
       },
-      close: (secure) => {
+      close: (secure, error) => {
         end("connection closed during the handshake");
-        handlers.close(secure);
+        handlers.close(secure, error);
       },
       error: (secure, error) => {
         end(error.message);

@@ -246,7 +246,7 @@ describe.skipIf(why !== undefined)(`clients of our listener ${why ?? ""}`.trim()
       await until("INFO comes", () => leaver.heard.includes("INFO"));
       leaver.says(Uint8Array.of(0x16, 3, 1, 2, 0));
       leaver.close();
-      expect(await left.ends()).toMatch(/^(TLS Handshake Failure|Client Closed|Write Error)$/);
+      expect(await left.ends()).toMatch(/^(TLS Handshake Failure|Client Closed|Read Error|Write Error)$/);
       expect(left.heard).toBe("");
     });
 

@@ -46,3 +46,14 @@ test("a connection for which no descriptor is free ends without a reset", async 
   rig.driver.descriptors.isReserved = () => true;
   expect(await eventsOf(0)).toEqual(["end"]);
 });
+
+test.each([
+  ["an orderly end", "end", "Client Closed"],
+  ["a reset", "resetAndDestroy", "Read Error"],
+] as const)("%s of the peer has its own reason", async (_what, how, reason) => {
+  rig.core.onAccept = (session) => session.egress.text("INFO {}\r\n");
+  const socket = connect({ host: "127.0.0.1", port: rig.driver.listen("leaf", "127.0.0.1", 0) });
+  await once(socket, "data");
+  socket[how]();
+  expect(await rig.core.sessions[0]!.ends()).toBe(reason);
+});
