@@ -344,8 +344,12 @@ export class Core implements PeerContext, RoutingHost {
     if (session.lostBytes > 0) {
       const { name, lostBytes, fields, egress } = session;
       const { closed = 0, unconfirmed = 0 } = egress.lanes?.losses.byCause() ?? {};
-      const messages = closed + unconfirmed > 0 ? `: ${closed} messages not sent, ${unconfirmed} not acknowledged` : "";
-      this.world.log.warn(`${name} - dropped ${lostBytes} pending bytes on close${messages}`, { ...fields, reason });
+      const messages =
+        closed + unconfirmed > 0 ? `: ${closed} messages not sent, ${unconfirmed} not acknowledged` : "";
+      this.world.log.warn(`${name} - dropped ${lostBytes} pending bytes on close${messages}`, {
+        ...fields,
+        reason,
+      });
     }
     this.past.add(session, reason, this.users.own, now);
     this.fastPath?.sessionEnded(session);
