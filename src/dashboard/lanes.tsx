@@ -25,6 +25,7 @@ const CAUSES: Readonly<Record<LaneDrop["cause"], string>> = {
   max_age: "waited longer than max_age",
   max_pending: "more than max_pending waited",
   closed: "the connection ended",
+  unconfirmed: "not acknowledged when the link ended",
 };
 
 const DROPS: readonly Column<LaneDrop>[] = [
