@@ -36,6 +36,7 @@ const SLOWEST = [
   "test/interop/reload/password-change.test.ts",
   "test/interop/delivery/last-release.test.ts",
   "test/interop/scenarios/failures.test.ts",
+  "test/interop/link/tcp.test.ts",
   "test/interop/link/slow.test.ts",
   "test/interop/failover/failures.test.ts",
   "test/packaging/pages.test.ts",

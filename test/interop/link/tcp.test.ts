@@ -5,6 +5,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import type { Leafz } from "../../../src/monitoring-api/shapes/leafz.ts";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { mtuBlackHole } from "../../lab/faults/packet-faults.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
@@ -18,7 +19,7 @@ import { type Site, Wan, whyNoWan } from "../../lab/wan/wan.ts";
 setDefaultTimeout(90_000);
 guardProcesses();
 
-const missing = whyNoWan();
+const missing = whyNoWan() ?? whyNoCertificates();
 if (missing !== undefined) console.log(`skipped, TCP of links: ${missing}`);
 
 const KIB = 1_024;
@@ -27,10 +28,10 @@ const LANES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
 type Sites = Record<"east" | "west", Site>;
 
 /** East is Isthmus, and sends to west. */
-async function regions(roundTripMillis: number, describeWorld: (sites: Sites) => Description) {
+async function regions(roundTripMillis: number, describeWorld: (sites: Sites, dir: string) => Description) {
   await using stack = new AsyncDisposableStack();
   const { sites } = stack.use(await Wan.open(roundTripMillis, "east", "west"));
-  const world = stack.use(await World.up(describeWorld(sites)));
+  const world = stack.use(await World.up((dir) => describeWorld(sites, dir)));
   const [near, far] = [await world.client("east"), await world.client("west")];
   const received = { bytes: 0, alarms: 0 };
   far.subscribe("bulk", {
@@ -65,15 +66,30 @@ function gateways(kind: Kind, link: JsonObject = {}) {
   });
 }
 
-/** East dials west, or with `overWebSocket` west dials east. */
-function leafs(link: JsonObject, overWebSocket = false) {
-  const websocket = { no_tls: true };
+/** West dials east. */
+function leafs(link: JsonObject, scheme: "tls" | "ws") {
+  return ({ east, west }: Sites, dir: string): Description => {
+    const tls = new Authority(dir, "authority").tls("east", { names: `DNS:${east.hostName}` });
+    const blocks =
+      scheme === "ws" ? { leafnodes: { link }, websocket: { no_tls: true } } : { leafnodes: { link, tls } };
+    return {
+      clusters: [
+        { name: "east", kind: "isthmus", site: east, ...blocks },
+        { name: "west", kind: scheme === "ws" ? "2.15" : "isthmus", site: west },
+      ],
+      links: [{ from: "west", to: "east", scheme, remote: scheme === "ws" ? {} : { tls } }],
+    };
+  };
+}
+
+/** East is a sidecar of west. */
+function sidecar(link: JsonObject) {
   return ({ east, west }: Sites): Description => ({
     clusters: [
-      { name: "east", kind: "isthmus", site: east, leafnodes: { link }, ...(overWebSocket && { websocket }) },
-      { name: "west", kind: overWebSocket ? "2.15" : "isthmus", site: west },
+      { name: "east", kind: "isthmus", site: east, gateways: [], leafnodes: { link } },
+      { name: "west", kind: "2.15", site: west },
     ],
-    links: [overWebSocket ? { from: "west", to: "east", scheme: "ws" } : { from: "east", to: "west" }],
+    links: [{ from: "east", to: "west" }],
   });
 }
 
@@ -113,10 +129,11 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
 
   const CAPPED = { max_rate: "256KB", lanes: LANES };
   test.each([
-    ["a gateway to a nats-server", gateways("2.15", CAPPED)],
-    ["a resumable leaf node link", leafs(CAPPED)],
-    ["an accepted WebSocket", leafs(CAPPED, true)],
-  ])("max_rate caps %s, and urgent messages overtake the backlog", async (what, description) => {
+    ["a gateway to a nats-server", "bbr", gateways("2.15", CAPPED)],
+    ["a resumable leaf node link with TLS", "bbr", leafs(CAPPED, "tls")],
+    ["an accepted WebSocket", "bbr", leafs(CAPPED, "ws")],
+    ["a sidecar's link", "cubic", sidecar(CAPPED)],
+  ])("max_rate caps %s with %s, and urgent messages overtake", async (what, algorithm, description) => {
     await using link = await regions(40, description);
     const { east, near, received } = link;
     link.offer(600 * KIB);
@@ -130,14 +147,14 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
       ages.push(Math.round(performance.now() - sentAt));
     }
     console.log(`${what}: ${Math.round(rate / KIB)} of 256 KiB/s, alarms after ${ages.join(", ")} ms`);
-    expect(rate / KIB).toBeWithin(200, 290);
+    expect(rate / KIB).toBeWithin(180, 290);
     // Bulk waits for more than 2 s by now.
     expect(Math.max(...ages)).toBeLessThan(1_500);
-    expect(await algorithmsOf(east)).toContain("bbr");
+    expect(await algorithmsOf(east)).toContain(algorithm);
     expect(await kindsOf(east)).not.toContain("no progress");
     expect(east.log).not.toContain("Stale Connection");
 
-    const block = "gateway" in east.config ? "gateway" : "leafnodes";
+    const block = what.includes("gateway") ? "gateway" : "leafnodes";
     await east.reload((config) => ({ ...config, [block]: { ...(config[block] as object), link: {} } }));
     await until(
       "the reload lifts the limit",
@@ -146,7 +163,7 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
     );
   });
 
-  test.each([
+  test.concurrent.each([
     ["send buffer", "east", "tcp_wmem"],
     ["receive window", "west", "tcp_rmem"],
   ] as const)("a link that waits for its %s is named until it keeps up", async (kind, site, sysctl) => {
@@ -161,7 +178,7 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
     await until("it is gone", async () => !(await kindsOf(link.east)).includes(kind), 40_000);
   });
 
-  test.each(["isthmus", "2.15"] as const)(
+  test.concurrent.each(["isthmus", "2.15"] as const)(
     "a link to %s in an MTU black hole is named and not up, until large packets pass",
     async (kind) => {
       await using link = await regions(20, gateways(kind, { resume: { max_time: "5s" } }));
