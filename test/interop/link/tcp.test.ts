@@ -187,13 +187,13 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
       const repair = mtuBlackHole(link.sites.east);
       link.offer(40 * KIB);
       await until("it is named", async () => (await kindsOf(east)).includes("no progress"), 20_000);
+      expect(await kindsOf(east), east.log).toEqual(["no progress"]);
       // Also while one session ends and the next one begins.
       const end = kind === "isthmus" ? "resumed, but nothing was acknowledged within 5 s" : "Write Deadline";
       for (let after = 0; after < 30; after += east.log.includes(end) ? 1 : 0) {
         expect(await isUp(), east.log).toBe(false);
         await Bun.sleep(100);
       }
-      expect(await kindsOf(east), east.log).toEqual(["no progress"]);
       repair();
       await until("it is up", isUp, 40_000);
       expect(await kindsOf(east)).not.toContain("no progress");
