@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import { isthmus } from "../../lab/admin.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -41,10 +42,17 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     (await isthmus(...words, "--url", world.member("east/1").monitorUrl)).out;
   const problemsOf = async (name: string) =>
     (await ask<{ problems?: object[] }>(name, "/healthz?details=1")).problems;
-  const scrapeAll = async () =>
-    phases.push(
-      Object.fromEntries(await Promise.all(SERVERS.map(async (name) => [name, await metricsOf(name)]))),
-    );
+  /** Waits until reports have brought these problems, and no others, to each server that runs. */
+  async function scrapeAll(...problems: string[]): Promise<void> {
+    const lists = async (name: string) => {
+      const status = await ask<Statusz>(name, "/statusz");
+      return status.problems.map(({ region, kind }) => `${region}: ${kind}`).join() === problems.join();
+    };
+    for (const name of SERVERS.filter((each) => world.member(each).running))
+      await until(`${name} lists [${problems}]`, () => lists(name), 20_000);
+    const texts = await Promise.all(SERVERS.map(async (name) => [name, await metricsOf(name)]));
+    phases.push(Object.fromEntries(texts));
+  }
 
   beforeAll(async () => {
     const accounts = [account];
@@ -87,11 +95,11 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
       for (const other of SERVERS) if (other !== name) await shows(name, `${gatewayUp(other)} 1`);
       await shows(name, `isthmus_region_standbys{region="${name.slice(0, 4)}"} 1`);
     }
+    for (const name of SERVERS) await shows(name, "isthmus_ready 1");
     await scrapeAll();
     const { outbound_gateways } = await ask("east/1", "/gatewayz?gw_name=west");
     expect(Object.keys(outbound_gateways!)).toEqual(["west/1", "west/2"]);
     expect(await problemsOf("east/2")).toBeUndefined();
-    for (const name of SERVERS) await shows(name, "isthmus_ready 1");
     expect(await ask<object>("east/2", "/readyz")).toEqual({
       status: "ok",
       region: { name: "east", role: "standby", active: "east/1" },
@@ -114,21 +122,21 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     await world.member("west/2").kill();
     await shows("west/1", 'isthmus_region_standbys{region="west"} 0');
     for (const name of SERVERS.slice(0, 3)) await shows(name, `${gatewayUp("west/2")} 0`);
-    await scrapeAll();
+    await scrapeAll("west: no standby", "west: server down");
     const missing = { kind: "server down", about: "west/2" };
     expect(await problemsOf("east/1")).toMatchObject([missing]);
     expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
     const top = await run("top", "--once", "--interval", "0.1");
     expect(top).toContain("\nregion east: east/1 active; east/2 standby\n");
     expect(top).toMatch(/^west +1 of 2 up /m);
-    expect(top).toMatch(/^server down for .*: west\/2\n {2}at east\/1.*: not connected to west\/2: /m);
+    expect(top).toMatch(/^server down for .*: west\/2\n {2}west\/1 says: "not connected to west\/2: /m);
   });
 
   test("a region without a server cannot be reached", async () => {
     await world.member("west/1").kill();
     await world.member("east/1").process.logged(/Region "west" cannot be reached/, 20_000);
     await shows("east/2", 'isthmus_region_up{region="west",own_region="east"} 0');
-    await scrapeAll();
+    await scrapeAll("east: region down");
     expect((await ask("east/1")).regions).toMatchObject({ west: { state: "down" } });
     expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down", about: "west" }]);
   });
