@@ -1,5 +1,5 @@
-// How many messages a resumable link had taken at which of its positions. The kept bytes may be compressed, so
-// only this tells how many messages the peer has acknowledged.
+// How many messages a resumable link had taken at which of its positions. The kept bytes may be compressed,
+// so only this tells how many messages the peer has acknowledged.
 
 /** Over this many marks, the newest one moves. Fewer messages then count as acknowledged, never more. */
 const MARKS_MAX = 1_024;
