@@ -25,7 +25,8 @@ export function listenError(place: string, error: unknown): Error & { readonly c
 export function dialFault(place: string, cause: SystemError | string): string {
   if (typeof cause === "string") return `dial ${place}: ${cause}`;
   // Bun 1.4 reports EHOSTUNREACH and ENETUNREACH as ECONNREFUSED too.
-  return `dial ${place}: ${causeOf(cause)}${cause.code === "ECONNREFUSED" ? " or no route to host" : ""}`;
+  if (cause.code === "ECONNREFUSED") return `dial ${place}: connection refused or no route to host`;
+  return `dial ${place}: ${causeOf(cause)}`;
 }
 
 /** The system's words for the error's code; the error's own message where it has none. */
