@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import type { Leafz } from "../../../src/monitoring-api/shapes/leafz.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { mtuBlackHole } from "../../lab/faults/packet-faults.ts";
+import { lose, mtuBlackHole } from "../../lab/faults/packet-faults.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -176,6 +176,20 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
     expect((await kindsOf(link.east)).filter((each) => each !== "link too slow")).toEqual([kind]);
     stop();
     await until("it is gone", async () => !(await kindsOf(link.east)).includes(kind), 40_000);
+  });
+
+  test.concurrent("a system that refuses BBR is logged once, and is a problem when lost packets slow it", async () => {
+    await using link = await regions(100, (sites) => {
+      sites.east.run(..."ip route change 198.18.0.0/16 dev wan congctl lock cubic".split(" "));
+      return gateways("2.15", { max_age: "1s" })(sites);
+    });
+    const { east } = link;
+    expect(await algorithmsOf(east)).toEqual(["cubic", "cubic"]);
+    expect(east.log.match(/does not allow BBR/g)).toHaveLength(1);
+    expect(await kindsOf(east)).toEqual([]);
+    lose(link.sites.east, 0.02);
+    link.offer(600 * KIB);
+    await until("it is named", async () => (await kindsOf(east)).includes("packet loss"), 40_000);
   });
 
   test.concurrent.each(["isthmus", "2.15"] as const)(
