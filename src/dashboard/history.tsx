@@ -7,8 +7,8 @@ import { urlOf } from "./api.ts";
 import { Chart, type Line } from "./chart.tsx";
 import { useAsked } from "./hooks.ts";
 
-/** `name`: a key of /historyz. */
-export function HistoryCharts({ name }: { name: string }): JSX.Element | null {
+/** `name`: a key of /historyz. `sum`: for a series of many peers, what follows the title. */
+export function HistoryCharts({ name, sum }: { name: string; sum?: string }): JSX.Element | null {
   const { answer } = useAsked<Historyz>(urlOf("historyz", { series: name }));
   if (answer === null) return null;
   const { at, series } = answer;
@@ -21,9 +21,9 @@ export function HistoryCharts({ name }: { name: string }): JSX.Element | null {
   ]);
   return (
     <section class="charts" aria-label="The last hour">
-      <Chart title="Messages" least={10} at={at} lines={messages!} text={perSecond} />
-      <Chart title="Bytes" least={1000} at={at} lines={octets!} text={bytesPerSecond} />
-      {name !== "total" && (
+      <Chart title={`Messages ${sum ?? ""}`.trim()} least={10} at={at} lines={messages!} text={perSecond} />
+      <Chart title={`Bytes ${sum ?? ""}`.trim()} least={1000} at={at} lines={octets!} text={bytesPerSecond} />
+      {sum === undefined && (
         <>
           <Chart
             title="Round trip"

@@ -67,7 +67,11 @@ export function MapPage(): JSX.Element {
           )}
         </div>
         <div>
-          <HistoryCharts name="total" />
+          {status.regions.length > 1 ? (
+            <HistoryCharts name="regions" sum="between regions" />
+          ) : (
+            <HistoryCharts name="total" sum="in all" />
+          )}
           <OtherClusters clusters={[...clusters].filter(([name]) => !linked.has(name))} />
           {links.length > 0 ? (
             <LinkTable cards={peers} history={history} />
@@ -203,7 +207,7 @@ function CardView(props: { place: CardPlace; servers: readonly ListedServer[] })
           <Name text={card.name} />
           <span class="rtt">{card.rttMillis === null ? "" : duration(card.rttMillis)}</span>
         </span>
-        {kind === "gateway" && <RegionServers links={links} active={card.report?.active} />}
+        {kind === "gateway" && <RegionServers links={links} report={card.report} />}
         {props.servers.length > 0 && <ServersLine servers={props.servers} />}
         {isThere ? (
           <>

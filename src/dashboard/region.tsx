@@ -5,6 +5,7 @@ import { duration, many, timeOf } from "../monitoring-api/format.ts";
 import { LINK_STATES, type LinkHealth, type LinkSummary } from "../monitoring-api/links.ts";
 import { roleText } from "../monitoring-api/regions.ts";
 import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
+import type { RegionReport } from "../monitoring-api/shapes/statusz.ts";
 import type { Picture } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
 
@@ -53,12 +54,14 @@ function iconOf({ role, link }: OwnRegion["servers"][number]): LinkHealth {
   return role === "active" ? "up" : role === "standby" ? "standby" : "connecting";
 }
 
-/** The servers of another region; nothing if it is one gateway. `active`: according to its report. */
+/** The servers of another region; nothing if it is one gateway. */
 export function RegionServers(props: {
   links: readonly LinkSummary[];
-  active: string | undefined;
+  report: RegionReport | undefined;
 }): JSX.Element | null {
-  const { links, active } = props;
+  const { links, report } = props;
+  const connectedText = (name: string): string =>
+    name === report?.active ? "active" : (report?.standbys ?? 0) > 0 ? "standby" : "connected";
   if (links.every(({ name, cluster }) => name === cluster)) return null;
   return (
     <span class="members">
@@ -69,7 +72,7 @@ export function RegionServers(props: {
             <StateIcon state={state} />
             <Name text={name === cluster ? "not met yet" : name} />
             <span class="role">
-              {state === "up" && name === active ? "active" : LINK_STATES[state].toLowerCase()}
+              {state === "up" ? connectedText(name) : LINK_STATES[state].toLowerCase()}
             </span>
           </span>
         ))}

@@ -33,8 +33,8 @@ try {
     speak(sender!, `orders.${from}.${to}`, 220, perSecond);
   }
   await Bun.sleep(WARM_MILLIS);
-  await take("map-light", "map", 930);
-  await take("map-dark", "map", 930, "dark");
+  await take("map-light", "map", 990);
+  await take("map-dark", "map", 990, "dark");
   await until("the standby takes over", () => yields("frankfurt/1"), 60_000);
   await Bun.sleep(10_000);
   await world.member("frankfurt/2").kill();
@@ -45,7 +45,7 @@ try {
   for (const name of ["singapore/2", "singapore/1"])
     await world.member(name).reload(withLogin("BILLING", login));
   await Bun.sleep(25_000);
-  await take("timeline-light", "timeline", 720);
+  await take("timeline-light", "timeline", 740);
 } finally {
   await browser.close();
   await world.close();

@@ -77,7 +77,7 @@ describeInBrowser("the dashboard", () => {
       expect(await sentToSingapore()).toBeLessThan(1.3 * BURST);
       // The burst is the top of the chart, and what followed is at its bottom.
       expect(await card("singapore").locator(".spark-out").getAttribute("d")).toMatch(/ 2\.0L.* 2[34]\.\d/);
-      await watched.page.getByRole("img", { name: /^Messages: out \d/ }).waitFor();
+      await watched.page.getByRole("img", { name: /^Messages between regions: out \d/ }).waitFor();
     });
 
     test("shows a cluster with one account down as degraded, and not as leaf nodes", async () => {

@@ -121,6 +121,16 @@ describe("the events", () => {
     ]);
   });
 
+  test("show a problem whose accounts change at every check, once", () => {
+    const timeline = new Timeline();
+    const events = new StatusEvents(timeline);
+    for (let now = 1; now < 10; now++) {
+      const problems = [{ kind: "account down", reason: "", accounts: ["A"], account_count: now }];
+      events.check({ regions: [], problems } as unknown as Statusz, now);
+    }
+    expect(timeline.read({ now: () => 0 })).toMatchObject([{ text: "account down: A and 2 more" }]);
+  });
+
   test("of another region are bounded, marked as its word, and displace none of ours", () => {
     const timeline = new Timeline();
     const events = new StatusEvents(timeline);

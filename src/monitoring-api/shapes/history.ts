@@ -5,7 +5,7 @@ import type { ResponseHead } from "./parts.ts";
 export interface Historyz extends ResponseHead {
   /** The times of the samples in seconds since 1970, oldest first. */
   readonly at: readonly number[];
-  /** By `total`, `gateway:SERVER`, `route:SERVER`, `hub:CLUSTER` or `spoke:CLUSTER`. */
+  /** By `total`, `regions`, `gateway:SERVER`, `route:SERVER`, `hub:CLUSTER` or `spoke:CLUSTER`. */
   readonly series: Readonly<Record<string, Series>>;
 }
 

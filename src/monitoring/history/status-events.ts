@@ -11,6 +11,8 @@ interface Tracked {
   readonly scope: string;
   /** When the scope was first found. */
   readonly at: Millis;
+  /** Number of checks in a row that have found it. */
+  readonly checks: number;
   /** The scope in the last event; null: there was none. */
   readonly shown: string | null;
 }
@@ -46,12 +48,13 @@ export class StatusEvents {
       const scope = scopeOf(problems);
       const isSame = earlier?.scope === scope;
       let shown = earlier?.shown ?? null;
-      // While the scope of a known problem changes, as when accounts return one by one, its event waits.
-      if (earlier !== undefined && (shown === null || (isSame && shown !== scope))) {
+      const checks = (earlier?.checks ?? 0) + 1;
+      // While the scope changes, as when accounts return one by one, the event waits; the first one not long.
+      if (earlier !== undefined && shown !== scope && (isSame || (shown === null && checks > 2))) {
         this.#add("problem", problems[0]!, scope, earlier.at);
         shown = scope;
       }
-      this.#tracked.set(key, { problems, scope, at: isSame ? earlier.at : now, shown });
+      this.#tracked.set(key, { problems, scope, checks, at: isSame ? earlier.at : now, shown });
     }
     for (const [key, { problems, shown }] of before)
       if (shown !== null && !this.#tracked.has(key)) this.#add("problem ended", problems[0]!, shown, now);

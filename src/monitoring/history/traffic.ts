@@ -77,19 +77,21 @@ export class TrafficHistory {
     this.#lastTotals = totals;
     yield;
     const last = new WeakMap<Session, Float64Array>();
-    const record = (recording: Recording | undefined, session: Session): void => {
-      if (recording === undefined || session.disconnectedAt !== NEVER) return;
+    const record = (session: Session, ...recordings: (Recording | undefined)[]): void => {
+      if (session.disconnectedAt !== NEVER) return;
       const { counters, startedAt } = session;
       const isNew = startedAt >= this.#lastAt;
       const before = this.#last.get(session) ?? (isNew ? new Float64Array(counters.length) : null);
-      recording.add(counters, before);
-      recording.addGauges(session);
+      for (const recording of recordings) {
+        recording?.add(counters, before);
+        recording?.addGauges(session);
+      }
       before?.set(counters);
       last.set(session, before ?? counters.slice());
     };
     for (const session of [...core.outbounds, ...core.inbounds])
-      if (session.ready) record(this.#choose(`gateway:${session.gateway}`), session);
-    for (const session of core.routes.ready) record(this.#choose(`route:${session.serverName}`), session);
+      if (session.ready) record(session, this.#choose("regions"), this.#choose(`gateway:${session.gateway}`));
+    for (const session of core.routes.ready) record(session, this.#choose(`route:${session.serverName}`));
     const leafs = core.leafs?.all ?? [];
     const busiest = yield* pick(leafs, {
       wanted: ({ ready, solicited }) => ready && !solicited,
@@ -99,7 +101,8 @@ export class TrafficHistory {
     for (const leaf of busiest.items) this.#choose(keyOf(leaf));
     yield* forEachInSlices(leafs, (leaf) => {
       if (!leaf.ready) return;
-      record(leaf.solicited ? this.#choose(keyOf(leaf)) : this.#recordings.get(keyOf(leaf)), leaf);
+      const recording = leaf.solicited ? this.#choose(keyOf(leaf)) : this.#recordings.get(keyOf(leaf));
+      if (recording !== undefined) record(leaf, recording);
     });
     this.#last = last;
     this.#store(now);
