@@ -15,11 +15,13 @@ import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
 import { OtherServers } from "../monitoring/common/other-servers.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import type { MonitorSource } from "../monitoring/common/source.ts";
+import { TimeBudget } from "../monitoring/common/time-budget.ts";
 import { History } from "../monitoring/history/history.ts";
 import { watchProblems } from "../monitoring/problems/watch.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
+import type { Problem } from "../monitoring-api/shapes/servers.ts";
 import { Driver } from "../net/driver.ts";
 import { SYSTEM_SOCKETS } from "../net/link/sockets.ts";
 import { Core } from "../server/core.ts";
@@ -53,7 +55,6 @@ interface StartedParts {
   /** Also serves the admin socket, with or without a monitoring port. */
   readonly monitor: MonitorServer;
   readonly system: SystemService;
-  readonly history: History;
 }
 
 /** How often to look whether a switchover has ended. Each of its steps has a time limit. */
@@ -144,7 +145,9 @@ export class IsthmusServer {
     });
     this.#driver.core = core;
     logMachineWarnings(log, core);
-    const source = this.#monitorSource(core);
+    const history = new History(core);
+    this.control.history = history;
+    const source = this.#monitorSource(core, history);
     const monitor = new MonitorServer(source, {
       now: () => this.#clock.now(),
       sleep: (millis) => this.#driver.sleep(millis),
@@ -155,9 +158,7 @@ export class IsthmusServer {
       () => this.#driver.planTurn(),
       monitor.clock,
     );
-    this.#started = { core, monitor, system, history: source.history };
-    this.control.history = source.history;
-    source.history.start(monitor.clock);
+    this.#started = { core, monitor, system };
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
@@ -167,7 +168,9 @@ export class IsthmusServer {
     logMonitoringListeners(log, null, configuration, staged.ports);
     this.#certificates.start();
     this.#credentials.watch(credentials);
-    this.#problemTimer = watchProblems(source, () => this.#driver.planTurn());
+    const slices = new TimeBudget(monitor.clock);
+    const record = (problems: readonly Problem[]) => slices.run(() => history.sample(problems));
+    this.#problemTimer = watchProblems(source, () => this.#driver.planTurn(), record);
     this.#runFiles.stage(configuration, ports, staged.ports).use();
     this.#driver.start((now) => {
       this.#gcTrigger.check(now);
@@ -273,7 +276,6 @@ export class IsthmusServer {
     this.#isReady = false;
     this.#certificates.stop();
     this.#credentials.stop();
-    this.#started?.history.stop();
     clearInterval(this.#problemTimer);
     if (this.#started !== null) {
       await this.switchOver("stop");
@@ -371,20 +373,19 @@ export class IsthmusServer {
     }
   }
 
-  #monitorSource(core: Core): MonitorSource & { readonly history: History } {
+  #monitorSource(core: Core, history: History): MonitorSource {
     const meter = new ProcessMeter();
-    const running = () => ({
-      configuration: withPorts(this.#loaded.configuration, this.#listeners.ports),
-      digest: this.#loaded.digest,
-      loadedAt: this.#loadedAt,
-      reloadFailed: this.control.reloadFailed,
-      notAfter: this.#tls.notAfter,
-    });
     return {
       core,
       servers: new OtherServers(this.#serverId),
-      running,
-      history: new History({ core, running }),
+      history,
+      running: () => ({
+        configuration: withPorts(this.#loaded.configuration, this.#listeners.ports),
+        digest: this.#loaded.digest,
+        loadedAt: this.#loadedAt,
+        reloadFailed: this.control.reloadFailed,
+        notAfter: this.#tls.notAfter,
+      }),
       process: () => meter.figures(),
       notReady: () => notReadyText(this.#loaded.configuration, this.#isReady, this.#isLame),
       tls: (session) => connectionTls(this.#driver.tlsOf(session)),

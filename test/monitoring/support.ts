@@ -9,7 +9,9 @@ import { NoErrors } from "../../src/lib/unexpected.ts";
 import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import type { MonitorSource } from "../../src/monitoring/common/source.ts";
-import { History, SAMPLE_MILLIS } from "../../src/monitoring/history/history.ts";
+import { History } from "../../src/monitoring/history/history.ts";
+import { PROBLEM_CHECK_MILLIS } from "../../src/monitoring/problems/log.ts";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
@@ -208,7 +210,7 @@ export class MonitoredInstance {
       dialRoute: () => {},
       passwordMatches: (given, wanted) => given === wanted,
     });
-    this.history = new History({ core: this.core, running: () => RUNNING });
+    this.history = new History(this.core);
     this.source = {
       core: this.core,
       history: this.history,
@@ -223,8 +225,8 @@ export class MonitoredInstance {
   /** Advances the clock to the next samples of the history, and takes them. */
   sample(times = 1): void {
     for (let i = 0; i < times; i++) {
-      this.now += SAMPLE_MILLIS;
-      runAtOnce(this.history.sample());
+      this.now += PROBLEM_CHECK_MILLIS;
+      runAtOnce(this.history.sample(problemsOf(this.core)));
     }
   }
 

@@ -4,17 +4,22 @@ import { dateOf, NEVER } from "../../lib/clock.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { dateText, rttText } from "../common/format.ts";
 import { problemsOfRegions, reportsByRegion, type ServerReport } from "../problems/all-regions.ts";
-import type { ProblemSource } from "../problems/problems.ts";
+import { type ProblemSource, problemsOfServer } from "../problems/problems.ts";
 
 export function statusz(source: ProblemSource): Statusz {
-  const { core } = source;
-  const reports = reportsByRegion(source);
+  return statusOf(source.core, problemsOfServer(source));
+}
+
+/** `problems`: those of this server. */
+export function statusOf(core: Core, problems: readonly Problem[]): Statusz {
+  const reports = reportsByRegion(core, problems);
   const [own] = reports.values();
   const others = [...regionStates(core)].map(([name, { state }]): RegionStatus => {
     const sessions = core.outbounds.filter(({ gateway }) => regionOf(gateway) === name);

@@ -6,18 +6,15 @@ import { dateOf, type Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { EventKind, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { HistorySource } from "../common/source.ts";
-import { type BudgetClock, TimeBudget } from "../common/time-budget.ts";
-import { statusz } from "../endpoints/statusz.ts";
-import type { ProblemSource } from "../problems/problems.ts";
+import { statusOf } from "../endpoints/statusz.ts";
 import { closedEvents, modeEvents } from "./connection-events.ts";
 import { StatusEvents } from "./status-events.ts";
 import { listText, Timeline } from "./timeline.ts";
 import { TrafficHistory } from "./traffic.ts";
-
-export const SAMPLE_MILLIS: Millis = 5_000;
 
 const CHANGE_KINDS: Readonly<Record<ChangeCause, EventKind>> = {
   start: "active",
@@ -34,41 +31,28 @@ export class History implements HistorySource {
   readonly #timeline = new Timeline();
   readonly #status = new StatusEvents(this.#timeline);
   readonly #traffic: TrafficHistory;
-  readonly #core: Core;
   readonly #region: string;
   /** What has happened until this time is in the timeline. */
   #collectedAt: Millis = 0;
-  #timer: Timer | undefined;
 
-  constructor(private readonly source: ProblemSource) {
-    const { core } = source;
-    this.#core = core;
+  constructor(private readonly core: Core) {
     this.#traffic = new TrafficHistory(core);
     this.#region = regionOf(core.options.gateway?.identity.gateway ?? "");
     this.#add(core.now(), "start", `${core.options.client.serverName}, version ${PRODUCT_VERSION}`);
   }
 
-  /** Samples until `stop`, with pauses for messages. */
-  start(clock: BudgetClock): void {
-    const budget = new TimeBudget(clock);
-    this.#timer = setInterval(() => budget.run(() => this.sample()), SAMPLE_MILLIS).unref();
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
-  }
-
-  *sample(): Sliced<void> {
+  /** Call it every five seconds with this server's problems. One sample must end before the next. */
+  *sample(problems: readonly Problem[]): Sliced<void> {
     yield* this.#traffic.sample();
     yield;
-    this.#status.check(statusz(this.source), this.#core.now());
+    this.#status.check(statusOf(this.core, problems), this.core.now());
     yield;
     this.#collect();
   }
 
   /** `result`: the changed keys, or why the reload was refused. */
   reloaded(result: readonly string[] | string): void {
-    const now = this.#core.now();
+    const now = this.core.now();
     if (typeof result === "string")
       this.#add(now, "reload refused", "the configuration is unchanged", result);
     else {
@@ -80,15 +64,15 @@ export class History implements HistorySource {
 
   traffic(key: string, samples: number): Pick<Historyz, "at" | "series"> {
     const { times, series } = this.#traffic.read(key, samples);
-    return { at: times.map((at) => Math.round(dateOf(this.#core.world.clock, at) / 1_000)), series };
+    return { at: times.map((at) => Math.round(dateOf(this.core.world.clock, at) / 1_000)), series };
   }
 
   events(): ServerEvent[] {
-    return this.#timeline.read(this.#core.world.clock);
+    return this.#timeline.read(this.core.world.clock);
   }
 
   #collect(): void {
-    const core = this.#core;
+    const { core } = this;
     const from = this.#collectedAt;
     this.#collectedAt = core.now();
     for (const { at, active, before, cause } of core.pair?.status.recent ?? []) {

@@ -3,12 +3,13 @@
 import { problemsOfRegions, reportsByRegion } from "../problems/all-regions.ts";
 import { isKnownKind } from "../problems/kinds.ts";
 import type { ProblemSource } from "../problems/problems.ts";
+import { problemsOfServer } from "../problems/problems.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf } from "./text.ts";
 
 /** Another region cannot make up labels: its name is that of a connection, and unknown kinds are one. */
 export function scrapeProblems(scrape: MetricsWriter, source: ProblemSource): void {
-  const problems = problemsOfRegions(source.core, reportsByRegion(source));
+  const problems = problemsOfRegions(source.core, reportsByRegion(source.core, problemsOfServer(source)));
   const series = Map.groupBy(problems, ({ region, kind, critical }) =>
     labelsOf({
       region,

@@ -4,13 +4,13 @@
 import { NEVER } from "../../lib/clock.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionProblem } from "../../monitoring-api/shapes/statusz.ts";
 import { type ProblemGroup, REPORT_PROBLEMS_MAX, type Report } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { isKnownKind, REMEDIES, STOPPING_KINDS } from "./kinds.ts";
 import { keyOfGroup, ownName, ownReport } from "./own-report.ts";
-import { type ProblemSource, problemsOfServer } from "./problems.ts";
 
 const NAMED_ACCOUNTS_MAX = 5;
 
@@ -25,9 +25,8 @@ export interface ServerReport {
 }
 
 /** The current reports by region, that of the active server first. Our own region is the first key. */
-export function reportsByRegion(source: ProblemSource): Map<string, ServerReport[]> {
-  const { core } = source;
-  const own = { gateway: ownName(core), report: ownReport(core, problemsOfServer(source)), session: null };
+export function reportsByRegion(core: Core, problems: readonly Problem[]): Map<string, ServerReport[]> {
+  const own = { gateway: ownName(core), report: ownReport(core, problems), session: null };
   const regions = Map.groupBy([own, ...receivedReports(core)], ({ gateway }) => regionOf(gateway));
   for (const reports of regions.values()) reports.sort(activeFirst);
   return regions;

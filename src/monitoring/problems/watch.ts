@@ -1,17 +1,27 @@
-// The timer that brings the list of problems to other servers and to the log.
+// The timer that brings the list of problems to other servers, to the log and to the history.
 
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { PROBLEM_CHECK_MILLIS, ProblemLog } from "./log.ts";
 import { type ProblemSource, problemsOfServer } from "./problems.ts";
 import { REPORT_MILLIS, ReportSender } from "./report-sender.ts";
 
-/** `flush` must send what was written to connections. The caller clears the timer. */
-export function watchProblems(source: ProblemSource, flush: () => void): Timer {
+/** `flush` must send what was written to connections. `record` gets the list whenever the log does. The
+ *  caller clears the timer. */
+export function watchProblems(
+  source: ProblemSource,
+  flush: () => void,
+  record: (problems: readonly Problem[]) => void,
+): Timer {
   const log = new ProblemLog(source.core.world.log);
   const sender = new ReportSender(source.core);
   let ticks = 0;
   return setInterval(() => {
-    if (++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0) log.check(problemsOfServer(source));
-    sender.send(() => problemsOfServer(source));
+    const isChecked = ++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0;
+    const problems = isChecked ? problemsOfServer(source) : null;
+    sender.send(() => problems ?? problemsOfServer(source));
     flush();
+    if (problems === null) return;
+    log.check(problems);
+    record(problems);
   }, REPORT_MILLIS).unref();
 }
