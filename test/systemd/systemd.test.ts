@@ -56,8 +56,8 @@ function eventually(machine: Machine, command: string, wanted: RegExp): Promise<
 }
 
 async function startNatsServer(machine: Machine, name: string, configuration: string): Promise<void> {
-  await Bun.write(join(machine.root, `root/${name}.conf`), configuration);
-  await machine.run(`systemd-run --unit ${name} nats-server -c /root/${name}.conf`);
+  await Bun.write(join(machine.root, `srv/${name}.conf`), configuration);
+  await machine.run(`systemd-run --unit ${name} nats-server -c /srv/${name}.conf`);
   await eventually(machine, `journalctl -u ${name}`, /Server is ready/);
 }
 
@@ -70,7 +70,7 @@ describe.skipIf(why !== undefined)("one machine:", () => {
 
   beforeAll(async () => {
     machine = await machines.boot("one");
-    await $`cp ${DEB} ${NEWER_DEB} ${machine.root}/root/`.cwd(machines.dir);
+    await $`cp ${DEB} ${NEWER_DEB} ${machine.root}/srv/`.cwd(machines.dir);
   }, SETUP_MILLIS);
 
   test("the .deb starts nothing; its service starts as shipped, although the cluster is down", async () => {
@@ -169,7 +169,7 @@ describe.skipIf(why !== undefined)("one machine:", () => {
   });
 
   test.skipIf(!hasRpm)("the .rpm creates the user, runs, and is removed", async () => {
-    await $`cp *.rpm ${machine.root}/root/`.cwd(machines.dir);
+    await $`cp *.rpm ${machine.root}/srv/`.cwd(machines.dir);
     // The database of rpm is empty on Debian.
     await run("userdel isthmus && rpm --install --nodeps *.rpm && systemctl enable --now isthmus");
     await crosses();
@@ -201,7 +201,7 @@ describe.skipIf(why !== undefined)("install.sh, with a pair:", () => {
   }, SETUP_MILLIS);
 
   test("it configures a host that runs the package as shipped, and one without the package", async () => {
-    await machines.run("scp", DEB, "root@gw-1:/root/");
+    await machines.run("scp", DEB, "root@gw-1:/srv/");
     await first.run(`dpkg --install ${DEB} && systemctl start isthmus && useradd nats && mkdir /etc/nats`);
     await Bun.write(
       join(first.root, "etc/nats/nats.conf"),

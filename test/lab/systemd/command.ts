@@ -10,7 +10,7 @@ export async function machinesCommand(hosts: string[]): Promise<boolean> {
   for (const host of hosts) await machines.boot(host);
   console.log(`The machines run until Ctrl-C. In another shell:
   export PATH=${machines.programs}:$PATH
-  scp dist/*.deb root@${hosts[0]}:/root/
+  scp dist/*.deb root@${hosts[0]}:/srv/
   ssh root@${hosts[0]} [COMMAND]`);
   return new Promise(() => {});
 }

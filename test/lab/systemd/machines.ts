@@ -14,7 +14,7 @@ import { debianRoot } from "./debian-root.ts";
 const BOOT_MILLIS = 60_000;
 const PATH = "/usr/local/bin:/usr/sbin:/usr/bin";
 
-/** An interrupted test kills its children. The command behind these words gets SIGTERM then, and cleans up. */
+/** An interrupted test kills its children. The command behind these words then gets SIGTERM. */
 const GUARD = ["timeout", "12h", "setpriv", "--pdeathsig", "TERM"];
 
 /** Why there can be no machines here; undefined if there can. */
@@ -29,7 +29,7 @@ export interface Machine {
   readonly host: string;
   /** Its root folder on this machine. /run and /tmp are not in it. */
   readonly root: string;
-  /** Runs a shell command as root, and returns both outputs. Throws them if the command fails. */
+  /** Runs a shell command as root in /srv, and returns both outputs. Throws them if the command fails. */
   run(command: string): Promise<string>;
 }
 
@@ -41,12 +41,13 @@ export class Machines {
   readonly #processes: ServerProcess[] = [];
 
   constructor() {
-    process.once("exit", () => rmSync(this.dir, { recursive: true, force: true }));
+    // Unlike rmSync, rm goes on when a machine that is ending deletes a file first.
+    process.once("exit", () => Bun.spawnSync(["rm", "-rf", this.dir]));
     mkdirSync(this.programs);
     const enter = `nsenter --all --target "$(cat ${this.dir}/$host.pid)" env -i HOME=/root TERM=$TERM PATH=${PATH}`;
     const path = `s#^root@([^:]*):#${this.dir}/\\1#`;
     for (const [name, script] of Object.entries({
-      ssh: `host=\${1#root@}; shift; exec ${enter} sh -c "cd; \${*:-bash}"`,
+      ssh: `host=\${1#root@}; shift; exec ${enter} sh -c "cd /srv; \${*:-bash}"`,
       scp: `for word; do shift; set -- "$@" "$(echo "$word" | sed -E '${path}')"; done; exec cp "$@"`,
     }))
       writeFileSync(join(this.programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
