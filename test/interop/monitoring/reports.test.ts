@@ -4,9 +4,12 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { type ExplanationLine, explanationOf } from "../../../src/monitoring-api/explanation.ts";
 import type { Explainz } from "../../../src/monitoring-api/shapes/explainz.ts";
 import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { REPORT_FIELD, REPORT_PROBLEMS_MAX } from "../../../src/protocol/report.ts";
+import { cut, gatewayCables } from "../../lab/faults/faults.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { RawAcceptor } from "../../lab/raw/raw-gateway.ts";
 import { firedAlerts, PROMTOOL } from "../../lab/tools/promtool.ts";
 import { descriptionOf, SMALLEST, withGateways, withLogin } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -198,6 +201,57 @@ describeWith("a region of nats-servers", ["isthmus", "2.15"], () => {
       expect(world.member("north").log).not.toMatch(/isthmus_report"|wrong port|Gateway connection closed/i);
     } finally {
       await world.close();
+    }
+  });
+});
+
+describeWith("a report", ["isthmus"], () => {
+  test("does not count while its link is cut, and is up to date when the link has resumed", async () => {
+    const common = { kind: "isthmus", cabled: true } as const;
+    const world = await World.start({
+      clusters: [
+        { ...common, name: "east", gateways: ["west"] },
+        { ...common, name: "west", gateways: ["east"] },
+      ],
+    });
+    try {
+      const [east, west] = [world.member("east"), world.member("west")];
+      const before = west.config;
+      await west.reload((config) => ({ ...config, no_such_key: 1 }));
+      await lists(east, ["west: reload failed"]);
+      const repair = cut("sever", gatewayCables(world, [east], [west]));
+      await until("west is unknown", async () => (await statusOf(east)).regions[1]!.report === undefined);
+      expect((await statusOf(east)).problems).toMatchObject([{ region: "east", about: "west" }]);
+      await west.reload(() => before);
+      repair();
+      await east.process.logged(/Connection to gateway "west" resumed/, 20_000);
+      await until("west is known", async () => (await statusOf(east)).regions[1]!.report !== undefined);
+      await lists(east, []);
+    } finally {
+      await world.close();
+    }
+  });
+
+  test("in a flood of 5,000 replaces the one before, and the server goes on", async () => {
+    const acceptor = new RawAcceptor({ gateway: "RAW" });
+    const gateways = [{ name: "RAW", urls: [`nats://127.0.0.1:${acceptor.port}`] }];
+    const world = await World.start({
+      clusters: [{ name: "east", kind: "isthmus", gateways: [], gateway: { gateways } }],
+    });
+    try {
+      const east = world.member("east");
+      const link = await acceptor.dialed();
+      const line = (kind: string) => {
+        const problems = Array.from({ length: 50 }, (_, about) => ({ kind, about: `${about}` }));
+        return `INFO ${JSON.stringify({ [REPORT_FIELD]: { problems } })}\r\n`;
+      };
+      link.send(Array.from({ length: 5_000 }, (_, i) => line(`kind ${i}`)).join(""));
+      await lists(east, ["east! region down", ...Array(REPORT_PROBLEMS_MAX).fill("RAW: kind 4999")]);
+      expect((await fetch(`${east.monitorUrl}/healthz`)).status).toBe(200);
+      expect(east.log).not.toContain("kind 4");
+    } finally {
+      await world.close();
+      acceptor.close();
     }
   });
 });
