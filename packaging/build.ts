@@ -1,6 +1,6 @@
-// `bun run build`: writes all files of a release to dist/: for each platform an executable, a .deb and an .rpm;
-// the container image, the Helm chart, a list of components with their licences, and checksums. Arguments
-// name the platforms to build for, and --to another folder.
+// `bun run build`: writes all files of a release to dist/: for each platform an executable, a .deb and an
+// .rpm; the container image, the Helm chart, a list of components with their licences, and checksums.
+// Arguments name the platforms to build for, and --to another folder.
 
 import { linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
