@@ -1,4 +1,4 @@
-// `isthmus top`: shows the problems and the current rates of links, accounts and clients, once or continuously.
+// `isthmus top`: shows the problems, and the current rates of links, accounts and clients.
 
 import { bytes, count } from "../monitoring-api/format.ts";
 import { roleText } from "../monitoring-api/regions.ts";
@@ -59,7 +59,7 @@ const RATES = ["IN/S", "OUT/S", "IN B/S", "OUT B/S"];
 /** Bytes on the wire to other regions, and their cost. */
 const USAGE = ["WIRE TODAY", "WIRE MONTH"];
 
-/** Shows every region, and `limit` of the problems, of the other links, of the accounts and of the clients. */
+/** Shows every region, and up to `limit` problems, other links, accounts and clients. */
 function linesOf(rates: Rates, place: string, columns: number, limit: number): string[] {
   const { links, accounts, clients } = rates;
   const regions = links.filter(({ kind }) => kind === "gateway");
