@@ -94,6 +94,6 @@ export function titleOf(problem: RegionProblem, now: string): string {
 
 export function reasonOf({ servers, reported, reason }: RegionProblem): string {
   const finders = servers.join(", ");
-  if (reported) return `${finders} ${servers.length === 1 ? "says" : "say"}: ${JSON.stringify(reason)}`;
+  if (reported) return `${finders} ${servers.length === 1 ? "says" : "say"}: ${reason}`;
   return finders === "" ? reason : `at ${finders}: ${reason}`;
 }

@@ -42,7 +42,7 @@ west    up           81.5 ms  west/1  1         1 of 3       1
 ? north: nats-servers send no report
 
 account down in west for 2 min 5 s: EU, US
-  west/1, west/2 say: "connection refused"
+  west/1, west/2 say: connection refused
   remedy: start the cluster`);
 });
 
@@ -58,7 +58,7 @@ test("many problems stay on one screen with every kind and region, and --all sho
   expect(
     lines.filter((line) => /^49\d more \(isthmus status --all\) in west, east$/.test(line)),
   ).toHaveLength(2);
-  expect(linesOf(problems, REGIONS, true).filter((line) => line.includes('"#'))).toHaveLength(1_000);
+  expect(linesOf(problems, REGIONS, true).filter((line) => line.includes(": #"))).toHaveLength(1_000);
 });
 
 test("another region's text stays within 80 columns, is escaped, and cannot pose as a remedy", () => {

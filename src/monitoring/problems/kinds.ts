@@ -48,7 +48,7 @@ export const REMEDIES = {
   "latency not tracked": "measure in the requester, or use nats-server's gateways",
   "leaf nodes not preferred":
     "give the group a member in the cluster itself, or give each region a group of its own",
-  "reload failed": "isthmus plan shows what is wrong with the file; correct it, and run isthmus reload",
+  "reload failed": "on that server, isthmus plan shows what is wrong; correct the file, and reload",
   "certificate expires": "replace the certificate and its key; no reload is needed",
 } as const;
 

@@ -129,7 +129,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     const top = await run("top", "--once", "--interval", "0.1");
     expect(top).toContain("\nregion east: east/1 active; east/2 standby\n");
     expect(top).toMatch(/^west +1 of 2 up /m);
-    expect(top).toMatch(/^server down for .*: west\/2\n {2}west\/1 says: "not connected to west\/2: /m);
+    expect(top).toMatch(/^server down for .*: west\/2\n {2}west\/1 says: not connected to west\/2: /m);
   });
 
   test("a region without a server cannot be reached", async () => {
