@@ -53,6 +53,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   check: {
     says: "Report all errors and warnings of a configuration file",
     words: [],
+    extraWordAdvice: "write isthmus check -c FILE",
     flags: [CONFIG, JSON_OUTPUT],
     run: check,
   },

@@ -87,7 +87,7 @@ describe("mistakes", () => {
   });
 
   test.each([
-    ["check isthmus.yaml", 'unexpected argument "isthmus.yaml"; see --help'],
+    ["check isthmus.yaml", 'unexpected argument "isthmus.yaml"; write isthmus check -c FILE'],
     ["check -p 1", "unknown flag -p; see --help"],
     ["import", "missing <nats.conf>; see --help"],
     ["explain a", "missing <subject>; see --help"],
