@@ -40,6 +40,8 @@ const SLOWEST = [
   "test/interop/link/slow.test.ts",
   "test/interop/failover/failures.test.ts",
   "test/packaging/pages.test.ts",
+  "test/interop/network/lost-packets.test.ts",
+  "test/interop/network/outages.test.ts",
   "test/interop/examples/demo.test.ts",
   "test/interop/leaf/compression.test.ts",
   "test/interop/scenarios/bench.test.ts",

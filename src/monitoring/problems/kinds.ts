@@ -24,7 +24,7 @@ export const REMEDIES = {
   "cluster partly reached": "give each server of the cluster a remote of its own, with hub: true",
   "duplicate link": "remove one of the two connections",
   "no progress":
-    "if small packets pass, it is an MTU black hole: lower the MTU, clamp the MSS on the router, or set net.ipv4.tcp_mtu_probing=1",
+    "if small packets pass, it is an MTU black hole: lower the MTU of this machine, or clamp the MSS on the router",
   "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
   "send buffer":
     "raise the third value of the sysctl net.ipv4.tcp_wmem on this machine to three times bandwidth times round trip",

@@ -100,10 +100,15 @@ export function isAccountUp(remote: LeafRemote): boolean {
   return state === "connected" || state === "standby";
 }
 
+/** The handshake of TLS has the first large packets of a connection. If they vanish, it ends without an
+ *  alert, by the time limit of either side. */
+const SILENT_HANDSHAKE = /^TLS handshake error: .*(?:timeout|disconnected|closed)/;
+
 export function outageOf({ world }: Core, remote: GatewayRemote | LeafRemote): Omit<Found, "kind"> {
   const { name, reason: code, lastError, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
-  return { about: name, reason: `not connected to ${name}: ${lastError || code}`, code, ...since };
+  const hint = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
+  return { about: name, reason: `not connected to ${name}: ${lastError || code}${hint}`, code, ...since };
 }
 
 function credentials({ options, world }: Core): Iterable<Found> {
