@@ -32,6 +32,12 @@ export function whyNoWan(): string | undefined {
   return trial.success ? undefined : "a network namespace with a TUN device needs root";
 }
 
+/** The folders of networks that are not closed. An interrupted run leaves none behind. */
+const dirs = new Set<string>();
+process.once("exit", () => {
+  for (const dir of dirs) rmSync(dir, { recursive: true, force: true });
+});
+
 export class Wan<Name extends string = string> {
   readonly sites = {} as Record<Name, Site>;
   readonly #dir = mkdtempSync(join(tmpdir(), "isthmus-wan-"));
@@ -40,6 +46,7 @@ export class Wan<Name extends string = string> {
   /** Site `east` has the host name `east.test`. */
   static async open<Name extends string>(roundTripMillis: number, ...names: Name[]): Promise<Wan<Name>> {
     const wan = new Wan<Name>();
+    dirs.add(wan.#dir);
     const { child, output } = await wan.#start("delay-line.ts", names.length, roundTripMillis / 2);
     for (const [index, fd] of (JSON.parse(output) as number[]).entries())
       wan.sites[names[index]!] = wan.#siteOf(names[index]!, index, child, `/proc/${child.pid}/fd/${fd}`);
@@ -53,6 +60,7 @@ export class Wan<Name extends string = string> {
       await child.exited;
     }
     rmSync(this.#dir, { recursive: true, force: true });
+    dirs.delete(this.#dir);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
