@@ -49,13 +49,19 @@ export const CASES: readonly Case[] = [
     says: "the same with 1 % loss",
     measure: (regions, quick) => throughput(regions, 0.01, quick),
   },
-  { name: "buffer", says: "age of urgent messages; 1 Mbit/s, overloaded, buffer of 4 s", measure: urgent },
-  outage("outage: black hole", "messages lost, longest gap: black hole of 10 s", (site) =>
-    during(blackHole(site), 10_000),
+  {
+    name: "buffer",
+    says: "age of urgent messages on a full 1 Mbit/s link with a 4 s buffer",
+    measure: urgent,
+  },
+  outage(
+    "outage: black hole",
+    "messages lost of 200 a second, and longest gap: a black hole of 10 s",
+    (site) => during(blackHole(site), 10_000),
   ),
   outage("outage: firewall", "a firewall forgets silently", (site) => forget(site, "drop")),
   outage("outage: address", "a new address", renumber),
-  { name: "outage: MTU", says: "MTU black hole", isOutage: true, measure: mtu },
+  { name: "outage: MTU", says: "an MTU black hole", isOutage: true, measure: mtu },
 ];
 
 /** Random bytes, which cannot be compressed. */
@@ -64,14 +70,14 @@ function noise(bytesPerSecond: number, bodyBytes: number, to: number): Offer {
   return { account: "APP", subject: "bulk", perSecond, body: bodyBytes, from: 0, to };
 }
 
-/** The payload that arrives after the first third of the time, in which TCP finds its rate. */
+/** The payload that arrives while the load lasts, which includes TCP's slow start. */
 async function throughput(regions: WanWorld, loss: number, quick: boolean): Promise<Outcome> {
   const [seconds, bodyBytes] = [quick ? 3 : 15, 10_000];
   const load = await Load.connect(regions, [noise(20 * MBIT, bodyBytes, seconds)]);
   lose(regions.west, loss);
   await load.run(0);
-  const { length } = load.flows[0]!.arrivals.filter(({ at }) => at > seconds / 3 && at <= seconds);
-  const mbitPerSecond = (length * bodyBytes) / MBIT / ((2 / 3) * seconds);
+  const { length } = load.flows[0]!.arrivals.filter(({ at }) => at <= seconds);
+  const mbitPerSecond = (length * bodyBytes) / MBIT / seconds;
   return { text: mbitPerSecond.toFixed(1), values: { mbitPerSecond } };
 }
 
@@ -90,7 +96,7 @@ async function urgent(regions: WanWorld, quick: boolean): Promise<Outcome> {
 }
 
 /** nats-server gives up a silent gateway after three PINGs, which take up to a minute. */
-const RECOVERY_MILLIS = 75_000;
+const RECOVERY_MILLIS = 60_000;
 
 /** 100 messages a second. */
 const STEADY = { batch: 5, everyMillis: 50 };
