@@ -31,10 +31,8 @@ const SIDECARS = "gw-1.east,gw-2.east,gw-1.west,gw-2.west";
 /** A page with one block. */
 const block = (marks: string, text: string): string => `\`\`\`${marks}\n${text}\n\`\`\`\n`;
 
-const NO_PROBLEMS = block(
-  `sh run at=${SIDECARS}`,
-  "curl -s 'http://127.0.0.1:8221/healthz?details=1' | awk '{ print } /problems/ { exit 1 } END { if (!NR) exit 1 }'",
-);
+/** Each sidecar names the active servers of both regions, so it has the other region's report. */
+const NO_PROBLEMS = `${block(`sh run at=${SIDECARS}`, "isthmus status")}\nIt prints \`east/\` and \`west/\`.\n`;
 
 /** The text with the regions in each other's place. */
 function exchanged(text: string): string {
