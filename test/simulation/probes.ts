@@ -84,6 +84,12 @@ export class Probes {
     this.world.clock.after(millis, () => probe?.outlet.put(`UNSUB ${sid}\r\n`));
   }
 
+  /** Makes each client of a server send this many messages at once. */
+  burst(host: string, count: number): void {
+    for (const probe of this.#open.filter(({ server }) => server.host === host))
+      for (let i = 0; i < count; i++) this.#publish(probe);
+  }
+
   get #open(): Probe[] {
     return this.#all.filter(({ end }) => !end.connection.isOver);
   }
@@ -97,20 +103,25 @@ export class Probes {
       end.events = { data: this.#readerOf(probe), drain: () => outlet.flush(), gone: failed };
       outlet.put(`CONNECT ${JSON.stringify({ verbose: false, user: account, pass: account })}\r\n`);
       outlet.put(`SUB news 1\r\nSUB news ${server.region} 2\r\n`);
-      this.#publishSteadily(probe, this.#all.push(probe) - 1);
+      this.#all.push(probe);
+      this.#publishSteadily(probe);
     };
     network.dial({ from: server.host, to: server.host, port: CLIENT_PORT, failed, opened });
   }
 
-  #publishSteadily({ end, outlet, sentAt }: Probe, id: number): void {
+  #publishSteadily(probe: Probe): void {
     const { clock, random } = this.world;
     const publish = (): void => {
-      if (end.connection.isOver) return;
-      const text = `#${id} ${sentAt.push(clock.now()) - 1}`;
-      outlet.put(`PUB news ${text.length}\r\n${text}\r\n`);
+      if (probe.end.connection.isOver) return;
+      this.#publish(probe);
       clock.after(this.periodMillis, publish);
     };
     clock.after(below(random, this.periodMillis), publish);
+  }
+
+  #publish(probe: Probe): void {
+    const text = `#${this.#all.indexOf(probe)} ${probe.sentAt.push(this.world.clock.now()) - 1}`;
+    probe.outlet.put(`PUB news ${text.length}\r\n${text}\r\n`);
   }
 
   #readerOf(probe: Probe): (chunk: Uint8Array) => void {

@@ -1,6 +1,7 @@
 // The election with whole servers. `SIM_SEEDS=50` adds new seeds; `bun run sim replay SEED` shows one.
 
 import { expect, test } from "bun:test";
+import { SWITCHOVER_PREFIX } from "../../../src/sessions/common/switchover-group.ts";
 import { seeds } from "../support.ts";
 import { RegionDeployment } from "./deployment.ts";
 import { PAIR } from "./layout.ts";
@@ -51,6 +52,32 @@ test("faults of the standby and a pause of the active server can add up to a fai
   );
   const outcome = runTrial(trial);
   expect([violationsOf(trial, outcome), outcome.twiceMillis]).toEqual([["false change: 1"], 0]);
+});
+
+// A known limit, see "Limits" in docs/guide/high-availability.md. The hubs here are Isthmus servers, which
+// pass no message from a route to another route. So any simulated switchover can lose a message, rarely.
+test("a switchover beside Isthmus servers loses one in a hundred messages that are on a route", () => {
+  const world = new RegionDeployment(1, PAIR, 100);
+  // Each sidecar reaches one hub. The third hub publishes a burst as the old server leaves the queue group.
+  for (const [i, each] of world.east.entries()) world.sever(each, world.hubs.toSpliced(i, 1), 60_000);
+  for (const route of world.paths(world.named("hub3.east"), world.hubs)) route.delayMillis = 20;
+  let hasLeft = false;
+  world.network.watch = ({ onLine }) =>
+    onLine.push((_, { verb, rest }) => {
+      if (hasLeft || verb !== "LS-" || !rest.startsWith(`news ${SWITCHOVER_PREFIX}`)) return;
+      hasLeft = true;
+      world.probes.burst("hub3.east", 1_000);
+    });
+  world.start();
+  const from = world.clock.now();
+  const { active } = world;
+  active.command(() => active.core.pair!.yield("yield", active.core.now()));
+  world.pass(2_500);
+  expect([hasLeft, world.changes, world.violations]).toEqual([true, 1, []]);
+  const strayed = world.probes.strayed(from, world.clock.now() - 200);
+  for (const each of strayed) expect(each).toMatch(/of hub3\.east reached .*west 0 times$/);
+  // Of 1,000 messages in each of two accounts.
+  expect(strayed.filter((each) => each.includes("hub1.west")).length).toBeWithin(5, 45);
 });
 
 test("a seed always runs the same way", () => {
