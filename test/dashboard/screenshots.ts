@@ -45,7 +45,7 @@ try {
   for (const name of ["singapore/2", "singapore/1"])
     await world.member(name).reload(withLogin("BILLING", login));
   await Bun.sleep(25_000);
-  await take("timeline-light", "timeline", 740);
+  await take("timeline-light", "timeline", 730);
 } finally {
   await browser.close();
   await world.close();
