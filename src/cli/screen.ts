@@ -32,7 +32,7 @@ export function cut(text: string, columns: number): string {
 }
 
 /** Breaks the text into lines. All but the first are indented by four, so no text can pose as a heading. */
-export function wrapped(indent: string, text: string, columns: number): string[] {
+export function wrapped(text: string, columns: number, indent = "  "): string[] {
   const lines = Bun.wrapAnsi(printable(text), columns - 4, { hard: true }).split("\n");
   return lines.map((line, at) => (at === 0 ? indent : "    ") + line);
 }

@@ -18,7 +18,7 @@ export async function status(server: ServerClient, { flags }: Invocation, out: O
   return found.problems.length === 0 ? 0 : EXIT_REFUSED;
 }
 
-/** Exceeds the screen only with `isWhole`, or to show every region and one problem of each kind. */
+/** Exceeds the screen only with `isWhole`, or to show every region and one problem. */
 export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole = false): string[] {
   const { server_name: name, version, regions, problems } = found;
   const head = [
@@ -56,29 +56,38 @@ function regionCells({ name, link, rtt, report }: RegionStatus, all: readonly Re
 function unknownLines(regions: readonly RegionStatus[], columns: number): string[] {
   const silent = regions.filter(({ link, unknown }) => unknown !== undefined && link !== "down");
   return [...Map.groupBy(silent, ({ unknown }) => unknown)].flatMap(([why, group]) =>
-    wrapped("", `? ${group.map(({ name }) => name).join(", ")}: ${why}`, columns),
+    wrapped(`? ${group.map(({ name }) => name).join(", ")}: ${why}`, columns, ""),
   );
 }
 
-/** Of problems with the same remedy, shows `limit` and names the regions of the rest. */
+/** Shows `limit` problems, and names the rest. Problems with the same remedy stand together. */
 function problemLines({ now, problems }: Statusz, columns: number, limit: number): string[] {
-  return [...Map.groupBy(problems, ({ remedy }) => remedy)].flatMap(([remedy, group]) => {
-    const rest = group.slice(limit);
-    const regions = [...new Set(rest.map(({ region }) => region))].join(", ");
-    return [
+  const ordered = firstOfEachKindFirst(problems);
+  const shown = [...Map.groupBy(ordered.slice(0, limit), ({ remedy }) => remedy)].flatMap(
+    ([remedy, group]) => [
       "",
-      ...group
-        .slice(0, limit)
-        .flatMap((problem) => [
-          cut(titleOf(problem, now), columns),
-          ...wrapped("  ", reasonOf(problem), columns),
-        ]),
-      ...(rest.length === 0
-        ? []
-        : [cut(`${rest.length} more (isthmus status --all) in ${regions}`, columns)]),
-      ...wrapped("  ", `remedy: ${remedy}`, columns),
-    ];
-  });
+      ...group.flatMap((problem) => [
+        cut(titleOf(problem, now), columns),
+        ...wrapped(reasonOf(problem), columns),
+      ]),
+      ...wrapped(`remedy: ${remedy}`, columns),
+    ],
+  );
+  const rest = ordered.slice(limit);
+  if (rest.length === 0) return shown;
+  const names = [...new Set(rest.map(({ kind, region }) => `${kind} in ${region}`))].join(", ");
+  return [
+    ...shown,
+    "",
+    `${rest.length} more, which isthmus status --all shows:`,
+    ...wrapped(names, columns).slice(0, 2),
+  ];
+}
+
+function firstOfEachKindFirst(problems: readonly RegionProblem[]): RegionProblem[] {
+  const kinds = Map.groupBy(problems, ({ kind, region }) => `${kind} ${region}`);
+  const firsts = new Set(kinds.values().map((group) => group[0]!));
+  return [...firsts, ...problems.filter((problem) => !firsts.has(problem))];
 }
 
 /** Such as "region down for 5 s: west", or "account down in west for 5 s: 1000 accounts: EU, US, …". */

@@ -46,7 +46,7 @@ account down in west for 2 min 5 s: EU, US
   remedy: start the cluster`);
 });
 
-test("many problems stay on one screen with every kind and region, and --all shows each", () => {
+test("many problems stay on one screen, each kind in each region first, and --all shows each", () => {
   const kinds = ["account down", "credentials expire"] as const;
   const problems = Array.from({ length: 1_000 }, (_, at): RegionProblem => {
     const kind = kinds[at % 2]!;
@@ -54,10 +54,9 @@ test("many problems stay on one screen with every kind and region, and --all sho
   });
   const lines = linesOf(problems);
   expect(lines.length).toBeLessThanOrEqual(23);
-  for (const kind of kinds) expect(lines.join("\n")).toContain(`${kind} in west`);
-  expect(
-    lines.filter((line) => /^49\d more \(isthmus status --all\) in west, east$/.test(line)),
-  ).toHaveLength(2);
+  for (const kind of kinds)
+    for (const region of ["west", "east"]) expect(lines.join("\n")).toContain(`${kind} in ${region}`);
+  expect(lines.join("\n")).toMatch(/^99\d more, which isthmus status --all shows:\n {2}\w/m);
   expect(linesOf(problems, REGIONS, true).filter((line) => line.includes(": #"))).toHaveLength(1_000);
 });
 
@@ -73,4 +72,14 @@ test("another region's text stays within 80 columns, is escaped, and cannot pose
     expect(lines.join("")).not.toMatch(/\p{Cc}|\u202e/u);
     expect(lines.filter((line) => line.startsWith("  remedy:"))).toEqual(["  remedy: start the cluster"]);
   }
+});
+
+test("another region cannot push our own problem off the screen", () => {
+  const own = { ...PROBLEM, region: "east", servers: ["east/1"], reported: false };
+  const reported = Object.entries(REMEDIES).map(([kind, remedy]) => {
+    return { ...PROBLEM, kind, remedy, reason: "界".repeat(300) };
+  });
+  const lines = linesOf([own, ...reported]);
+  expect(lines.length).toBeLessThanOrEqual(23);
+  expect(lines).toContain("  at east/1: connection refused");
 });
