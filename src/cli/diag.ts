@@ -10,6 +10,7 @@ import type { ServerClient } from "./server-client.ts";
 /** Monitoring endpoints by file name in the archive. */
 const ENDPOINTS: Readonly<Record<string, string>> = {
   "statusz.json": "/statusz",
+  "eventz.json": "/eventz",
   "varz.json": "/varz",
   "gatewayz.json": "/gatewayz?accs=1",
   "leafz.json": "/leafz?history=1",
