@@ -43,6 +43,7 @@ function regions(fastPath = true) {
   b.send(start("B", "$G"), complete("B", "$G"));
   c.send(start("C", "$G"), complete("C", "$G"));
   const fromB = server.inbound("B");
+  server.inbound("C");
   return {
     server,
     hub,

@@ -36,10 +36,10 @@ for (const kind of ["hub", "inbound", "route"] as const) {
     expect([peer.ended, counters[Count.TooLarge]]).toEqual([null, cuts.length * dropped.length]);
     server.wait(1_000);
     // The gateway of this test connects in one direction only.
-    const kinds = problemsOf(server.core).map(({ kind }) => kind);
-    expect(kinds.filter((kind) => kind !== "region down")).toEqual(["message too large"]);
+    const kinds = () => problemsOf(server.core).flatMap(({ kind }) => (kind === "region down" ? [] : kind));
+    expect(kinds()).toEqual(["message too large"]);
     server.wait(60_000);
-    expect([peer.ended, problemsOf(server.core)]).toEqual([null, []]);
+    expect([peer.ended, kinds()]).toEqual([null, []]);
   });
 }
 

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { Log } from "../../../src/lib/log.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
 import type { CloseReason } from "../../../src/sessions/common/close.ts";
+import { LinkProgress } from "../../../src/sessions/common/link-progress.ts";
 import { parseLeafUrl } from "../../../src/sessions/leaf/leaf-url.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { type LeafDialRequest, type LeafRemote, LeafRemotes } from "../../../src/sessions/leaf/remotes.ts";
@@ -93,7 +94,7 @@ class Bench {
   open(isReady = true): string {
     const { remote, url } = this.take();
     const times = { startedAt: this.now, lastActivity: this.now };
-    const fields = { ready: isReady, isStandby: false, cluster: "", ...times };
+    const fields = { ready: isReady, isStandby: false, cluster: "", progress: new LinkProgress(), ...times };
     this.session = fields as Partial<LeafSolicited> as LeafSolicited;
     this.remotes.opened(remote, this.session);
     if (isReady) this.remotes.ready(this.session, this.now);

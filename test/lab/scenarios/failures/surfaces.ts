@@ -162,10 +162,10 @@ class Dashboard {
 
   async #timeline(): Promise<Seen[]> {
     await this.page.getByRole("tab", { name: "Timeline" }).click();
-    const events = await this.page.locator(".event-down").filter({ hasText: "leaf connection" }).all();
+    const events = await this.page.locator("[data-kind=closed]").filter({ hasText: "leaf connection" }).all();
     return Promise.all(
       events.map(async (event) => {
-        const code = (await event.locator(".why").textContent()) ?? "";
+        const code = (await event.locator(".cause").textContent()) ?? "";
         return { code, text: `${code}: leaf connection closed` };
       }),
     );
