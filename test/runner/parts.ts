@@ -80,7 +80,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
     real: [inOwnNetwork(testJob("test/kubernetes/"))],
     tools: ["2.15", "helm", "kubernetes"],
   }),
-  systemd: () => ({ unit: [], real: [testJob("test/systemd/")], tools: ["2.15", "cli"] }),
+  systemd: () => ({ unit: [], real: [testJob("test/systemd/")], tools: ["2.15", "cli", "mmdebstrap"] }),
   sim: () => ({ unit: [withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" })], real: [], tools: [] }),
 };
 

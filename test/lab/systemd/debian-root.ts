@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path";
 import { $ } from "bun";
 import { CACHE_DIR } from "../tools/nats-server.ts";
+import { findTool } from "../tools/promtool.ts";
 
 const SUITE = "bookworm";
 
@@ -15,10 +16,11 @@ const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,openssl,patch";
 export async function debianRoot(): Promise<string> {
   const root = join(CACHE_DIR, `debian-${SUITE}`);
   if (existsSync(root)) return root;
+  const mmdebstrap = findTool("mmdebstrap");
+  if (mmdebstrap === undefined) throw new Error("no mmdebstrap; run: bun test/lab/tools/fetch.ts mmdebstrap");
   mkdirSync(CACHE_DIR, { recursive: true });
   const scratch = mkdtempSync(join(CACHE_DIR, "fetch-"));
   try {
-    const mmdebstrap = Bun.which("mmdebstrap") ?? (await unpackMmdebstrap(scratch));
     const options = ["--quiet", "--variant=apt", `--include=${PACKAGES}`];
     await $`unshare --mount ${mmdebstrap} ${options} ${SUITE} ${scratch}/root`;
     renameSync(join(scratch, "root"), root);
@@ -26,11 +28,4 @@ export async function debianRoot(): Promise<string> {
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
-}
-
-/** It is a Perl script, which runs without being installed. */
-async function unpackMmdebstrap(scratch: string): Promise<string> {
-  const apt = ["apt-get", "-o", `Dir::State::Lists=${scratch}`, "-o", `Dir::Cache=${scratch}`];
-  await $`${apt} update && ${apt} download mmdebstrap && dpkg -x *.deb unpacked`.cwd(scratch).quiet();
-  return join(scratch, "unpacked/usr/bin/mmdebstrap");
 }
