@@ -42,7 +42,7 @@ export interface ProblemGroup {
   readonly count: number;
 }
 
-/** The account is "" for all accounts. */
+/** The account is "" for all accounts that no earlier entry names. */
 export type ReportedRule = readonly [account: string, allow: readonly string[], deny: readonly string[]];
 
 export function reportLine(report: Report): string {

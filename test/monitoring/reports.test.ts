@@ -14,9 +14,10 @@ import { scrapeProblems } from "../../src/monitoring/metrics/problems.ts";
 import { MetricsText } from "../../src/monitoring/metrics/text.ts";
 import { REMEDIES } from "../../src/monitoring/problems/kinds.ts";
 import { ReportSender } from "../../src/monitoring/problems/report-sender.ts";
+import { reportedRules } from "../../src/monitoring/problems/reported-rules.ts";
 import type { Problem } from "../../src/monitoring-api/shapes/servers.ts";
 import { REPORT_FIELD, REPORT_PROBLEMS_MAX, REPORTS_FIELD, type Report } from "../../src/protocol/report.ts";
-import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
+import type { RemoteRuleOptions, RuleOptions } from "../../src/sessions/gateway/rules.ts";
 import { complete, start, TestServer, type TestServerOptions, url } from "../support/test-server.ts";
 
 const ISTHMUS = { [REPORTS_FIELD]: true };
@@ -151,6 +152,55 @@ describe("a region under rules", () => {
     const { send } = sending(rules);
     expect(send([])[0]!.rules).toEqual([["ACC", ["public.>"], ["public.internal"]]]);
     expect(send([problem("loop")])[0]).not.toContainKey("rules");
+  });
+});
+
+describe("the rules in a report", () => {
+  const withOwn = (common: RuleOptions[], own: RuleOptions[][]): RemoteRuleOptions => {
+    const accounts = new Map(own.map((rules, i) => [`T${i}`, { in: rules, out: [] }]));
+    return { in: common, out: [], accounts, accountsName: "" };
+  };
+  const patterns = (count: number, stem: string) => Array.from({ length: count }, (_, i) => `${stem}${i}.>`);
+
+  test("have one entry for all accounts without rules of their own, and explain takes it last", () => {
+    const own = [[rule(["a.b"])], ...Array.from({ length: 999 }, () => [])];
+    expect(sending(withOwn([rule(["a.>"], ["*.x"])], own)).send([])[0]!.rules).toEqual([
+      ["T0", ["a.b"], []],
+      ["", ["a.>"], ["a.x"]],
+    ]);
+    const { peers, report, explain } = receiving();
+    peers[0]!.send(start("B", "ACC"), complete("B", "ACC"));
+    const others = ["", ["a.>"], ["a.x"]];
+    report({ rules: [["other", [], []], others] });
+    expect(["a.c", "a.x", "b"].map(explain)).toEqual(["no-interest", "refused-there", "refused-there"]);
+    report({ rules: [["ACC", ["a.b"], []], others] });
+    expect(["a.b", "a.c"].map(explain)).toEqual(["no-interest", "refused-there"]);
+  });
+
+  test("are left out if they take too many comparisons, however short the result", () => {
+    const common = [rule(patterns(10, "a"), patterns(1_000, "b"))];
+    const accounts = (count: number) => Array.from({ length: count }, () => [rule(["a0.>"])]);
+    expect(reportedRules(withOwn(common, accounts(2)))).toHaveLength(2);
+    expect(reportedRules(withOwn(common, accounts(20)))).toBeNull();
+  });
+
+  test("are not computed or compiled again for another connection or account", () => {
+    let reads = 0;
+    const permission = { allow: ["a.>"], deny: [] };
+    const counted = {
+      name: "rule",
+      get permission() {
+        reads++;
+        return permission;
+      },
+    };
+    const { server, send } = sending({ in: [counted], out: [], accounts: null, accountsName: "" });
+    expect(reads).toBe(1);
+    send([]);
+    const before = reads;
+    const second = server.inbound("C", ISTHMUS);
+    send([]);
+    expect([second.receivedRaw().includes('"rules":[["",["a.>"],[]]]'), reads]).toEqual([true, before]);
   });
 });
 

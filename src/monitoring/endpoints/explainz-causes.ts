@@ -1,7 +1,8 @@
 // For /explainz: why a region has no interest in a subject, as far as its report tells.
 
-import { SubjectFilter } from "../../accounts/permissions/permission.ts";
+import { bytesOf } from "../../lib/bytes.ts";
 import type { ProblemGroup, Report } from "../../protocol/report.ts";
+import { matches } from "../../protocol/subject/match.ts";
 import type { Core } from "../../server/core.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { isStandby, type ServerReport } from "../problems/all-regions.ts";
@@ -50,5 +51,10 @@ function isDenied({ rules }: Report, account: string, subject: Uint8Array): bool
   const rule = rules?.find(([name]) => name === account || name === "");
   if (rule === undefined) return false;
   const [, allow, deny] = rule;
-  return !new SubjectFilter({ allow, deny }).allows(subject, 0, subject.length);
+  // The lists are a peer's, and compiling them takes much longer than one pass.
+  const isMatch = (entry: string): boolean => {
+    const pattern = bytesOf(entry);
+    return matches(pattern, 0, pattern.length, subject, 0, subject.length);
+  };
+  return !allow.some(isMatch) || deny.some(isMatch);
 }

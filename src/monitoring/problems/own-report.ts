@@ -3,11 +3,10 @@
 
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
-import { type ProblemGroup, type Report, type ReportedRule, readGroup } from "../../protocol/report.ts";
-import { intersection } from "../../protocol/subject/match.ts";
+import { type ProblemGroup, type Report, readGroup } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
-import { configuredRules, type RemoteRuleOptions, type RuleOptions } from "../../sessions/gateway/rules.ts";
+import { configuredRules, type RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import type { Found } from "./kinds.ts";
 import { isAccountUp } from "./links.ts";
 
@@ -80,26 +79,4 @@ function groupsOf(problems: readonly Problem[]): ProblemGroup[] {
     const first = all.find(({ account }) => account === accounts[0]);
     return readGroup({ ...first, accounts, count: accounts.length });
   });
-}
-
-/** Our rules for messages from the reader, without their names. Accounts without any are left out. */
-export function reportedRules(options: GatewayOptions, reader: string): ReportedRule[] {
-  const rules = rulesOfReader(options, reader);
-  if (rules === null) return [];
-  const accounts = rules.accounts ?? new Map([["", { in: [] }]]);
-  return [...accounts]
-    .map(([account, own]) => reportedRule(account, [...rules.in, ...own.in]))
-    .filter(([, allow, deny]) => deny.length > 0 || !allow.includes(">"));
-}
-
-/** Of the deny lists, only the parts within the allow lists: the reader learns no subject outside those. */
-function reportedRule(account: string, rules: readonly RuleOptions[]): ReportedRule {
-  const permissions = rules.map(({ permission }) => permission);
-  const allowed = (patterns: readonly string[]): string[] => {
-    let parts = patterns;
-    for (const { allow } of permissions)
-      parts = parts.flatMap((part) => (allow ?? [">"]).flatMap((entry) => intersection(part, entry) ?? []));
-    return [...new Set(parts)];
-  };
-  return [account, allowed([">"]), allowed(permissions.flatMap(({ deny }) => deny))];
 }

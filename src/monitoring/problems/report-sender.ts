@@ -5,7 +5,8 @@ import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { REPORT_NAMES_MAX, REPORT_PROBLEMS_MAX, type Report, reportLine } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { ownReport, reportedRules, rulesOfReader } from "./own-report.ts";
+import { ownReport, rulesOfReader } from "./own-report.ts";
+import { reportedRules } from "./reported-rules.ts";
 
 /** The time between two calls of send(), and so between two reports on one connection. */
 export const REPORT_MILLIS: Millis = 1_000;
@@ -15,9 +16,6 @@ const NEW_REASON_MILLIS: Millis = 30_000;
 
 /** A longer report names fewer accounts. A link of 128 kbit/s needs a quarter of a second for it. */
 const REPORT_BYTES = 4_096;
-
-/** Longer rules are not sent. They go once for each connection, since a change of them closes it. */
-const RULES_BYTES_MAX = 32_768;
 
 interface SentReport {
   readonly line: string;
@@ -62,8 +60,8 @@ export class ReportSender {
     const last = this.#sent.get(session);
     if (last?.facts === facts && (last.line === line || now - last.at < NEW_REASON_MILLIS)) return;
     if (last === undefined) {
-      const rules = reportedRules(this.core.gateways!.options, gateway);
-      egress.text(reportLine({ ...report, rules: bytesOfJson(rules) > RULES_BYTES_MAX ? null : rules }));
+      const rules = reportedRules(rulesOfReader(this.core.gateways!.options, gateway));
+      egress.text(reportLine({ ...report, rules }));
     } else egress.text(line);
     this.#sent.set(session, { line, facts, at: now, end: egress.position });
   }
@@ -88,10 +86,6 @@ function shortened(whole: Report): Report {
   for (let names = REPORT_NAMES_MAX; ; names /= 2) {
     const problems = groups.map((group) => ({ ...group, accounts: group.accounts.slice(0, names) }));
     const report = { ...whole, problems, removed: whole.removed.slice(0, names) };
-    if (names === 1 || bytesOfJson(report) <= REPORT_BYTES) return report;
+    if (names === 1 || Buffer.byteLength(JSON.stringify(report)) <= REPORT_BYTES) return report;
   }
-}
-
-function bytesOfJson(value: unknown): number {
-  return Buffer.byteLength(JSON.stringify(value));
 }

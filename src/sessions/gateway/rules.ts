@@ -226,11 +226,7 @@ export class RemoteRules {
   #compile(options: RemoteRuleOptions, account: string): SubjectRules {
     const own = options.accounts === null ? { in: [], out: [] } : options.accounts.get(account);
     if (own === undefined) return new SubjectRules([], options.accountsName);
-    const listOf = (way: "in" | "out"): Rule[] =>
-      [...options[way], ...own[way]].map(({ name, permission }) => ({
-        name,
-        filter: new SubjectFilter(permission),
-      }));
+    const listOf = (way: "in" | "out"): Rule[] => [...options[way], ...own[way]].map(compiledRule);
     const lists = { in: listOf("in"), out: listOf("out") };
     const hasTags = hasAllowList(lists.in) || hasAllowList(lists.out);
     const compile = (way: "in" | "out"): SubjectRules => {
@@ -242,6 +238,15 @@ export class RemoteRules {
     out.opposite.opposite = out;
     return out;
   }
+}
+
+/** All connections and accounts share a rule's filter: a region could reconnect to have it compiled again. */
+const COMPILED = new WeakMap<RuleOptions, Rule>();
+
+function compiledRule(options: RuleOptions): Rule {
+  if (!COMPILED.has(options))
+    COMPILED.set(options, { name: options.name, filter: new SubjectFilter(options.permission) });
+  return COMPILED.get(options)!;
 }
 
 type RulesCore = Pick<SessionCore, "accounts" | "replyKeys">;
