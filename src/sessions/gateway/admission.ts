@@ -1,7 +1,7 @@
 // Decides whether a remote gateway may connect, and under which cluster name. The name selects the rules for
 // the connection, so it must belong to the login. Source: gateway.md §6.
 
-import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
+import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { CertificateNames } from "../common/transport.ts";
 import { entryOf, type GatewayOptions } from "./options.ts";
@@ -44,11 +44,13 @@ export function refusalOf(
   return { reason: "Wrong Gateway", answer, why: `gateway "${gateway}" ${fault}` };
 }
 
-/** A server of our own region can become active in our place, so it needs an entry even without
- *  reject_unknown. */
+/** A server of our own region can become active in our place, and its report counts as ours. So it needs an
+ *  entry even without reject_unknown. */
 function nameFault(options: GatewayOptions, gateway: string): string | null {
   const own = options.identity.gateway;
   const isListed = entryOf(options, gateway) !== undefined;
+  if (!isListed && gateway !== own && regionOf(gateway) === own)
+    return `is of this region, but the name "${own}" is for a region of one gateway; rename one of them`;
   if (!isOwnRegion(own, gateway))
     return isListed || !options.rejectUnknown ? null : "is not in gateways (reject_unknown)";
   if (gateway === own) return "has the name of this server; give each server its own gateway.name";

@@ -7,7 +7,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
-import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { Outage } from "../common/outage.ts";
@@ -158,7 +158,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
    *  gateway, which announces its URLs itself. Our own region is dialed at configured URLs only. */
   learn(name: string, texts: readonly string[], now: Millis, source: UrlSource = "gossip"): void {
     const { identity, rejectUnknown } = this.options;
-    if (name === "" || name === identity.gateway || isOwnRegion(identity.gateway, name)) return;
+    if (name === "" || regionOf(name) === regionOf(identity.gateway)) return;
     const isListed = entryOf(this.options, name) !== undefined;
     if (isListed ? source === "gossip" : rejectUnknown) return;
     const known = this.all.get(name);

@@ -137,6 +137,14 @@ describe("our own region", () => {
     expect(known(server)).toEqual(["east/2"]);
   });
 
+  test("is not joined by gossip or a login, also if our name has no slash", () => {
+    const server = started({});
+    const gossip = (name: string) => infoOf(name, { gateway_cmd: 1, gateway_urls: ["x:7222"] });
+    server.outbound("B").send(gossip("A/x"), gossip("C/x"));
+    expect(server.inbound("A/y").ended).toBe("Wrong Gateway");
+    expect(known(server)).toEqual(["B", "C/x"]);
+  });
+
   test("another address of this server is dialed once", () => {
     const server = started({ identity, remotes: [EAST] });
     answer(server, { e2: "east/1" }, { server_id: SERVER_ID });
