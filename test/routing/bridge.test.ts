@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { hash6 } from "../../src/lib/digest.ts";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import type { RouteSession } from "../../src/sessions/route/session.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, SERVER_ID, start, TestServer, url } from "../support/test-server.ts";
@@ -138,4 +139,16 @@ test("a dial that succeeds after the bridge began to wait is closed", () => {
   server.wait(5_000);
   member.disconnect();
   expect(server.outbound("B").ended).toBe("Bridge Waits");
+});
+
+test("a bridge that has lost its cluster has a problem, and one that waits for an older bridge has none", () => {
+  const { server, member } = world();
+  expect(problemsOf(server.core)).toEqual([]);
+  member.disconnect();
+  const reason = "this bridge waits: it has no route to the cluster";
+  expect(problemsOf(server.core)).toMatchObject([{ kind: "no active server", reason }]);
+  server.route("M");
+  server.route("older", { isthmus_bridge: 1 });
+  server.wait(5_000);
+  expect([server.core.routes.isActiveBridge, problemsOf(server.core)]).toEqual([false, []]);
 });

@@ -15,6 +15,7 @@ import { noProgress } from "./throughput.ts";
 export const LINK_CHECKS = [
   nameConflict,
   ownRegion,
+  bridgeWaits,
   thirdServer,
   switchoversDamped,
   gatewaysDown,
@@ -42,6 +43,11 @@ function* ownRegion({ pair }: Core): Iterable<Found> {
     yield { kind: "standby hidden", about, reason };
   } else if (standbys === 0 && servers.length > 1)
     yield { kind: "no standby", about, reason: "there is no standby" };
+}
+
+function* bridgeWaits({ routes }: Core): Iterable<Found> {
+  const why = routes.bridge?.problem ?? null;
+  if (why !== null) yield { kind: "no active server", reason: `this bridge waits: ${why}` };
 }
 
 function* thirdServer({ pair }: Core): Iterable<Found> {
@@ -107,7 +113,8 @@ const SILENT_HANDSHAKE = /^TLS handshake error: .*(?:timeout|disconnected|closed
 export function outageOf({ world }: Core, remote: GatewayRemote | LeafRemote): Omit<Found, "kind"> {
   const { name, reason: code, lastError, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
-  const hint = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
+  const mtu = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
+  const hint = code === "Bridge Waits" ? " (it has lost its cluster, or is the second bridge)" : mtu;
   return { about: name, reason: `not connected to ${name}: ${lastError || code}${hint}`, code, ...since };
 }
 

@@ -62,6 +62,11 @@ export class Bridge {
     return this.routes.ready.find((route) => this.#isOlder(route));
   }
 
+  /** Why it waits, unless that is for an older bridge; else null. */
+  get problem(): string | null {
+    return this.isActive || this.older !== undefined ? null : this.#reasonToWait();
+  }
+
   /** A route is about to become ready. An older bridge makes this one close all routes, also the new one. */
   routeOpens(route: RouteSession, now: Millis): void {
     if (route.bridgeSince === null) this.#hasJoined = true;
