@@ -18,7 +18,14 @@ import { reportedRules } from "../../src/monitoring/problems/reported-rules.ts";
 import type { Problem } from "../../src/monitoring-api/shapes/servers.ts";
 import { REPORT_FIELD, REPORT_PROBLEMS_MAX, REPORTS_FIELD, type Report } from "../../src/protocol/report.ts";
 import type { RemoteRuleOptions, RuleOptions } from "../../src/sessions/gateway/rules.ts";
-import { complete, start, TestServer, type TestServerOptions, url } from "../support/test-server.ts";
+import {
+  complete,
+  routeInfoOf,
+  start,
+  TestServer,
+  type TestServerOptions,
+  url,
+} from "../support/test-server.ts";
 
 const ISTHMUS = { [REPORTS_FIELD]: true };
 
@@ -234,6 +241,22 @@ describe("the list of all regions", () => {
     expect(status().problems).toMatchObject([{ kind: "region down", reason, critical: true }]);
     for (let i = 0; i < 50; i++) server.inbound(`D${i}`);
     expect(status().problems).toMatchObject([{ reason: `${reason}; 51 unlisted regions are down` }]);
+  });
+
+  test("has a configured route that is down, until its server is back by either direction", () => {
+    const { server, status } = receiving([], { route: { urls: [url("m", 6222)] } });
+    const { core } = server;
+    core.start(server.now);
+    expect(status().problems).toEqual([]);
+    const hello = ['CONNECT {"name":"NM","cluster":"A"}', routeInfoOf("M")];
+    const route = server.rawRoute(server.routeDials.shift());
+    route.send(...hello.toReversed());
+    route.disconnect();
+    server.wait(1_100);
+    core.routes.dialFailed(server.routeDials.shift()!, "connection refused", server.now);
+    expect(status().problems).toMatchObject([{ kind: "server down", about: "m:6222", critical: false }]);
+    server.route("M");
+    expect(status().problems).toEqual([]);
   });
 
   test("has a failed reload, and a certificate that expires", () => {

@@ -1,11 +1,11 @@
-// Problems of connections: to the other server of this region, to other regions, and to hubs.
+// Problems of connections: to the other server of this region, to other regions, to hubs, and routes.
 
 import { dateOf } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { credentialsProblems } from "../../server/auth/credentials-problems.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
-import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
+import type { Remote } from "../../sessions/common/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import { timeText } from "../common/format.ts";
 import { remoteState } from "../common/remote.ts";
@@ -20,6 +20,7 @@ export const LINK_CHECKS = [
   switchoversDamped,
   gatewaysDown,
   accountsDown,
+  routesDown,
   credentials,
   loops,
   duplicates,
@@ -106,11 +107,20 @@ export function isAccountUp(remote: LeafRemote): boolean {
   return state === "connected" || state === "standby";
 }
 
+/** Configured routes. A failed attempt is required, because URLs of this server are dialed too. */
+function* routesDown(core: Core): Iterable<Found> {
+  for (const remote of core.routes.remotes.all.values()) {
+    const { isExplicit, slot, outage, serverId } = remote;
+    if (isExplicit && slot === 0 && outage.attempts > 0 && !core.routes.isConnected(serverId))
+      yield { kind: "server down", ...outageOf(core, remote) };
+  }
+}
+
 /** The handshake of TLS has the first large packets of a connection. If they vanish, it ends without an
  *  alert, by the time limit of either side. */
 const SILENT_HANDSHAKE = /^TLS handshake error: .*(?:timeout|disconnected|closed)/;
 
-export function outageOf({ world }: Core, remote: GatewayRemote | LeafRemote): Omit<Found, "kind"> {
+export function outageOf({ world }: Core, remote: Remote<unknown, string>): Omit<Found, "kind"> {
   const { name, reason: code, lastError, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
   const mtu = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
