@@ -259,6 +259,15 @@ describe("the list of all regions", () => {
     expect(status().problems).toEqual([]);
   });
 
+  test("says so if the report of a region was cut off", () => {
+    const { report, status } = receiving();
+    const lastOf = (count: number) => {
+      report(sending().send(Array.from({ length: count }, (_, i) => problem("loop", { about: `${i}` })))[0]);
+      return status().problems.at(-1)!.kind;
+    };
+    expect([lastOf(15), lastOf(40)]).toEqual(["loop", "more problems"]);
+  });
+
   test("has a failed reload, and a certificate that expires", () => {
     const { server, source } = receiving([]);
     const notAfter = { gateway: server.now + 86_400_000, client: server.now + 15 * 86_400_000 };
@@ -360,6 +369,7 @@ describe("a hostile report", () => {
       "region down",
       "name conflict",
       "other",
+      "more problems",
     ]);
   });
 });

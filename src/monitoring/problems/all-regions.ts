@@ -57,10 +57,19 @@ export function problemsOfRegions(core: Core, regions: ReadonlyMap<string, Serve
   const own = merged(name, ours![1], false, active).sort(criticalFirst);
   const reported = others
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .flatMap(([region, reports]) =>
-      merged(region, reports, true, new Set()).sort(criticalFirst).slice(0, REPORT_PROBLEMS_MAX),
-    );
+    .flatMap(([region, reports]) => shortened(merged(region, reports, true, new Set()).sort(criticalFirst)));
   return withoutRepeats([...own, ...reported.sort(criticalFirst)], own);
+}
+
+/** A full report may have been cut off by its sender, so the last place says that there is more. */
+function shortened(all: RegionProblem[]): RegionProblem[] {
+  const shown = REPORT_PROBLEMS_MAX - 1;
+  if (all.length <= shown) return all;
+  const { region, servers, critical = false } = all[shown]!;
+  const kind = "more problems";
+  const texts = { reason: `only the first ${shown} problems are shown`, remedy: REMEDIES[kind] };
+  const more = { region, kind, ...texts, critical, servers, reported: true, accounts: [], account_count: 0 };
+  return [...all.slice(0, shown), more];
 }
 
 /** Each region finds the same missing region or server. Our own entry stands for those of the others, except

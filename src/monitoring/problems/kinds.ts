@@ -50,6 +50,7 @@ export const REMEDIES = {
     "give the group a member in the cluster itself, or give each region a group of its own",
   "reload failed": "on that server, isthmus plan shows what is wrong; correct the file, and reload",
   "certificate expires": "replace the certificate and its key; no reload is needed",
+  "more problems": "run isthmus status in that region",
 } as const;
 
 /** These keep messages from crossing, unless it is a standby that has them. */
