@@ -148,7 +148,7 @@ test("a bridge that has lost its cluster has a problem, and one that waits for a
   const reason = "this bridge waits: it has no route to the cluster";
   expect(problemsOf(server.core)).toMatchObject([{ kind: "no active server", reason }]);
   server.route("M");
-  server.route("older", { isthmus_bridge: 1 });
+  server.route("older", bridgeInfo(1));
   server.wait(5_000);
   expect([server.core.routes.isActiveBridge, problemsOf(server.core)]).toEqual([false, []]);
 });

@@ -124,7 +124,7 @@ export function outageOf({ world }: Core, remote: Remote<unknown, string>): Omit
   const { name, reason: code, lastError, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
   const mtu = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
-  const hint = code === "Bridge Waits" ? " (it has lost its cluster, or is the second bridge)" : mtu;
+  const hint = lastError.includes("Bridge Waits") ? " (it has lost its cluster, or is a standby)" : mtu;
   return { about: name, reason: `not connected to ${name}: ${lastError || code}${hint}`, code, ...since };
 }
 

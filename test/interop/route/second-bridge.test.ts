@@ -2,6 +2,7 @@
 // is active and the other one waits. No message arrives twice, and the other regions notice no change.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import type { Member } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -106,4 +107,19 @@ describeWith("two bridges that start together", ["isthmus", "2.15"], () => {
       });
     },
   );
+
+  test("the waiting bridge is no problem, but a dead cluster is", async () => {
+    const kinds = async (): Promise<string[]> => {
+      const all = await Promise.all(BRIDGES.map((name) => monitor<Statusz>(world.member(name), "statusz")));
+      return all.flatMap(({ problems }) =>
+        problems.filter(({ reported }) => !reported).map(({ kind }) => kind),
+      );
+    };
+    await until("no bridge has a problem", async () => (await kinds()).length === 0, WITHIN_MILLIS);
+    for (const member of world.members("HOME")) await member.kill();
+    await until("both problems are listed", async () => {
+      const found = await kinds();
+      return found.includes("no active server") && found.includes("server down");
+    });
+  });
 });
