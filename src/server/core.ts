@@ -1,6 +1,7 @@
 // The whole server without its sockets: connects sessions, interest and forwarder. Both `net` and the
 // tests drive it.
 
+import { SharedFilters } from "../accounts/permissions/permission.ts";
 import { Failover, type Pair } from "../failover/failover.ts";
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
@@ -70,6 +71,7 @@ export class Core implements PeerContext, RoutingHost {
   readonly subscriptions: SubscriptionTable;
   readonly switchoverGroups = new Map<number, SwitchoverGroup>();
   readonly random: Random;
+  readonly filters = new SharedFilters();
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
   users: ConfiguredUsers;

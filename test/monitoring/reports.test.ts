@@ -193,14 +193,14 @@ describe("the rules in a report", () => {
 
   test("are not computed or compiled again for another connection or account", () => {
     let reads = 0;
-    const permission = { allow: ["a.>"], deny: [] };
-    const counted = {
-      name: "rule",
-      get permission() {
+    const permission = {
+      allow: ["a.>"],
+      get deny() {
         reads++;
-        return permission;
+        return [];
       },
     };
+    const counted = { name: "rule", permission };
     const { server, send } = sending({ in: [counted], out: [], accounts: null, accountsName: "" });
     expect(reads).toBe(1);
     send([]);

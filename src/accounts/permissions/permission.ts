@@ -89,6 +89,17 @@ export class SubjectFilter {
   }
 }
 
+/** One filter for each permission. Otherwise a region could have its lists compiled for every account, as
+ *  often as it connects. */
+export class SharedFilters {
+  readonly #known = new WeakMap<Permission, SubjectFilter>();
+
+  of(permission: Permission): SubjectFilter {
+    if (!this.#known.has(permission)) this.#known.set(permission, new SubjectFilter(permission));
+    return this.#known.get(permission)!;
+  }
+}
+
 /** Ignores allow entries with a queue group, because links between servers subscribe without naming it. */
 function allowed(entries: readonly string[]): SubjectList | null {
   const subjects = entries

@@ -2,9 +2,16 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
-import { REPORT_NAMES_MAX, REPORT_PROBLEMS_MAX, type Report, reportLine } from "../../protocol/report.ts";
+import {
+  REPORT_NAMES_MAX,
+  REPORT_PROBLEMS_MAX,
+  type Report,
+  type ReportedRule,
+  reportLine,
+} from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import { ownReport, rulesOfReader } from "./own-report.ts";
 import { reportedRules } from "./reported-rules.ts";
 
@@ -27,6 +34,8 @@ interface SentReport {
 
 export class ReportSender {
   readonly #sent = new WeakMap<GatewayInbound, SentReport>();
+  /** A region can connect as often as it likes, so its rules are computed once for each configuration. */
+  readonly #rules = new WeakMap<RemoteRuleOptions, ReportedRule[] | null>();
 
   constructor(private readonly core: Core) {}
 
@@ -59,11 +68,15 @@ export class ReportSender {
     const facts = JSON.stringify(report, (key, value) => (isDetail(key) ? undefined : value));
     const last = this.#sent.get(session);
     if (last?.facts === facts && (last.line === line || now - last.at < NEW_REASON_MILLIS)) return;
-    if (last === undefined) {
-      const rules = reportedRules(rulesOfReader(this.core.gateways!.options, gateway));
-      egress.text(reportLine({ ...report, rules }));
-    } else egress.text(line);
+    egress.text(last === undefined ? reportLine({ ...report, rules: this.#rulesOf(gateway) }) : line);
     this.#sent.set(session, { line, facts, at: now, end: egress.position });
+  }
+
+  #rulesOf(reader: string): ReportedRule[] | null {
+    const rules = rulesOfReader(this.core.gateways!.options, reader);
+    if (rules === null) return [];
+    if (!this.#rules.has(rules)) this.#rules.set(rules, reportedRules(rules));
+    return this.#rules.get(rules) ?? null;
   }
 
   /** The gateway protocol has no line for this: the reader only sees that the account's interest ends. */

@@ -10,19 +10,10 @@ const RULES_BYTES_MAX = 32_768;
 /** Nor are rules that need more comparisons of two patterns: no message is forwarded meanwhile. */
 const COMPARISONS_MAX = 100_000;
 
-/** A region can connect as often as it likes, so its rules are computed once for each configuration. */
-const COMPUTED = new WeakMap<RemoteRuleOptions, readonly ReportedRule[] | null>();
-
-/** Returns null if they exceed a bound. */
-export function reportedRules(rules: RemoteRuleOptions | null): readonly ReportedRule[] | null {
-  if (rules === null) return [];
-  if (!COMPUTED.has(rules)) COMPUTED.set(rules, compute(rules));
-  return COMPUTED.get(rules) ?? null;
-}
-
-/** The last entry is for all accounts without rules of their own. If there is no such account, it would name
- *  subjects outside every allow list. Entries that limit nothing are left out. */
-function compute({ accounts, in: common }: RemoteRuleOptions): ReportedRule[] | null {
+/** Returns null if they exceed a bound. The last entry is for all accounts without rules of their own. If
+ *  there is no such account, it would name subjects outside every allow list. Entries that limit nothing are
+ *  left out. */
+export function reportedRules({ accounts, in: common }: RemoteRuleOptions): ReportedRule[] | null {
   const own = [...(accounts ?? [])].filter(([, rules]) => rules.in.length > 0);
   if (own.length !== accounts?.size) own.push(["", { in: [], out: [] }]);
   const budget = { comparisons: COMPARISONS_MAX };

@@ -23,7 +23,7 @@ export interface GatewayState {
   readonly outbounds: readonly GatewayOutbound[];
 }
 
-interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "system"> {
+interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "filters" | "system"> {
   readonly routes: Pick<Routes, "servers" | "bridge">;
 }
 

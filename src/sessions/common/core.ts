@@ -2,6 +2,7 @@
 // Sessions are on a lower layer than the server, so they know it by this interface and by the host of their
 // protocol.
 
+import type { SharedFilters } from "../../accounts/permissions/permission.ts";
 import type { Generations } from "../../interest/generation.ts";
 import type { InterestRow, InterestStore } from "../../interest/store.ts";
 import type { Arena } from "../../lib/arena.ts";
@@ -22,6 +23,7 @@ export interface SessionCore {
   readonly frame: Frame;
   readonly random: Random;
   readonly replyKeys: ReplyKeys;
+  readonly filters: SharedFilters;
   readonly s2Buffers: S2Buffers;
   /** Seed of the subject hashes. */
   readonly seed: number;

@@ -5,7 +5,7 @@
 // `deny` is a filter of subjects.
 
 import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
-import { type Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
+import type { Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -226,7 +226,11 @@ export class RemoteRules {
   #compile(options: RemoteRuleOptions, account: string): SubjectRules {
     const own = options.accounts === null ? { in: [], out: [] } : options.accounts.get(account);
     if (own === undefined) return new SubjectRules([], options.accountsName);
-    const listOf = (way: "in" | "out"): Rule[] => [...options[way], ...own[way]].map(compiledRule);
+    const listOf = (way: "in" | "out"): Rule[] =>
+      [...options[way], ...own[way]].map(({ name, permission }) => ({
+        name,
+        filter: this.core.filters.of(permission),
+      }));
     const lists = { in: listOf("in"), out: listOf("out") };
     const hasTags = hasAllowList(lists.in) || hasAllowList(lists.out);
     const compile = (way: "in" | "out"): SubjectRules => {
@@ -240,16 +244,7 @@ export class RemoteRules {
   }
 }
 
-/** All connections and accounts share a rule's filter: a region could reconnect to have it compiled again. */
-const COMPILED = new WeakMap<RuleOptions, Rule>();
-
-function compiledRule(options: RuleOptions): Rule {
-  if (!COMPILED.has(options))
-    COMPILED.set(options, { name: options.name, filter: new SubjectFilter(options.permission) });
-  return COMPILED.get(options)!;
-}
-
-type RulesCore = Pick<SessionCore, "accounts" | "replyKeys">;
+type RulesCore = Pick<SessionCore, "accounts" | "replyKeys" | "filters">;
 
 /** Returns the rules for a gateway of another region; null if everything crosses. */
 export function configuredRules({ others, remotes }: GatewayRuleOptions, gateway: string) {

@@ -246,7 +246,8 @@ describeWith("a report", ["isthmus"], () => {
         return `INFO ${JSON.stringify({ [REPORT_FIELD]: { problems } })}\r\n`;
       };
       link.send(Array.from({ length: 5_000 }, (_, i) => line(`kind ${i}`)).join(""));
-      await lists(east, ["east! region down", ...Array(REPORT_PROBLEMS_MAX).fill("RAW: kind 4999")]);
+      const shown = Array(REPORT_PROBLEMS_MAX - 1).fill("RAW: kind 4999");
+      await lists(east, ["east! region down", ...shown, "RAW: more problems"]);
       expect((await fetch(`${east.monitorUrl}/healthz`)).status).toBe(200);
       expect(east.log).not.toContain("kind 4");
     } finally {
