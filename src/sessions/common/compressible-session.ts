@@ -14,6 +14,8 @@ import {
 } from "./compression.ts";
 import { ProtocolSession } from "./protocol-session.ts";
 
+const MINUS = 0x2d;
+
 export abstract class CompressibleSession extends ProtocolSession {
   /** The compression that the peer announced, or the level that we use, for monitoring. */
   compression = "off";
@@ -24,6 +26,8 @@ export abstract class CompressibleSession extends ProtocolSession {
 
   override receive(chunk: Uint8Array, now: Millis): void {
     this.lastActivity = now;
+    // The peer gave up before it read our INFO, so its -ERR is plain. No S2 stream begins with this byte.
+    if (this.decoder?.inBytes === 0 && chunk[0] === MINUS) this.decoder = null;
     if (this.decoder === null) return this.read(chunk, now);
     const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.mayDecode);
     this.undecoded = this.decoder.unread;

@@ -2,10 +2,12 @@
 // unchanged messages.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { stall } from "../../lab/faults/faults.ts";
 import { HAS_STAND_IN, type JsonObject, type Kind } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, type LeafPair, newest, startPair } from "../../lab/topology/leaf-sides.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
@@ -33,6 +35,29 @@ const BODIES = bodiesOf(2_000);
 function loadFor(pair: LeafPair): readonly Uint8Array[] {
   return newest(pair) ? BODIES : BODIES.slice(0, 500);
 }
+
+describeWith("a hub whose login timeout ends during the negotiation", ["isthmus", "2.15"], () => {
+  test("is reported with its own reason, and is dialed again", async () => {
+    const world = await World.start({
+      clusters: [
+        { name: "HUB", kind: "2.15", leafnodes: { authorization: { timeout: 0.5 } } },
+        { name: "SPOKE", kind: "isthmus", cabled: true, stopped: true },
+      ],
+      links: [{ from: "SPOKE", to: "HUB", remote: { compression: "s2_fast", first_info_timeout: "10s" } }],
+    });
+    try {
+      const spoke = world.member("SPOKE");
+      const repair = stall(world.cables("SPOKE").hubs, "forth");
+      await spoke.start();
+      await spoke.process.logged(/Error trying to connect/, 10_000);
+      expect(spoke.log).toMatch(/Error trying to connect.*Authentication Timeout/);
+      repair();
+      await reaches(await world.client("HUB"), await world.client("SPOKE"));
+    } finally {
+      await world.close();
+    }
+  });
+});
 
 // One link per mode of the spoke, each in its own account, so that two servers cover many combinations.
 acrossLeafs(

@@ -293,6 +293,14 @@ describe("solicited", () => {
     expect(hub.session.lastError).toContain("no stream identifier");
   });
 
+  test("an -ERR that the hub sent before it read our INFO is read uncompressed", () => {
+    const { end, hub, info } = hubOf("s2_fast", "s2_auto");
+    hub.send(info);
+    end.takeLines();
+    for (const part of ["-", "ERR 'Authentication Timeout'\r\n"]) hub.session.receive(Buffer.from(part), 0);
+    expect(hub.session.closing).toBe("Authentication Timeout");
+  });
+
   test("a hub that does not send the compressed INFO within first_info_timeout is disconnected", () => {
     const { server, end, hub, info } = hubOf("s2_fast", "s2_auto");
     server.wait(600);
