@@ -16,7 +16,7 @@ export async function sidecarsUp(more: readonly string[]): Promise<World> {
     clusters: [
       { ...common, name: "frankfurt-nats", kind: "2.15", servers: 3 },
       { ...common, name: "singapore-nats", kind: "2.15" },
-      { ...common, name: "virginia", kind: "2.15", gateways: SERVERS, stopped: true },
+      { ...common, name: "virginia", kind: "2.15", gateways: SERVERS },
       ...SERVERS.map((name) => {
         const top = { ...common.top, admin: socketOf(name) };
         return { accounts, top, name, kind: "isthmus", gateways, stopped: name.endsWith("2") } as const;
@@ -26,13 +26,13 @@ export async function sidecarsUp(more: readonly string[]): Promise<World> {
       SERVERS.map((from) => ({ from, to: `${regionOf(from)}-nats`, account })),
     ),
   });
-  return world.orClose(startTheRest(world));
+  return world.orClose(startStandbys(world));
 }
 
-async function startTheRest(world: World): Promise<void> {
+async function startStandbys(world: World): Promise<void> {
   const [here, there] = await clientsAt(world, "frankfurt-nats", "singapore-nats");
   await reaches(here!, there!, 60_000);
-  await world.startAll(["frankfurt/2", "singapore/2", "virginia"].map((name) => world.member(name)));
+  await world.startAll([world.member("frankfurt/2"), world.member("singapore/2")]);
 }
 
 /** A client of the account ORDERS in each of these clusters. */

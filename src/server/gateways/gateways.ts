@@ -12,7 +12,13 @@ import { PLAIN_LINK, type ResumableOptions } from "../../sessions/common/resumab
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway/admission.ts";
 import type { GatewayHost, OwnInfo } from "../../sessions/gateway/host.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { type GatewayOptions, offersResumable, optionsOf, urlKey } from "../../sessions/gateway/options.ts";
+import {
+  entryOf,
+  type GatewayOptions,
+  offersResumable,
+  optionsOf,
+  urlKey,
+} from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
 import type { RegionQuota } from "../../sessions/gateway/remote-rows.ts";
@@ -246,7 +252,7 @@ export class Gateways implements GatewayHost {
     for (const remote of this.remotes.all.values()) {
       if (to !== null && (remote.name === to || !mayGossip(this.options, to, remote.name))) continue;
       const urls = remote.urls.all.map(urlKey);
-      if (urls.length === 0 || this.remotes.isUnnamed(remote)) continue;
+      if (urls.length === 0 || this.remotes.mayStandForServers(remote)) continue;
       out.push({ serverId: this.options.identity.serverId, name: remote.name, urls });
     }
     return out;
@@ -276,6 +282,9 @@ export class Gateways implements GatewayHost {
     session.confirmed = true;
     this.core.pair?.linked(session);
     this.remotes.ready(session, now);
+    // Regions that logged in before it answered have not heard of it.
+    if (entryOf(this.options, session.gateway) !== undefined)
+      for (const inbound of this.inbounds) inbound.announceGateways(session.gateway);
     this.core.world.log.info(
       `${session.name} - Outbound gateway connection to "${session.gateway}" (${session.serverId}) registered`,
       { ...session.fields, peer: session.gateway },

@@ -181,6 +181,13 @@ export class GatewayInbound extends ProtocolSession {
     if (this.ready && this.closing === null) this.egress.bytes(this.host.info.plain);
   }
 
+  /** Sends gossip about all other gateways, or `only` about one. */
+  announceGateways(only?: string): void {
+    if (!this.ready || this.closing !== null) return;
+    for (const { serverId, name, urls } of this.host.gossip(this.gateway))
+      if (only === undefined || name === only) this.egress.text(gossipLine(serverId, name, urls));
+  }
+
   /** Makes the account interest-only: it is new, has leaf nodes, or exceeded the threshold of no-interest
    *  subjects. */
   switchAccount(account: number, cause: TransitionCause): void {
@@ -349,9 +356,7 @@ export class GatewayInbound extends ProtocolSession {
         this.#interestSender.add(account, "queues", rules);
     }
     this.#interestSender.pump();
-    for (const { serverId, name, urls } of this.host.gossip(this.gateway)) {
-      this.egress.text(gossipLine(serverId, name, urls));
-    }
+    this.announceGateways();
     const waits = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
     for (const account of this.core.ownAccounts) {
       if (!waits || this.core.isSystem(account)) this.switchAccount(account, "handshake");

@@ -117,8 +117,15 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     }
   }
 
+  /** Whether the name may be that of no gateway: only an answer tells if the entry `west` is a cluster, or
+   *  stands for `west/1` and `west/2`. A nats-server that learns a wrong name dials it for ever. */
+  mayStandForServers(remote: GatewayRemote): boolean {
+    const { name, explicit, session } = remote;
+    return explicit ? !namesServer(name) && session?.ready !== true : this.#isUnnamed(remote);
+  }
+
   /** Whether the remote only holds the URLs of a region's servers that have not answered yet. */
-  isUnnamed({ name, session }: GatewayRemote): boolean {
+  #isUnnamed({ name, session }: GatewayRemote): boolean {
     if (namesServer(name) || session?.ready === true) return false;
     const names = [this.options.identity.gateway, ...this.all.keys()];
     return names.some((other) => other !== name && regionOf(other) === name);
@@ -261,7 +268,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
       this.all.delete(name);
       return;
     }
-    const text = this.isUnnamed(remote)
+    const text = this.#isUnnamed(remote)
       ? "Error connecting to a server of region"
       : "Error connecting to gateway";
     this.failed(remote, `${text} "${name}"`, { kind: "gateway", peer: name }, now);

@@ -7,7 +7,7 @@ import { inbound, outbound, rttMillis } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import type { World } from "../../lab/topology/world.ts";
+import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -47,6 +47,31 @@ describe("gossip", () => {
       });
     });
   }
+
+  describeWith("a listed region that starts later", ["isthmus", "2.15"], () => {
+    test.each([
+      ["a pair", "isthmus", ["B/1", "B/2"]],
+      ["a cluster", "2.15", ["B"]],
+    ] as const)("is announced under the names with which it answers: %s", async (_, kind, names) => {
+      // The region ignores gossip, so C can only learn of it from A.
+      const late = { kind, gateways: ["A"], gateway: { reject_unknown: true }, stopped: true };
+      world = await World.start({
+        clusters: [
+          { name: "A", kind: "isthmus", gateways: ["B"] },
+          { name: "C", kind: "2.15", gateways: ["A"] },
+          { name: "HUB", kind: "2.15" },
+          ...names.map((name) => ({ ...late, name })),
+        ],
+        links: kind === "isthmus" ? names.map((from) => ({ from, to: "HUB" })) : [],
+      });
+      const dialed = () => new Set(world!.member("C").log.match(/(?<=implicit gateway ")[^"]+/g));
+      await allReach(await world.client("A"), await world.client("C"));
+      expect(dialed()).toEqual(new Set());
+      await world.startAll(names.map((name) => world!.member(name)));
+      await until("C dials the region", () => dialed().size >= names.length);
+      expect(dialed()).toEqual(new Set(names));
+    });
+  });
 
   describeWith("Isthmus without configured gateways", ["isthmus", "2.15"], () => {
     test("is dialed back when it dials", async () => {

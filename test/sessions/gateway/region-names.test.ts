@@ -63,6 +63,18 @@ describe("another region", () => {
     expect([connected(server), known(server)]).toEqual([[], ["north", "west/1"]]);
   });
 
+  test.each([
+    [BOTH, ["gossip west/1 w1:7222", "gossip west/2 w2:7222"]],
+    [{ w1: "west" }, ["gossip west w1:7222,w2:7222"]],
+  ])("is left out of gossip until it answers, and is announced then: %j", (names, wanted) => {
+    const server = started({ remotes: [WEST] });
+    const third = server.inbound("C");
+    const gossip = () => readable(third.received()).filter((line) => line.startsWith("gossip"));
+    expect(gossip()).toEqual([]);
+    answer(server, names);
+    expect(gossip().sort()).toEqual(wanted);
+  });
+
   test("a URL that has never answered is dialed again, and is left out of gossip", () => {
     const server = started({ remotes: [WEST] });
     answer(server, { w1: "west/1" });

@@ -69,6 +69,7 @@ describe("gossip", () => {
 
   test("names no other region to one with rules, and that one to no other", () => {
     const server = started({ ...RULES, remotes: ["eu", "us", "asia"].map(entry) });
+    for (const name of ["eu", "us", "asia"]) server.outbound(name);
     const heard = (name: string) =>
       readable(server.inbound(name).received()).filter((line) => line.startsWith("gossip"));
     expect([heard("us"), heard("eu")]).toEqual([[], ["gossip asia asia:7222"]]);
