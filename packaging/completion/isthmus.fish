@@ -65,7 +65,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from explain' -l json -d 'Print J
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -l admin -r -F -d 'Admin socket of the server'
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -l url -x -d 'Its monitoring port'
 complete -c isthmus -n '__fish_seen_subcommand_from explain' -s h -l help -d 'Show this message'
-complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l ready -d 'Wait until /readyz succeeds instead'
+complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l ready -d 'Wait until /readyz?now=1 succeeds instead'
 complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l live -d 'Query /livez instead'
 complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l timeout -x -d 'Time limit'
 complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l json -d 'Print JSON'

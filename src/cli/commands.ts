@@ -104,7 +104,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     says: "Query /healthz, and exit with 0 or 1",
     words: [],
     flags: [
-      { names: ["--ready"], says: "Wait until /readyz succeeds instead" },
+      { names: ["--ready"], says: "Wait until /readyz?now=1 succeeds instead" },
       { names: ["--live"], says: "Query /livez instead" },
       { names: ["--timeout"], ...SECONDS, says: "Time limit" },
       ...BY_SOCKET_OR_PORT,

@@ -12,12 +12,14 @@ const TIMEOUT_SECONDS = 5;
 const POLL_MILLIS: Millis = 200;
 
 /** Exits with 0 if /healthz, or /livez with a flag, returns status 200; else with 1. With --ready it repeats
- *  /readyz until the time limit, also while the server cannot be reached. */
+ *  /readyz until the time limit, also while the server cannot be reached. It asks for the present state: an
+ *  upgrade must not rely on a server that was ready once. */
 export async function healthcheck(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
   const path = flags["live"] === "true" ? "/livez" : flags["ready"] === "true" ? "/readyz" : "/healthz";
   const timeoutMillis = Number(flags["timeout"] ?? TIMEOUT_SECONDS) * 1_000;
-  const until = performance.now() + (path === "/readyz" ? timeoutMillis : 0);
-  const ask = () => server.request(path, { timeoutMillis }).catch((error: Error) => error);
+  const [query, waitMillis] = path === "/readyz" ? ["?now=1", timeoutMillis] : ["", 0];
+  const until = performance.now() + waitMillis;
+  const ask = () => server.request(path + query, { timeoutMillis }).catch((error: Error) => error);
   let answer = await ask();
   while ((answer instanceof Error || answer.status !== 200) && performance.now() < until) {
     await Bun.sleep(POLL_MILLIS);

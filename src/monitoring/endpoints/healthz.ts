@@ -64,7 +64,7 @@ export function livez(): Health {
 export const READYZ_OPTIONS = declared({
   /** Also fail on a server that is not active: for a load balancer in front of clients and leaf nodes. */
   active: flag("active"),
-  /** Also fail on a server that was ready, but would not become so now: for `isthmus rollout`. */
+  /** Also fail on a server that was ready, but would not become so now: for `rollout` and `healthcheck`. */
   now: flag("now"),
 });
 
