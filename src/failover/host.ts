@@ -37,6 +37,8 @@ export interface FailoverHost {
   /** The names with which this server logs in there. */
   login(): HubLogin;
   hubRemotes(): Pick<LeafRemotes, "ofAccounts" | "stop"> | null;
+  /** The accounts that have no remote, because their file in a folder of credentials is unusable. */
+  accountsWithoutRemote(): string[];
   /** Whether a connection must not forward yet, because the imports of its account are still being read. */
   awaitsImports(session: HubSession, now: Millis): boolean;
 

@@ -105,8 +105,10 @@ export class Pair {
     const peer = this.election.peer?.recentHeartbeat(this.host.core.now()) ?? null;
     if (peer === null) return null;
     const reach = this.#reach;
-    const accounts = this.#downAccounts.filter((account, at) =>
-      at < DOWN_NAMED_MAX ? !peer.alsoDown?.includes(account) : accountsBehind(reach, peer) > 0,
+    const down = this.#downAccounts;
+    const isFewer = accountsBehind({ ...reach, accountsDown: down.length }, peer) > 0;
+    const accounts = down.filter((account, at) =>
+      at < DOWN_NAMED_MAX ? countOf(account, down) > countOf(account, peer.alsoDown ?? []) : isFewer,
     );
     return { regions: regionsBehind(reach, peer), accounts };
   }
@@ -240,8 +242,10 @@ export class Pair {
     return this.#ownReach.measure(this.#responding, this.isForwarding);
   }
 
+  /** For readiness. An account is listed once for each of its remotes that is down. */
   get #downAccounts(): string[] {
-    return this.#ownReach.downAccounts(this.#responding, this.isForwarding);
+    const down = this.#ownReach.downAccounts(this.#responding, this.isForwarding);
+    return [...this.host.accountsWithoutRemote(), ...down];
   }
 
   #situation(now: Millis): Situation {
@@ -274,13 +278,15 @@ export class Pair {
   }
 
   /** A server without any account is not ready whatever its peer has, so it names none. */
-  #downFields({ accountsUp, accountsDown }: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
-    const isPartial = accountsUp > 0 && accountsDown > 0;
-    const down = isPartial ? { down: this.#downAccounts.slice(0, DOWN_NAMED_MAX) } : {};
+  #downFields({ accountsUp }: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
+    const own = this.#downAccounts;
+    const down = accountsUp > 0 && own.length > 0 ? { down: own.slice(0, DOWN_NAMED_MAX) } : {};
     const asked = this.election.peer?.heartbeat?.down?.slice(0, DOWN_NAMED_MAX);
     if (asked === undefined) return down;
     const up = new Set(this.#responding.map(({ options }) => options.account));
-    const alsoDown = asked.filter((account) => !up.has(account));
+    const alsoDown = asked.filter(
+      (account, at) => !up.has(account) || countOf(account, asked.slice(0, at)) < countOf(account, own),
+    );
     return alsoDown.length === 0 ? down : { ...down, alsoDown };
   }
 
@@ -353,6 +359,10 @@ export class Pair {
     // The sender of a resumable link notices the silence itself.
     return login !== null && login.asked.resumableVersion > 0 ? 0 : LATE_PONG_MILLIS;
   }
+}
+
+function countOf(name: string, names: readonly string[]): number {
+  return names.filter((each) => each === name).length;
 }
 
 /** Closes by a reset, and drops what is pending. */

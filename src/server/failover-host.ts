@@ -39,6 +39,12 @@ export function failoverHostOf(core: Parts & FailoverHost["core"]): FailoverHost
       return { name: serverName, cluster: loginCluster };
     },
     hubRemotes: () => core.leafs?.remotes ?? null,
+    accountsWithoutRemote: () => {
+      const faulty = (core.options.credentialsFiles ?? []).filter(({ fault }) => fault !== null);
+      const accounts = new Set(faulty.flatMap(({ account }) => account ?? []));
+      for (const { options } of core.leafs?.remotes.ofAccounts ?? []) accounts.delete(options.account);
+      return [...accounts];
+    },
     awaitsImports: (session, now) => core.inspector.isAwaited(session, now),
     inbounds: () => core.gateways!.inbounds,
     outbounds: () => core.gateways!.outbounds,

@@ -1,8 +1,12 @@
 // /readyz of a server that an upgrade has just replaced, while its peer is active.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { isthmus } from "../../lab/admin.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
+import { Operator } from "../../lab/operator.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {
@@ -25,6 +29,9 @@ type Change = (config: JsonObject) => JsonObject;
 const LAYOUT: Layout = { ...SMALLEST, accounts: ["APP", "BILLING"] };
 const wrongLogin = (account: string) => withLogin(account, { user: "nobody", password: "wrong" });
 const without = (account: string) => withRemotes((all) => all.filter((each) => each["account"] !== account));
+
+const wrongGatewayPassword: Change = (config) =>
+  JSON.parse(JSON.stringify(config).replaceAll(/\bright\b/g, "wrong"));
 
 /** The server dials the others, but nobody reaches it. */
 const behindDeadBalancer: Change = (config) => {
@@ -87,7 +94,7 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
       ),
     };
     await using pair = await startPair({ except: { WEST: login, "east/1": login, "east/2": login } });
-    await pair.upgrade((config) => JSON.parse(JSON.stringify(config).replaceAll(/\bright\b/g, "wrong")));
+    await pair.upgrade(wrongGatewayPassword);
     await says(
       pair.standby,
       /^no gateway connection to "east\/1", which is active \(.*Authorization Violation/,
@@ -123,6 +130,84 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await isReady(standby);
   });
 
+  test("with two remotes in one account needs as many as its peer has", async () => {
+    await using pair = await startPair();
+    const dead = () => ({ account: "APP", urls: [`nats://127.0.0.1:${freePort()}`] });
+    const withDeadRemote = withRemotes((all) => [...all, dead()]);
+    await pair.upgrade(withDeadRemote);
+    await says(pair.standby, /^missing what "east\/1" has: account APP/);
+    await pair.standby.stop();
+    await pair.active.stop();
+    await pair.active.reconfigured(withDeadRemote);
+    await isReady(pair.active);
+    await pair.upgrade(withDeadRemote);
+    await isReady(pair.standby);
+  });
+
+  test("counts credentials that yield no remote", async () => {
+    const dir = mkdtempSync(join(tmpdir(), "isthmus-readiness-"));
+    using _ = { [Symbol.dispose]: () => rmSync(dir, { recursive: true }) };
+    const fileOf = (server: string, name: string) => join(dir, server, name);
+    const operator = await Operator.create(dir);
+    const accounts = [await operator.account("MAIN"), await operator.account("PAY")];
+    for (const server of LAYOUT.east) {
+      mkdirSync(fileOf(server, "creds"), { recursive: true });
+      writeFileSync(fileOf(server, "inspect.creds"), await operator.credentials(operator.system, "inspect"));
+      for (const each of accounts)
+        writeFileSync(
+          fileOf(server, `creds/${each.name}.creds`),
+          await operator.credentials(each, "sidecar"),
+        );
+    }
+    const top = { accounts: undefined, system_account: undefined } as unknown as JsonObject;
+    const sidecar = { kind: "isthmus", top } as const;
+    await using world = await World.start({
+      clusters: [
+        { name: "EAST", kind: "2.15", top: operator.config() },
+        ...LAYOUT.east.map((name) => ({ ...sidecar, name, gateways: ["east"], stopped: name === "east/2" })),
+      ],
+      links: LAYOUT.east.flatMap((from) => [
+        { from, to: "EAST", remote: { credentials: fileOf(from, "creds/") } },
+        { from, to: "EAST", remote: { credentials: fileOf(from, "inspect.creds"), inspect: true } },
+      ]),
+    });
+    const [active, standby] = [world.member("east/1"), world.member("east/2")];
+    const corrupt = async (server: Member, name: string): Promise<void> => {
+      await server.stop();
+      writeFileSync(fileOf(server.name, name), "garbage");
+      await server.start();
+    };
+    await isReady(active);
+    await corrupt(standby, "creds/PAY.creds");
+    await says(standby, /^missing what "east\/1" has: account PAY \(.*PAY.creds: not a .creds file/);
+    rmSync(fileOf("east/1", "creds/PAY.creds"));
+    await isReady(standby);
+    await corrupt(standby, "creds/MAIN.creds");
+    await says(standby, /MAIN.creds: not a .creds file/);
+    for (const { name } of accounts) rmSync(fileOf("east/2", `creds/${name}.creds`));
+    await says(standby, /^no account is configured, but "east\/1" has some/);
+    await corrupt(standby, "inspect.creds");
+    await says(standby, /inspect.creds: not a .creds file/);
+  });
+
+  test("as a box of a cluster is not ready without a region that another box has", async () => {
+    const login = {
+      gateway: { authorization: { user: "gateway", password: "right" } },
+      credentials: { east: "gateway:right", west: "gateway:right" },
+    };
+    await using world = await World.start({
+      clusters: [
+        { name: "east", kind: "isthmus", servers: 2, gateways: ["west"], ...login },
+        { name: "west", kind: "2.15", gateways: ["east"], ...login },
+      ],
+    });
+    const box = world.member("east", 1);
+    await isReady(box);
+    await box.stop();
+    await box.reconfigured(wrongGatewayPassword);
+    await says(box, /^missing what ".*" has: region west \(.*Authorization Violation/);
+  });
+
   test("is ready in a first installation without other regions, and stays so without its cluster", async () => {
     await using world = await World.start(descriptionOf({ ...LAYOUT, except: { WEST: { stopped: true } } }));
     const servers = LAYOUT.east.map((name) => world.member(name));
@@ -133,6 +218,8 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await world.member("EAST").kill();
     for (const server of servers) await server.process.logged(/Error trying to connect as leafnode/, 10_000);
     expect(await Promise.all(servers.map(readiness))).toEqual(["ok", "ok"]);
+    const now = await isthmus("healthcheck", "--ready", "--timeout", "1", "--url", servers[0]!.monitorUrl);
+    expect(now).toMatchObject({ code: 1, out: expect.stringContaining("not connected to the cluster") });
   });
 
   test("is never ready beside a server whose name makes it no peer", async () => {

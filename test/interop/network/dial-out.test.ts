@@ -99,6 +99,8 @@ describe.skipIf(missing !== undefined)("a region that only dials out", () => {
     for (const flow of flows) for (let i = 0; i < 20; i++) flow.send();
     await Promise.all(flows.map((flow) => flow.intact()));
     await reported();
+    for (const { monitorUrl } of [sidecar, ...PAIR.map((name) => regions.world.member(name))])
+      await until("it is ready", async () => (await fetch(`${monitorUrl}/readyz?now=1`)).ok, 15_000);
     const dial = `: >/dev/tcp/${regions.west.hostName}/${regions.world.member("WEST").ports.leaf}`;
     regions.west.run("timeout", "0.5", "bash", "-c", dial);
     expect(() => regions.east.run("timeout", "0.5", "bash", "-c", dial)).toThrow();
