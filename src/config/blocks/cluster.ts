@@ -1,6 +1,6 @@
 // The `cluster` block: the name of this cluster, and routes to its other servers.
 
-import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
+import { CLUSTER_PING_MILLIS_MAX, ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import {
@@ -124,7 +124,7 @@ export const CLUSTER = block(
       "Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.",
       { default: false },
     ),
-    ...pingKeys("a route", "30s"),
+    ...pingKeys("a route", "30s, in a bridge 15s"),
     write_deadline: key(
       duration(TIME),
       "Maximum time a write to a route may block before it is closed (default: write_deadline).",
@@ -241,7 +241,10 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings, syste
     dedicated: new Set([...cluster.accounts, systemAccount]),
     connectRetries: cluster.connect_retries,
     connectBackoff: cluster.connect_backoff,
-    pingMillis: Math.min(cluster.ping_interval ?? settings.ping_interval, ROUTE_PING_MILLIS_MAX),
+    pingMillis: Math.min(
+      cluster.ping_interval ?? settings.ping_interval,
+      cluster.bridge ? CLUSTER_PING_MILLIS_MAX : ROUTE_PING_MILLIS_MAX,
+    ),
     pendingMax: settings.max_pending,
     pingMax: cluster.ping_max ?? settings.ping_max,
     writeDeadlineMillis: cluster.write_deadline ?? settings.write_deadline,

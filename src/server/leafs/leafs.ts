@@ -5,6 +5,7 @@ import type { LoginAnswer } from "../../accounts/login.ts";
 import type { Failover, Pair } from "../../failover/failover.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { CLUSTER_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
 import { gatewayOf } from "../../lib/region-name.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
@@ -14,7 +15,12 @@ import { isPlain, type ResumableOptions } from "../../sessions/common/resumable.
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../../sessions/leaf/host.ts";
 import { InspectSession } from "../../sessions/leaf/inspect-session.ts";
-import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../../sessions/leaf/options.ts";
+import type {
+  LeafLimits,
+  LeafListenOptions,
+  LeafOptions,
+  LeafRemoteOptions,
+} from "../../sessions/leaf/options.ts";
 import { RefusedSizes } from "../../sessions/leaf/payload-bound.ts";
 import { type LeafDialRequest, LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
@@ -95,8 +101,8 @@ export class Leafs implements LeafHost {
 
   dialed(request: LeafDialRequest, socket: OpenSocket): LeafSolicited {
     const { core } = this;
-    const { limits } = this.options;
     const { remote: to, fence = null } = request;
+    const limits = this.#limitsOf(to.options);
     const instead = fence === null ? {} : { serverName: fence.seat.name, loginCluster: fence.seat.cluster };
     const identity = { ...this.options.identity, ...instead };
     const connection = core.connection(socket, limits.pendingMax, limits.link);
@@ -106,6 +112,16 @@ export class Leafs implements LeafHost {
     if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
     else session.close("Configuration Changed");
     return this.#open(session);
+  }
+
+  /** A single sidecar finds a frozen cluster by its PINGs alone; a pair has checks of its own. Without
+   *  gateways, a sidecar dials its cluster with `hub: true`, and any other hub may be behind a thin link. */
+  #limitsOf({ hub }: LeafRemoteOptions): LeafLimits {
+    const { limits } = this.options;
+    const isCapped = this.core.pair === null && (this.core.hasGateways || hub);
+    return isCapped
+      ? { ...limits, pingMillis: Math.min(limits.pingMillis, CLUSTER_PING_MILLIS_MAX) }
+      : limits;
   }
 
   dialFailed(request: LeafDialRequest, why: string, now: Millis): void {
@@ -126,8 +142,9 @@ export class Leafs implements LeafHost {
     for (const { session, next } of this.remotes.reconfigure(options.remotes, isSameRemote, now)) {
       for (const each of [session, next]) each?.close("Configuration Changed");
     }
-    const { pendingMax, pingMillis, pingMax, link } = options.limits;
     for (const session of this.all) {
+      const limits = session instanceof LeafSolicited ? this.#limitsOf(session.options) : options.limits;
+      const { pendingMax, pingMillis, pingMax, link } = limits;
       session.setLimits(pendingMax, pingMillis, pingMax, now);
       session.egress.lanes?.configure(link);
       this.limitPayload(session);

@@ -1,0 +1,43 @@
+// Peers that fall silent without closing their connections, in virtual time.
+
+import { expect, test } from "bun:test";
+import { readConfiguration } from "../../src/config/read/read.ts";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import { TestServer } from "../support/test-server.ts";
+
+const kindsAt = ({ core }: TestServer): string[] => problemsOf(core).map(({ kind }) => kind);
+
+function pass(server: TestServer, seconds: number): void {
+  for (let i = 0; i < seconds * 10; i++) server.wait(100);
+}
+
+test.each([
+  ["a single sidecar", {}, {}, ["account down"]],
+  ["the sidecar of a region that only dials out", { gateway: null }, { hub: true }, ["account down"]],
+  ["an edge server, which keeps its interval,", { gateway: null }, {}, []],
+])("a frozen hub: %s has these problems after 46 s", (_who, options, remote, kinds) => {
+  for (const reloads of [false, true]) {
+    const server = new TestServer({ ...options, leaf: { remotes: [remote] } });
+    const hub = server.hub("east");
+    if (reloads) server.core.leafs!.reconfigure(server.core.leafs!.options, server.core.now());
+    pass(server, 20);
+    expect(kindsAt(server)).toEqual([]);
+    hub.answersPings = false;
+    pass(server, 46);
+    expect(kindsAt(server)).toEqual(kinds);
+  }
+});
+
+test("a bridge has a problem when its cluster is frozen", () => {
+  const text = `cluster: { name: C, port: 6222, bridge: true }\ngateway: { name: A, port: 7222 }`;
+  const { pingMillis } = readConfiguration(text, { file: "a.yaml", environment: {} }).configuration.cluster!;
+  const server = new TestServer({ route: { bridge: "A", pingMillis } });
+  const route = server.route("n1");
+  pass(server, 20);
+  expect(kindsAt(server)).toEqual([]);
+  route.answersPings = false;
+  pass(server, 47);
+  expect(problemsOf(server.core)).toMatchObject([
+    { kind: "no active server", reason: "this bridge waits: it has no route to the cluster" },
+  ]);
+});
