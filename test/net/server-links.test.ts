@@ -15,12 +15,13 @@ import type { Session } from "../../src/sessions/common/session.ts";
 const COUNTS = ["acknowledgedBytes", "sentBytes", "retransmittedBytes", "bufferLimitedMillis"] as const;
 
 /** Two gateway connections on a kernel that keeps this algorithm. */
-function linksWith(algorithm: string) {
+function linksWith(algorithm: string, isLongDistance = true) {
   const counts = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0, bufferLimitedMillis: 0 };
   const state = { unacknowledgedSegments: 1, rttMillis: 100, windowLimitedMillis: 0, bufferBytes: 4e6 };
+  const rates: number[] = [];
   const options = {
     limitUnsent() {},
-    limitRate: () => true,
+    limitRate: (_fd: number, rate: number) => rates.push(rate) > 0,
     setCongestionControl() {},
     congestionControl: () => algorithm,
     tcpInfo: () => ({ ...counts, ...state }),
@@ -34,7 +35,7 @@ function linksWith(algorithm: string) {
     const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
     const link = new Link(clock, socket);
     const log = { info: (line: string) => logged.push(line) };
-    const session = { kind: Kind.GatewayOutbound, isLongDistance: true, disconnectedAt: Infinity };
+    const session = { kind: Kind.GatewayOutbound, isLongDistance, disconnectedAt: Infinity };
     link.session = { ...session, progress, log, egress: { lanes } } as unknown as Session;
     links.add(link, link.session);
     return progress;
@@ -48,7 +49,7 @@ function linksWith(algorithm: string) {
       links.tick(now);
     }
   };
-  return { progress: progress!, state, logged, pass };
+  return { progress: progress!, state, logged, lanes, rates, pass };
 }
 
 const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
@@ -100,6 +101,27 @@ test("a link is stalled while its segments stay unacknowledged, and not while it
   expect(progress.isStalled).toBe(false);
   pass(60, {});
   expect(progress.isStalled).toBe(false);
+});
+
+test("max_rate limits links between regions, and not those of a sidecar to its cluster", () => {
+  const limited = [true, false].map((isLongDistance) => {
+    const { lanes, rates, pass } = linksWith("bbr", isLongDistance);
+    lanes.rateMax = 65_536;
+    pass(1, SOUND);
+    return rates;
+  });
+  expect(limited).toEqual([[65_536, 65_536], []]);
+});
+
+test("max_rate is refused for a sidecar that has no other leaf node connections than to its cluster", () => {
+  const read = (listener: string, remote: string) => () =>
+    readConfiguration(
+      `gateway: { name: a, port: 7222 }\nleafnodes: { ${listener} link: { max_rate: 1MB }, remotes: [${remote}] }`,
+      { file: "a.yaml", environment: {} },
+    );
+  expect(read("", '{ url: "nats://n:7422" }')).toThrow("own cluster; use gateway.link.max_rate");
+  expect(read("port: 7422,", '{ url: "ws://n:80" }')).not.toThrow();
+  expect(read("", '{ url: "nats://edge:7422", hub: true }')).not.toThrow();
 });
 
 test("max_rate is refused where it cannot work", () => {

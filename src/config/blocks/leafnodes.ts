@@ -209,16 +209,26 @@ export function checkLeaf(settings: Settings, locations: Locations): void {
   checkAuthorization(leaf, accounts, locations);
   if (leaf.tls !== undefined) checkListenerTls(leaf.tls, [...HERE, "tls"], locations);
   checkCompression(leaf.compression, [...HERE, "compression"], locations);
-  for (const [at, remote] of (leaf.remotes ?? []).entries()) {
+  for (const [at, remote] of (leaf.remotes ?? []).entries())
     checkCompression(remote.compression, [...HERE, "remotes", at, "compression"], locations);
-    if (leaf.link?.max_rate === undefined || !leafUrlsOf(remote).some(isWebSocket)) continue;
-    const message = "link.max_rate cannot limit a WebSocket that this server dials; use nats:// or tls://";
-    locations.onKey([...HERE, "remotes", at], message);
-  }
+  if (leaf.link?.max_rate !== undefined) checkRate(leaf, settings.gateway !== undefined, locations);
   checkRemotes(leaf.remotes ?? [], accounts, locations);
   checkRepeatedRemotes(leaf.remotes ?? [], locations);
   checkImporters(settings, locations);
   checkIsolation(settings, locations);
+}
+
+/** `link.max_rate` does not apply to the connections of a sidecar to its cluster. */
+function checkRate(leaf: LeafSettings, isSidecar: boolean, locations: Locations): void {
+  const limited = [...(leaf.remotes ?? []).entries()].filter(([, { hub }]) => hub || !isSidecar);
+  if (isSidecar && limited.length === 0 && listenAddress(leaf) === null) {
+    const message = "cannot limit a sidecar's connections to its own cluster; use gateway.link.max_rate";
+    locations.onKey([...HERE, "link", "max_rate"], message);
+  }
+  for (const [at, remote] of limited) {
+    const message = "link.max_rate cannot limit a WebSocket that this server dials; use nats:// or tls://";
+    if (leafUrlsOf(remote).some(isWebSocket)) locations.onKey([...HERE, "remotes", at], message);
+  }
 }
 
 /** Warns if the block neither accepts leaf nodes nor dials hubs. */

@@ -42,8 +42,9 @@ export class TcpConnection {
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
 
-  #limitRate({ egress, log, name, fields }: Session): void {
-    const rateMax = egress.lanes?.rateMax ?? 0;
+  /** Not between a sidecar and its cluster: the probes of the election would wait behind paced messages. */
+  #limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
+    const rateMax = isLongDistance ? (egress.lanes?.rateMax ?? 0) : 0;
     if (rateMax === this.#rateMax) return;
     this.#rateMax = rateMax;
     if (!this.options.limitRate(this.fd, rateMax))

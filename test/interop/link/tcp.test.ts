@@ -82,11 +82,11 @@ function leafs(link: JsonObject, scheme: "tls" | "ws") {
   };
 }
 
-/** East is a sidecar of west. */
-function sidecar(link: JsonObject) {
+/** East dials west as its hub. */
+function spoke(link: JsonObject) {
   return ({ east, west }: Sites): Description => ({
     clusters: [
-      { name: "east", kind: "isthmus", site: east, gateways: [], leafnodes: { link } },
+      { name: "east", kind: "isthmus", site: east, leafnodes: { link } },
       { name: "west", kind: "2.15", site: west },
     ],
     links: [{ from: "east", to: "west" }],
@@ -132,7 +132,7 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
     ["a gateway to a nats-server", "bbr", gateways("2.15", CAPPED)],
     ["a resumable leaf node link with TLS", "bbr", leafs(CAPPED, "tls")],
     ["an accepted WebSocket", "bbr", leafs(CAPPED, "ws")],
-    ["a sidecar's link", "cubic", sidecar(CAPPED)],
+    ["a link to a hub", "bbr", spoke(CAPPED)],
   ])("max_rate caps %s with %s, and urgent messages overtake", async (what, algorithm, description) => {
     await using link = await regions(40, description);
     const { east, near, received } = link;
