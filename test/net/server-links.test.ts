@@ -92,7 +92,7 @@ test("one period that differs neither begins nor ends a bottleneck", () => {
 
 test("a link is stalled while its segments stay unacknowledged, and not while it has none under way", () => {
   const { progress, state, pass } = linksWith("bbr");
-  pass(4, {});
+  pass(19, {});
   expect(progress.isStalled).toBe(false);
   pass(1, {});
   expect(progress.isStalled).toBe(true);
@@ -101,6 +101,16 @@ test("a link is stalled while its segments stay unacknowledged, and not while it
   expect(progress.isStalled).toBe(false);
   pass(60, {});
   expect(progress.isStalled).toBe(false);
+});
+
+test("a session that ends sooner passes its stall on to the next one", () => {
+  const [first, second] = [linksWith("bbr"), linksWith("bbr")];
+  first.pass(10, {});
+  second.progress.inherit(first.progress.stalledSince - 10_000, 0);
+  second.pass(9, {});
+  expect([first.progress.isStalled, second.progress.isStalled]).toEqual([false, false]);
+  second.pass(1, {});
+  expect(second.progress.isStalled).toBe(true);
 });
 
 test("max_rate limits links between regions, and not those of a sidecar to its cluster", () => {

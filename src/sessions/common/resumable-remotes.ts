@@ -152,8 +152,8 @@ export abstract class ResumableRemotes<
     remote.next = null;
     remote.lastClose = reason;
     remote.lastCloseAt = now;
-    const { isStalled, stalledSince: since } = session.progress;
-    if (isStalled) remote.stall = { serverId: this.serverOf(session).id, since, endedAt: now };
+    const { stalledSince: since } = session.progress;
+    if (since !== NEVER) remote.stall = { serverId: this.serverOf(session).id, since, endedAt: now };
     this.closed(remote, session, reason, now);
     // A dial or handshake that is under way now leads to a new session. A connection that was already handed
     // to the resumable link has ended with it.
@@ -166,7 +166,7 @@ export abstract class ResumableRemotes<
     super.connected(remote, now);
     const { session, stall } = remote;
     const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
-    if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
+    if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since, now);
     if (remote.everConnected) remote.reconnects++;
     remote.everConnected = true;
     remote.history.pushOver({ at: now, what: "connected", why: detail });

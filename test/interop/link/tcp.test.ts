@@ -200,7 +200,7 @@ describe.skipIf(missing !== undefined)("on a packet network", () => {
       const isUp = async () => (await monitor<Gatewayz>(east, "/gatewayz")).regions?.["west"]?.state === "up";
       const repair = mtuBlackHole(link.sites.east);
       link.offer(40 * KIB);
-      await until("it is named", async () => (await kindsOf(east)).includes("no progress"), 20_000);
+      await until("it is named", async () => (await kindsOf(east)).includes("no progress"), 40_000);
       expect(await kindsOf(east), east.log).toEqual(["no progress"]);
       // Also while one session ends and the next one begins.
       const end = kind === "isthmus" ? "resumed, but nothing was acknowledged within 5 s" : "Write Deadline";
