@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { readConfiguration } from "../../src/config/read/read.ts";
+import { STOPPING_KINDS } from "../../src/monitoring/problems/kinds.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { TestServer } from "../support/test-server.ts";
 
@@ -40,4 +41,24 @@ test("a bridge has a problem when its cluster is frozen", () => {
   expect(problemsOf(server.core)).toMatchObject([
     { kind: "no active server", reason: "this bridge waits: it has no route to the cluster" },
   ]);
+});
+
+test("an accepted leaf node without progress is a problem only if it is heard from, and never critical", () => {
+  const server = new TestServer({ leaf: { remotes: [{}] } });
+  const [edge, hub] = [server.spoke("edge"), server.hub("east")];
+  const stall = ({ session }: typeof edge): void => {
+    for (let i = 0; i < 20; i++) {
+      pass(server, 1);
+      session.progress.check(true, server.core.now());
+    }
+  };
+  edge.answersPings = false;
+  stall(edge);
+  expect(kindsAt(server)).toEqual([]);
+  edge.send("PING");
+  expect(kindsAt(server).map((kind) => [kind, STOPPING_KINDS.has(kind)])).toEqual([
+    ["leaf node stalled", false],
+  ]);
+  stall(hub);
+  expect(kindsAt(server)).toContain("no progress");
 });

@@ -25,6 +25,8 @@ export const REMEDIES = {
   "duplicate link": "remove one of the two connections",
   "no progress":
     "if small packets pass, it is an MTU black hole: lower the MTU of this machine, or clamp the MSS on the router",
+  "leaf node stalled":
+    "it may be an MTU black hole: lower the MTU of the leaf node's machine, or clamp the MSS on its router",
   "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
   "send buffer":
     "raise the third value of the sysctl net.ipv4.tcp_wmem on this machine to three times bandwidth times round trip",

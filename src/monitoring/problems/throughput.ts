@@ -9,11 +9,12 @@ import {
 } from "../../sessions/common/link-progress.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { timeText } from "../common/format.ts";
 import type { Found } from "./kinds.ts";
 
-export const THROUGHPUT_CHECKS = [noProgress, bottlenecks, tooSlow];
+export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, bottlenecks, tooSlow];
 
 type LinkSession = GatewayOutbound | GatewayInbound | LeafSession;
 
@@ -29,13 +30,25 @@ export function* noProgress(core: Core): Iterable<Found> {
   };
   for (const session of [...core.inbounds, ...senders(core)]) {
     const { progress, disconnectedAt } = session;
-    if (progress.isStalled) add(whoseLink(core, session), progress.stalledSince, disconnectedAt);
+    if (progress.isStalled && !(session instanceof LeafAccepted))
+      add(whoseLink(core, session), progress.stalledSince, disconnectedAt);
   }
   for (const { name, stall, session } of core.remotes?.all.values() ?? []) {
     if (stall === null || stall.endedAt - stall.since < SHOWN_STALL_MILLIS) continue;
     if (session?.confirmed !== true) add({ about: name }, stall.since, stall.endedAt);
   }
   yield* stalls.values();
+}
+
+/** An accepted leaf node may vanish at any time. It is a problem only if it is still heard from. */
+function* stalledLeafNodes(core: Core): Iterable<Found> {
+  for (const session of core.leafs?.all ?? []) {
+    const { isStalled, stalledSince } = session.progress;
+    if (!isStalled || !(session instanceof LeafAccepted) || session.lastActivity <= stalledSince) continue;
+    const whose = whoseLink(core, session);
+    const reason = `the leaf node ${whose.about} is heard from, but does not acknowledge what it is sent`;
+    yield { kind: "leaf node stalled", ...whose, reason, since: timeText(core.world.clock, stalledSince) };
+  }
 }
 
 function* bottlenecks(core: Core): Iterable<Found> {
