@@ -103,14 +103,12 @@ test("a link is stalled while its segments stay unacknowledged, and not while it
   expect(progress.isStalled).toBe(false);
 });
 
-test("a session that ends sooner passes its stall on to the next one", () => {
+test("a stall that has ended a session is shown at once", () => {
   const [first, second] = [linksWith("bbr"), linksWith("bbr")];
   first.pass(10, {});
-  second.progress.inherit(first.progress.stalledSince - 10_000, 0);
-  second.pass(9, {});
-  expect([first.progress.isStalled, second.progress.isStalled]).toEqual([false, false]);
+  second.progress.inherit(first.progress.stalledSince - 10_000);
   second.pass(1, {});
-  expect(second.progress.isStalled).toBe(true);
+  expect([first.progress.isStalled, second.progress.isStalled]).toEqual([false, true]);
 });
 
 test("max_rate limits links between regions, and not those of a sidecar to its cluster", () => {

@@ -2,11 +2,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
-import {
-  type Bottleneck,
-  RECONNECT_MILLIS,
-  SHOWN_STALL_MILLIS,
-} from "../../sessions/common/link-progress.ts";
+import { type Bottleneck, RECONNECT_MILLIS } from "../../sessions/common/link-progress.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
@@ -33,10 +29,8 @@ export function* noProgress(core: Core): Iterable<Found> {
     if (progress.isStalled && !(session instanceof LeafAccepted))
       add(whoseLink(core, session), progress.stalledSince, disconnectedAt);
   }
-  for (const { name, stall, session } of core.remotes?.all.values() ?? []) {
-    if (stall === null || stall.endedAt - stall.since < SHOWN_STALL_MILLIS) continue;
-    if (session?.confirmed !== true) add({ about: name }, stall.since, stall.endedAt);
-  }
+  for (const { name, stall, session } of core.remotes?.all.values() ?? [])
+    if (stall !== null && session?.confirmed !== true) add({ about: name }, stall.since, stall.endedAt);
   yield* stalls.values();
 }
 

@@ -7,8 +7,8 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
  *  less than a write deadline, so the next session can inherit the stall. */
 const STALLED_CHECKS = 5;
 
-/** A shorter stall is not shown: on a thin link with a long round trip, TCP takes that long to repair a loss. */
-export const SHOWN_STALL_MILLIS: Millis = 15_000;
+/** A shorter stall is not shown: on a thin link with a long round trip, TCP needs it to repair a loss. */
+const SHOWN_STALL_MILLIS: Millis = 15_000;
 
 /** A stall goes on if the same server answers again within this time. Otherwise the link is simply down. */
 export const RECONNECT_MILLIS: Millis = 5_000;
@@ -30,7 +30,7 @@ export class LinkProgress {
   bottleneck: Bottleneck | null = null;
   /** When the link was found to make no progress; NEVER while it does, or has nothing to send. */
   stalledSince: Millis = NEVER;
-  /** The stall has lasted SHOWN_STALL_MILLIS. */
+  /** The stall has lasted SHOWN_STALL_MILLIS, or has ended the previous session. */
   isStalled = false;
   #stuckChecks = 0;
   /** Checks that must pass before an inherited stall ends. */
@@ -42,14 +42,16 @@ export class LinkProgress {
     this.#stuckChecks = isStuck ? this.#stuckChecks + 1 : 0;
     if (this.#stuckChecks >= STALLED_CHECKS) this.stalledSince = Math.min(this.stalledSince, now);
     else if (!isStuck && --this.#probationChecks <= 0) this.stalledSince = NEVER;
-    this.isStalled = now - this.stalledSince >= SHOWN_STALL_MILLIS;
+    this.isStalled = this.isStalled
+      ? this.stalledSince !== NEVER
+      : now - this.stalledSince >= SHOWN_STALL_MILLIS;
   }
 
   /** The previous session with the same server ended in a stall. A handshake does not show that it is over:
    *  small packets pass an MTU black hole. */
-  inherit(stalledSince: Millis, now: Millis): void {
+  inherit(stalledSince: Millis): void {
     this.stalledSince = stalledSince;
-    this.isStalled = now - stalledSince >= SHOWN_STALL_MILLIS;
+    this.isStalled = true;
     this.#probationChecks = STALLED_CHECKS;
   }
 }

@@ -166,7 +166,7 @@ export abstract class ResumableRemotes<
     super.connected(remote, now);
     const { session, stall } = remote;
     const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
-    if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since, now);
+    if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
     if (remote.everConnected) remote.reconnects++;
     remote.everConnected = true;
     remote.history.pushOver({ at: now, what: "connected", why: detail });
