@@ -35,8 +35,8 @@ allow them. These changes reconnect a link, which loses messages for up to about
 - \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
 
 In a [pair](../guide/high-availability.md), the active server switches over before it applies changed rules or
-a changed hub, so normally no message is lost. This disconnects its own clients. If no standby is ready within 3
-seconds, the reload proceeds with a warning. **Reload the standby first**, as
+a changed hub, so normally no message is lost. This disconnects its own clients. If no standby is ready
+within 3 seconds, the reload proceeds with a warning. **Reload the standby first**, as
 [\`isthmus rollout\`](tools.md#rollout) does, or it becomes active with its old rules.
 `;
 
