@@ -35,6 +35,7 @@ const MORE: readonly Allowed[] = [
   [/\.(server_name|remote_id|version|remote_cluster|remote_account|authorized_user|url)$/, "who is there"],
   [/\.(solicited|remote|start|last_activity|uptime|idle)$/, "of a leaf as of a client"],
   [/\.(pending_bytes|pending_age_ms|dropped|dropped_too_large|refused|loops)$/, "what waits and was lost"],
+  [/\.congestion_control$/, "the algorithm of TCP"],
   [/\.(suppressed|unwanted|refused_\w+)$/, "what did not cross"],
   [/\.(mode|messages|bytes|wire_bytes|transitions\w*|last_transition\w*|transition_causes)$/, "an account's"],
   [/^\/healthz\.ended_lately$/, "connections that have ended, also those of a slow start"],
