@@ -61,13 +61,13 @@ function unknownLines(regions: readonly RegionStatus[], columns: number): string
 }
 
 /** Shows `limit` problems, and names the rest. Problems with the same remedy stand together. */
-function problemLines({ now, problems }: Statusz, columns: number, limit: number): string[] {
-  const ordered = firstOfEachKindFirst(problems);
+function problemLines(found: Statusz, columns: number, limit: number): string[] {
+  const ordered = firstOfEachKindFirst(found.problems);
   const shown = [...Map.groupBy(ordered.slice(0, limit), ({ remedy }) => remedy)].flatMap(
     ([remedy, group]) => [
       "",
       ...group.flatMap((problem) => [
-        cut(titleOf(problem, now), columns),
+        cut(titleOf(problem, found), columns),
         ...wrapped(reasonOf(problem), columns),
       ]),
       ...wrapped(`remedy: ${remedy}`, columns),
@@ -91,14 +91,17 @@ function firstOfEachKindFirst(problems: readonly RegionProblem[]): RegionProblem
 }
 
 /** Such as "region down for 5 s: west", or "account down in west for 5 s: 1000 accounts: EU, US, …". */
-export function titleOf(problem: RegionProblem, now: string): string {
+export function titleOf(problem: RegionProblem, { now, regions }: Statusz): string {
   const { region, kind, about = region, since, accounts, account_count: count } = problem;
   const start = timeOf(since);
   const age = start === null ? "" : ` for ${duration(Math.max(1_000, timeOf(now)! - start))}`;
   if (count === 0) return `${kind}${age}${about === "" ? "" : `: ${about}`}`;
   const names = accounts.join(", ");
   const whose = count > accounts.length ? `${count} accounts: ${names}, …` : names;
-  return `${kind}${region === "" ? "" : ` in ${region}`}${age}: ${whose}`;
+  const active = regions.find(({ name }) => name === region)?.report?.active ?? "";
+  const isAtStandby = active !== "" && !problem.servers.includes(active);
+  const where = region === "" ? "" : ` ${isAtStandby ? "at the standby of" : "in"} ${region}`;
+  return `${kind}${where}${age}: ${whose}`;
 }
 
 export function reasonOf({ servers, reported, reason }: RegionProblem): string {

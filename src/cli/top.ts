@@ -95,14 +95,14 @@ function linesOf(rates: Rates, place: string, columns: number, limit: number): s
 function headLines(now: Rates["sample"], place: string, limit: number): string[] {
   const { server, cpuPercent, memBytes, connections, subscriptions, slowConsumers, isLame, status } = now;
   return [
-    `isthmus ${server.version}  ${server.name}  up ${server.uptime}${isLame ? "  LAME DUCK" : ""}  (${place})`,
+    `isthmus ${server.version}  ${isLame ? "LAME DUCK  " : ""}${server.name}  up ${server.uptime}  (${place})`,
     `cpu ${cpuPercent.toFixed(0)} %  memory ${bytes(memBytes)}  clients ${connections}  ` +
       `subscriptions ${subscriptions}  slow consumers ${slowConsumers}`,
     ...(now.region === undefined ? [] : [regionLine(now.region)]),
     summaryOf(status) + (status.problems.length === 0 ? "" : "; isthmus status has all, with their remedies"),
     ...status.problems
       .slice(0, limit)
-      .flatMap((problem) => [titleOf(problem, status.now), `  ${reasonOf(problem)}`]),
+      .flatMap((problem) => [titleOf(problem, status), `  ${reasonOf(problem)}`]),
   ];
 }
 

@@ -46,11 +46,23 @@ account down in west for 2 min 5 s: EU, US
   remedy: start the cluster`);
 });
 
+test("a problem that only the standby has does not read like an outage", () => {
+  const lines = linesOf([{ ...PROBLEM, servers: ["west/2"] }]);
+  expect(lines).toContain("account down at the standby of west for 2 min 5 s: EU, US");
+});
+
 test("many problems stay on one screen, each kind in each region first, and --all shows each", () => {
   const kinds = ["account down", "credentials expire"] as const;
   const problems = Array.from({ length: 1_000 }, (_, at): RegionProblem => {
     const kind = kinds[at % 2]!;
-    return { ...PROBLEM, region: at < 900 ? "west" : "east", kind, remedy: REMEDIES[kind], reason: `#${at}` };
+    return {
+      ...PROBLEM,
+      servers: ["east/1", "west/1"],
+      region: at < 900 ? "west" : "east",
+      kind,
+      remedy: REMEDIES[kind],
+      reason: `#${at}`,
+    };
   });
   const lines = linesOf(problems);
   expect(lines.length).toBeLessThanOrEqual(23);
