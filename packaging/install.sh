@@ -89,7 +89,7 @@ upgrade() {
       fail "$other is not ready, so $host stays as it is; see isthmus status there"
   done
   package
-  undo='To go back, run this command with the old packages.'
+  undo='Correct that and run this command again, or run it with the old packages to go back.'
   check || fail "$host: the new version refuses the configuration, and the old one still runs. $undo"
   there 'systemctl restart isthmus' || fail "$host does not start; see journalctl -u isthmus there. $undo"
   deadline=$(($(date +%s) + ${READY_SECONDS:-60}))

@@ -305,7 +305,7 @@ describe("/healthz", () => {
       ...name,
       account: "SHOP",
       reason: "not connected to hub.example:7422: connection refused",
-      remedy: "check that the nats-servers run and accept this account's login",
+      remedy: "check that the nats-servers run and respond, and their certificate and this account's login",
       code: "Dial Failed",
       since: dateText(instance.now),
     };

@@ -16,7 +16,8 @@ export const REMEDIES = {
     "find out why the active server loses this region or account; isthmus yield switches over at once",
   "region down": "check that its servers run, and the network, certificates and login between the regions",
   "server down": "check that it runs, and the network, certificates and login between the servers",
-  "account down": "check that the nats-servers run and accept this account's login",
+  "account down":
+    "check that the nats-servers run and respond, and their certificate and this account's login",
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",
