@@ -65,5 +65,5 @@ function check(link: Link, session: Session, now: Millis): void {
   const tcp = connection !== null && fdOf(connection.transport) >= 0 ? connection.tcp : null;
   const isStuck = tcp?.check(session, now) ?? false;
   // TCP acknowledges the handshake of each new connection, also if the link then gets no further.
-  session.progress.check(isStuck || (resumable?.isStuck ?? false), now);
+  session.progress.check(isStuck || (resumable?.isStuck ?? false), session.keepalive.pongs > 0, now);
 }

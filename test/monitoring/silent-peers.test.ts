@@ -49,7 +49,7 @@ test("an accepted leaf node without progress is a problem only if it is heard fr
   const stall = ({ session }: typeof edge): void => {
     for (let i = 0; i < 20; i++) {
       pass(server, 1);
-      session.progress.check(true, server.core.now());
+      session.progress.check(true, true, server.core.now());
     }
   };
   edge.answersPings = false;

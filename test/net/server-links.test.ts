@@ -31,12 +31,13 @@ function linksWith(algorithm: string, isLongDistance = true) {
   const links = new ServerLinks({ ...SYSTEM_SOCKETS, openOptions: () => options }, clock);
   const logged: string[] = [];
   const lanes = { bytes: 0, rateMax: 0 };
+  const keepalive = { pongs: 1 };
   const [progress] = [new LinkProgress(), new LinkProgress()].map((progress) => {
     const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
     const link = new Link(clock, socket);
     const log = { info: (line: string) => logged.push(line) };
     const session = { kind: Kind.GatewayOutbound, isLongDistance, disconnectedAt: Infinity };
-    link.session = { ...session, progress, log, egress: { lanes } } as unknown as Session;
+    link.session = { ...session, progress, keepalive, log, egress: { lanes } } as unknown as Session;
     links.add(link, link.session);
     return progress;
   });
@@ -49,7 +50,7 @@ function linksWith(algorithm: string, isLongDistance = true) {
       links.tick(now);
     }
   };
-  return { progress: progress!, state, logged, lanes, rates, pass };
+  return { progress: progress!, state, keepalive, logged, lanes, rates, pass };
 }
 
 const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
@@ -109,6 +110,17 @@ test("a stall that has ended a session is shown at once", () => {
   second.progress.inherit(first.progress.stalledSince - 10_000);
   second.pass(1, {});
   expect([first.progress.isStalled, second.progress.isStalled]).toEqual([false, true]);
+});
+
+test("an inherited stall lasts while nothing is sent, until the peer answers a PING", () => {
+  const { progress, state, keepalive, pass } = linksWith("bbr");
+  state.unacknowledgedSegments = keepalive.pongs = 0;
+  progress.inherit(0);
+  pass(60, {}, false);
+  expect(progress.isStalled).toBe(true);
+  keepalive.pongs = 1;
+  pass(1, {}, false);
+  expect(progress.isStalled).toBe(false);
 });
 
 test("max_rate limits links between regions, and not those of a sidecar to its cluster", () => {

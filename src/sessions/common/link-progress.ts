@@ -37,18 +37,19 @@ export class LinkProgress {
   #probationChecks = 0;
 
   /** Call it each second while there is a connection. `isStuck`: bytes are under way, and none were
-   *  acknowledged since the last call. */
-  check(isStuck: boolean, now: Millis): void {
+   *  acknowledged since the last call. `hasAnswered`: the peer has answered a PING of this session. */
+  check(isStuck: boolean, hasAnswered: boolean, now: Millis): void {
     this.#stuckChecks = isStuck ? this.#stuckChecks + 1 : 0;
     if (this.#stuckChecks >= STALLED_CHECKS) this.stalledSince = Math.min(this.stalledSince, now);
-    else if (!isStuck && --this.#probationChecks <= 0) this.stalledSince = NEVER;
+    else if (!isStuck && --this.#probationChecks <= 0 && hasAnswered) this.stalledSince = NEVER;
     this.isStalled = this.isStalled
       ? this.stalledSince !== NEVER
       : now - this.stalledSince >= SHOWN_STALL_MILLIS;
   }
 
   /** The previous session with the same server ended in a stall. A handshake does not show that it is over:
-   *  small packets pass an MTU black hole. */
+   *  small packets pass an MTU black hole. Nor does an idle link: if the peer's interest is stuck, nothing
+   *  is sent to it. The peer's first PONG is behind that interest. */
   inherit(stalledSince: Millis): void {
     this.stalledSince = stalledSince;
     this.isStalled = true;
