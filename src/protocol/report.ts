@@ -24,9 +24,13 @@ export interface Report {
   readonly accountsUp: number;
   /** Accounts whose interest was sent on this connection, and which were removed since. */
   readonly removed: readonly string[];
+  /** The sender shares only listed accounts with the reader, so it may have others. */
+  readonly listsAccounts?: boolean;
   readonly problems: readonly ProblemGroup[];
   /** The limits for messages from the reader; null: too many to send. Absent: unchanged, or none at all. */
   readonly rules?: readonly ReportedRule[] | null;
+  /** Of the sender's rules for all regions. Only its peer gets it. */
+  readonly rulesDigest?: string;
 }
 
 /** One problem, or the same problem of many accounts. Texts that do not apply are "". */
@@ -53,7 +57,8 @@ export function reportLine(report: Report): string {
  *  a report is no reason to close a connection, so a field of the wrong type counts as empty. `gateway` is
  *  the sender, and `before` its previous report on this connection. */
 export function readReport(value: unknown, gateway: string, before: Report | null): Report {
-  const { active, standbys, accounts, accountsUp, removed, problems, rules } = Object(value);
+  const { active, standbys, accounts, accountsUp, removed, problems, rules, rulesDigest } = Object(value);
+  const { listsAccounts } = Object(value);
   const activeName = textOf(active, NAME_LENGTH_MAX);
   const known = rules === undefined ? before?.rules : readRules(rules);
   return {
@@ -62,8 +67,10 @@ export function readReport(value: unknown, gateway: string, before: Report | nul
     accounts: countOf(accounts),
     accountsUp: countOf(accountsUp),
     removed: namesOf(removed),
+    ...(listsAccounts === true ? { listsAccounts } : {}),
     problems: listOf(problems).slice(0, REPORT_PROBLEMS_MAX).map(readGroup).filter(hasKind),
     ...(known === undefined ? {} : { rules: known }),
+    ...(rulesDigest === undefined ? {} : { rulesDigest: textOf(rulesDigest, NAME_LENGTH_MAX) }),
   };
 }
 

@@ -5,7 +5,7 @@ import type { ProblemGroup, Report } from "../../protocol/report.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import type { Core } from "../../server/core.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { isStandby, type ServerReport } from "../problems/all-regions.ts";
+import { isStandby, lacksAccount, type ServerReport } from "../problems/all-regions.ts";
 
 interface ReportedCause {
   readonly reason: "cluster-down" | "login-refused" | "unknown-account" | "refused-there" | "cause-unknown";
@@ -27,15 +27,12 @@ export function reportedCause(
   subject: Uint8Array,
 ): ReportedCause | null {
   if (isStandby(author)) return null;
-  const { report, session } = author;
+  const { report } = author;
   const name = core.accounts.text(account);
   const outages = report.problems.filter(({ kind }) => kind === "account down");
   const named = outages.find(({ accounts }) => accounts.includes(name));
   if (named !== undefined) return outageCause(named);
-  // An Isthmus server begins a snapshot for each account that it has and shares.
-  const mode = session!.accounts.get(account)?.mode ?? "Unknown";
-  if (mode === "Unknown" || mode === "NoInterest" || report.removed.includes(name))
-    return { reason: "unknown-account", code: "" };
+  if (lacksAccount(author, account, name)) return { reason: "unknown-account", code: "" };
   // A report names only the first accounts of a problem.
   const unnamed = outages.filter(({ accounts, count }) => count > accounts.length);
   if (unnamed.length === 1 && report.accountsUp === 0) return outageCause(unnamed[0]!);

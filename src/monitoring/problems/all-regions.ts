@@ -49,6 +49,12 @@ export function isStandby({ gateway, report: { active } }: ServerReport): boolea
   return active !== "" && active !== gateway;
 }
 
+/** An Isthmus server begins a snapshot for each account that it has and shares. Not for our own report. */
+export function lacksAccount({ session, report }: ServerReport, account: number, name: string): boolean {
+  const mode = session!.accounts.get(account)?.mode ?? "Unknown";
+  return mode === "Unknown" || mode === "NoInterest" || report.removed.includes(name);
+}
+
 /** Our own region's problems come first, so that no other region can push them off a screen. */
 export function problemsOfRegions(core: Core, regions: ReadonlyMap<string, ServerReport[]>): RegionProblem[] {
   const [ours, ...others] = regions;

@@ -18,6 +18,10 @@ export const REMEDIES = {
   "server down": "check that it runs, and the network, certificates and login between the servers",
   "account down":
     "check that the nats-servers run and respond, and their certificate and this account's login",
+  "account unmatched":
+    "spell it as the other regions do, add it there, or keep it at home: leave it out of accounts in gateway.gateways",
+  "rules differ":
+    "give both servers the same rules in gateway.gateways, and reload; a rollout shows this until it ends",
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",

@@ -44,6 +44,7 @@ export function ownReport(core: Core, problems: readonly Problem[], reader?: str
     accounts,
     accountsUp,
     removed: [],
+    ...(rules?.accounts ? { listsAccounts: true } : {}),
     problems: groupsOf(told.filter(({ kind }) => !(isClusterLost && EFFECTS_OF_LOST_CLUSTER.has(kind)))),
   };
 }

@@ -10,6 +10,7 @@ import { HUB_CHECKS } from "./hubs.ts";
 import { type Found, REMEDIES } from "./kinds.ts";
 import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
+import { MISMATCH_CHECKS } from "./mismatches.ts";
 import { processProblems } from "./process.ts";
 import { THROUGHPUT_CHECKS } from "./throughput.ts";
 
@@ -20,6 +21,7 @@ export type ProblemSource = Pick<MonitorSource, "core" | "running">;
 const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
   ...LINK_CHECKS,
   ...HUB_CHECKS,
+  ...MISMATCH_CHECKS,
   ...THROUGHPUT_CHECKS,
   ...LIMIT_CHECKS,
   ...CLUSTER_CHECKS,

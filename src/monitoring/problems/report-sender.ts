@@ -1,6 +1,7 @@
 // Sends our report to the Isthmus servers that have connected to this one: once, and then when it changes.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { arePeers } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import {
   REPORT_NAMES_MAX,
@@ -49,7 +50,11 @@ export class ReportSender {
     const audienceOf = ({ gateway }: GatewayInbound) => rulesOfReader(options, gateway) && gateway;
     for (const sessions of Map.groupBy(readers, audienceOf).values()) {
       const report = ownReport(core, found, sessions[0]!.gateway);
-      for (const session of sessions) this.#sendTo(session, { ...report, removed: this.#removed(session) });
+      for (const session of sessions) {
+        const isPeer = arePeers(options.identity.gateway, session.gateway);
+        const forPeer = isPeer ? { rulesDigest: core.gateways!.rulesDigest } : {};
+        this.#sendTo(session, { ...report, ...forPeer, removed: this.#removed(session) });
+      }
     }
   }
 

@@ -111,6 +111,21 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
       return withTraffic("WEST", "EAST", 2_000, await reloaded(WEST, capped));
     },
   ],
+  [
+    "one of its sidecars has a rule that the other lacks",
+    /^rules differ.*: west\n.*west\/1 and west\/2 have different rules/m,
+    () => {
+      const narrowed = withGateways((entries) =>
+        entries.map((each) => (each["name"] === "east" ? { ...each, accounts: { APP: {} } } : each)),
+      );
+      return reloaded(["west/2"], narrowed);
+    },
+  ],
+  [
+    "its sidecars misspell an account",
+    /^account unmatched in west.*: Billing$/m,
+    () => reloaded(WEST, (config) => JSON.parse(JSON.stringify(config).replaceAll('"BILLING"', '"Billing"'))),
+  ],
   // Last, because it is listed for a minute after its end.
   [
     "its cluster takes smaller messages than east's",
