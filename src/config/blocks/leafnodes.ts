@@ -164,7 +164,7 @@ export const LEAFNODES = block(
       "Time limit for the connection to a hub. A remote can have its own dial_timeout.",
       { default: "1s", touches: "reconnects to all hubs" },
     ),
-    ...pingKeys("a leaf node connection", "15s from a single sidecar to its cluster"),
+    ...pingKeys("a leaf node link", "15s at a single sidecar"),
     write_deadline: key(
       duration(WAIT),
       "Maximum time a write to a leaf node or hub may block before it is closed (default: write_deadline).",
