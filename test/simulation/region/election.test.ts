@@ -89,6 +89,9 @@ test.each([0, 300, 700, 3_000])(
   "two regions switch over %d ms apart, and each message arrives once",
   (apart) => {
     const world = new RegionDeployment(apart + 1, { ...PAIR, west: 2 }, 25);
+    // The sidecars of a region share a hub. Otherwise a message on a route can be lost, as shown above.
+    const otherHubs = world.servers.filter(({ plan }) => /^hub[^1]/.test(plan.host));
+    for (const each of [...world.east, ...world.west]) world.sever(each, otherHubs, 60_000);
     world.start();
     const from = world.clock.now();
     const before = world.servers.filter(({ core }) => core.pair?.status.role === "active");
