@@ -56,8 +56,8 @@ acrossLeafs((pair) => {
     for (let i = 0; i < 5; i++) hub.publish("down.q", `${i}`);
     hub.publish("down.r", "r");
     await reaches(hub, spoke);
-    // Older hubs ignore queue groups in the subjects denied to leaf nodes.
-    const looks = pair.hub === "isthmus" || pair.hub === "2.15";
+    // Hubs before 2.14 ignore queue groups in the subjects denied to leaf nodes.
+    const looks = ["isthmus", "2.15", "2.14"].includes(pair.hub);
     expect(denied.count).toBe(looks ? 1 : 6);
     expect(other.count).toBe(6);
     expect(free.count).toBe(6);
