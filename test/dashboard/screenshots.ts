@@ -15,7 +15,7 @@ const BYTES_MAX = 200_000;
 /** Time before the screenshots in milliseconds: the small charts of the map show five minutes. */
 const WARM_MILLIS = Number(process.env["WARM_MILLIS"] ?? 300_000);
 
-/** Who sends to whom, and how many messages a second. */
+/** The sender, the receiver and the messages a second of each flow. */
 const TALKS = [
   ["frankfurt-nats", "singapore-nats", 420],
   ["singapore-nats", "frankfurt-nats", 170],

@@ -27,7 +27,7 @@ export async function openNetwork(roundTripMillis: number): Promise<Network> {
   return whyNoWan() === undefined ? await delayLine(roundTripMillis) : proxy(roundTripMillis);
 }
 
-/** All servers share one site, so that one process of the load can reach them without a forwarded port. */
+/** All servers share one site. The load generator runs there too, and needs no forwarded port. */
 export async function delayLine(roundTripMillis: number): Promise<Network> {
   const wan = await Wan.open(roundTripMillis, "all");
   const { enter, listenHost, run } = wan.sites.all;

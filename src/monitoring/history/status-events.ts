@@ -7,7 +7,7 @@ import { listText, type Timeline } from "./timeline.ts";
 /** The problems of one kind in one region, whatever their number. */
 interface Tracked {
   readonly problems: readonly RegionProblem[];
-  /** Whom they concern: accounts, servers or subjects. */
+  /** The affected accounts, servers or subjects. */
   readonly scope: string;
   /** When the scope was first found. */
   readonly at: Millis;
