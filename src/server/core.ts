@@ -2,6 +2,7 @@
 // tests drive it.
 
 import { SharedFilters } from "../accounts/permissions/permission.ts";
+import { Refusals } from "../border/refusals.ts";
 import { Failover, type Pair } from "../failover/failover.ts";
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
@@ -74,6 +75,7 @@ export class Core implements PeerContext, RoutingHost {
   readonly filters = new SharedFilters();
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
+  readonly refusals = new Refusals();
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */
   readonly operator: Operator | null;

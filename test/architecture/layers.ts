@@ -17,6 +17,7 @@ export const LAYERS: string[][] = [
   ["routing"],
   ["sessions/client", "sessions/gateway", "sessions/leaf", "sessions/route"],
   ["sessions/common"],
+  ["border"],
   ["interest"],
   ["accounts"],
   ["protocol"],

@@ -9,7 +9,19 @@ import type { Found } from "./kinds.ts";
 /** A dropped message is a problem for this long. */
 const RECENT_MILLIS: Millis = 60_000;
 
-export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages];
+export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages, exceededBudgets];
+
+function exceededBudgets(core: Core): Found[] {
+  return core.refusals.recent(core.now()).map(({ region, account, what, key, count }) => {
+    const who = region === "" ? `account ${account}` : `region "${region}"`;
+    return {
+      kind: "over budget",
+      about: region === "" ? key : region,
+      ...(account === "" ? {} : { account }),
+      reason: `${who} has reached ${key}: ${count} ${what} were refused`,
+    };
+  });
+}
 
 /** One entry for each account with leaf node connections, each region, and all routes. */
 function largeMessages(core: Core): Found[] {

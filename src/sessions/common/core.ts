@@ -3,6 +3,7 @@
 // protocol.
 
 import type { SharedFilters } from "../../accounts/permissions/permission.ts";
+import type { Refusals } from "../../border/refusals.ts";
 import type { Generations } from "../../interest/generation.ts";
 import type { InterestRow, InterestStore } from "../../interest/store.ts";
 import type { Arena } from "../../lib/arena.ts";
@@ -25,6 +26,7 @@ export interface SessionCore {
   readonly replyKeys: ReplyKeys;
   readonly filters: SharedFilters;
   readonly s2Buffers: S2Buffers;
+  readonly refusals: Refusals;
   /** Seed of the subject hashes. */
   readonly seed: number;
   readonly accounts: NameTable;
