@@ -6,6 +6,13 @@ import { isContained, localPattern, overlap, subjectFaults } from "../../src/acc
 import { processorMillis } from "../support/processor-time.ts";
 import { PATTERN } from "./naive-subjects.ts";
 
+test.each([" ", "\t", "\r", "\n"])(
+  "a subject with %j would split a protocol line, and is refused",
+  (blank) => {
+    expect(subjectFaults(`a${blank}b`)).toEqual([expect.stringContaining("cannot have spaces")]);
+  },
+);
+
 test("an overlap is found if and only if one subject contains another", () => {
   fc.assert(
     fc.property(fc.array(PATTERN, { maxLength: 6 }), (subjects) => {

@@ -10,13 +10,18 @@ export function subjectFaults(subject: string): string[] {
   if (subject === "") return ["subject cannot be empty"];
   const faults: string[] = [];
   const name = `subject ${quoted(subject)}`;
-  if (subject.includes(" ")) faults.push(`${name} cannot have spaces`);
+  if (hasBlank(subject)) faults.push(`${name} cannot have spaces`);
   if (subject.startsWith(".") || subject.endsWith(".")) {
     faults.push(`${name} cannot start or end with a \`.\``);
   }
   if (subject.split(".").length > SUBJECT_TOKENS_MAX) faults.push(`${name} has too many tokens`);
   if (subject.includes("..")) faults.push(`${name} cannot contain consecutive \`.\``);
   return faults;
+}
+
+/** NATS's tools refuse only the space. A tab or a line end would split a protocol line too. */
+export function hasBlank(subject: string): boolean {
+  return /[ \t\r\n]/.test(subject);
 }
 
 export function isPattern(subject: string): boolean {
