@@ -3,7 +3,8 @@
 import { KEPT_TEXT_MAX } from "./limits.ts";
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { fatal: false });
+/** A byte order mark stays in the text: without it, a name would equal another one. */
+const decoder = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 
 /** Twice as fast as a TextDecoder, and correct for ASCII. */
 const latin1Of = (Buffer.prototype as unknown as { latin1Slice: (from: number, to: number) => string })

@@ -4,6 +4,7 @@ import type { Socket, TCPSocketListener } from "bun";
 import { bytesOf } from "../lib/bytes.ts";
 import { type PortOwner, REOPEN_MILLIS } from "../lib/staged.ts";
 import { authority, listenError } from "../lib/system-error.ts";
+import { errorLine } from "../protocol/fault.ts";
 import { REFUSED_CERTIFICATE } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
@@ -232,7 +233,7 @@ export class Listener implements PortOwner {
     if (kind === "client" && PROBES.includes(why)) log.debug(line, fields);
     else log.error(line, fields);
     link.refuseTls(
-      isEncrypted && this.#isForServers ? bytesOf(`-ERR '${REFUSED_CERTIFICATE}: ${why}'\r\n`) : null,
+      isEncrypted && this.#isForServers ? bytesOf(errorLine(`${REFUSED_CERTIFICATE}: ${why}`)) : null,
     );
   }
 

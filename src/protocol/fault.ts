@@ -1,6 +1,7 @@
 // Protocol errors of peers: the -ERR text and the close reason of each.
 
 import { IsthmusError } from "../lib/errors.ts";
+import { printable } from "../lib/printable.ts";
 
 interface Fault {
   readonly says: string;
@@ -33,7 +34,6 @@ export const FAULTS = {
     close: "Protocol Violation",
   },
   "queues-unmarked": { says: "queue groups without + or |", answer: null, close: "Protocol Violation" },
-  "subject-invalid": { says: "an invalid subject", answer: null, close: "Protocol Violation" },
   "line-too-long": {
     says: "a control line over the limit",
     answer: "maximum control line exceeded",
@@ -58,6 +58,11 @@ export const FAULTS = {
 } as const satisfies Record<string, Fault>;
 
 export type FaultName = keyof typeof FAULTS;
+
+/** Returns the -ERR with this text, which may quote a peer: a line end in it would begin another line. */
+export function errorLine(text: string): string {
+  return `-ERR '${printable(text)}'\r\n`;
+}
 
 /** The location of an error in a peer's stream: the byte offset since it connected, and the bytes there. */
 export interface Where {

@@ -2,7 +2,7 @@
 // lines with WebAssembly; test/support/line-vectors.ts has lines that both must read alike.
 
 import type { Arena } from "../lib/arena.ts";
-import { PIPE, PLUS, SP } from "../lib/ascii.ts";
+import { CR, PIPE, PLUS, SP } from "../lib/ascii.ts";
 import { parseDecimal } from "../lib/decimal.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import type { NameTable } from "../lib/intern.ts";
@@ -61,6 +61,7 @@ export class LineReader extends Scanner {
     const verb = this.#verbOf(to);
     if (verb === undefined) return this.broken("verb-unknown", this.at);
     if (!this.isPlain && this.lineEnd - 1 - this.at > this.lineMax) return this.#skipLine(verb);
+    if (!this.isPlain && this.#isAmbiguous(verb)) return this.#skipAmbiguous(verb);
     if (verb.sizes > 0) return this.#message(verb);
     const { counts } = verb;
     if (counts.length > 0 && !counts.includes(this.frame.tokenCount))
@@ -73,12 +74,34 @@ export class LineReader extends Scanner {
   #skipLine({ names, sizes }: Verb): Op {
     if (names === 0) return this.broken("line-too-long", this.at);
     if (sizes === 0) return this.skip("line-too-long", -1);
-    if (this.messageFault !== null) return this.broken(this.messageFault, this.at);
+    return this.#readSize() ? this.skip("line-too-long", this.frame.size) : Op.Broken;
+  }
+
+  /** nats-server takes a carriage return for a part of the word in PUB, and for a blank in all other lines.
+   *  So whichever reading was checked here, the next server might act on the other one. */
+  #isAmbiguous({ names, counts }: Verb): boolean {
     const { buf, lineFrom, lineTo } = this.frame;
+    return (names > 0 || counts.length > 0) && buf.subarray(lineFrom, lineTo).includes(CR);
+  }
+
+  /** `size` of the frame becomes that of the payload; -1 if the line is no message. */
+  #skipAmbiguous({ sizes }: Verb): Op {
+    if (sizes === 0) this.frame.size = -1;
+    else if (!this.#readSize()) return Op.Broken;
+    this.discard(this.frame.size);
+    return Op.Ambiguous;
+  }
+
+  /** Reads only the last word of a message line into `size` of the frame. Returns false after a fault. */
+  #readSize(): boolean {
+    const { frame } = this;
+    const { buf, lineFrom, lineTo } = frame;
     let from = lineTo;
     while (from > lineFrom && buf[from - 1]! > SP) from--;
-    const size = parseDecimal(buf, from, lineTo);
-    return size < 0 ? this.broken("size-unreadable", from) : this.skip("line-too-long", size);
+    frame.size = parseDecimal(buf, from, lineTo);
+    if (this.messageFault !== null) this.broken(this.messageFault, this.at);
+    else if (frame.size < 0) this.broken("size-unreadable", from);
+    return this.messageFault === null && frame.size >= 0;
   }
 
   /** @hot Returns the row of the verb that ends at `to`, in any case. */

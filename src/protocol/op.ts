@@ -21,6 +21,8 @@ export const Op = {
   AccountAdd: 11,
   /** A- */
   AccountRemove: 12,
+  /** A message or interest line with a carriage return inside, which was left out with its payload. */
+  Ambiguous: 13,
 } as const;
 
 export type Op = (typeof Op)[keyof typeof Op];
@@ -40,4 +42,5 @@ export const OP_VERBS: Readonly<Record<Op, string>> = {
   [Op.Unsubscribe]: "UNSUB",
   [Op.AccountAdd]: "A+",
   [Op.AccountRemove]: "A-",
+  [Op.Ambiguous]: "?",
 };

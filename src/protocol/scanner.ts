@@ -274,10 +274,15 @@ export abstract class Scanner {
   protected skip(fault: FaultName, size: number): Op {
     if (this.onSkipped === null) return this.broken(fault, this.at);
     this.onSkipped(size >= 0);
+    this.discard(size);
+    return this.scan();
+  }
+
+  /** Moves behind the line just parsed, and behind `size` bytes of payload unless that is -1. */
+  protected discard(size: number): void {
     this.at = this.lineEnd;
     this.#skippedBytes = size < 0 ? 0 : size + CRLF_BYTES;
     this.#skipPayload();
-    return this.scan();
   }
 
   /** Runs as soon as bytes are in the window, because the fast path would take them for lines. */

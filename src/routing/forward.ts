@@ -84,7 +84,7 @@ export class Forwarder {
       fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
     this.importRouter = new ImportRouter(host, this, this.#resolver, host.interest);
     this.replyRouter = new ReplyRouter(host, cluster, serverId);
-    this.#border = new Border(this.replyRouter, host.seed);
+    this.#border = new Border(this.replyRouter, host);
   }
 
   /** Adds the counts of the fast path. Call it before counters are read. */

@@ -8,6 +8,7 @@ import { hashBytes, hashStart } from "../lib/hash.ts";
 import { IMPORT_DEPTH_MAX } from "../lib/limits.ts";
 import { Frame } from "../protocol/frame.ts";
 import { isJetStreamAck, routingPrefixBytes } from "../protocol/subject/reserved.ts";
+import { isValidSubject } from "../protocol/subject/subject.ts";
 import type { SharedInterest } from "../sessions/common/core.ts";
 import { Kind, Source } from "../sessions/common/kind.ts";
 import type { Session } from "../sessions/common/session.ts";
@@ -78,8 +79,11 @@ export class ImportRouter {
     toHandlers(frame, view, set.handlers, from);
   }
 
-  /** Publishes a message of this server. Its own internal subscriptions do not get it. */
+  /** Publishes a message of this server. Its own internal subscriptions do not get it. Subject and reply may
+   *  contain a name from a peer's JSON, so the message is dropped if that has made one of them invalid. */
   publish(account: number, subject: Uint8Array, reply: Uint8Array, payload: Uint8Array, now: Millis): void {
+    if (!isValidSubject(subject, 0, subject.length)) return;
+    if (reply.length > 0 && !isValidSubject(reply, 0, reply.length)) return;
     const own = this.#own;
     own.buf = payload;
     own.size = payload.length;

@@ -182,3 +182,22 @@ test("a client needs permission for each destination of a trace", () => {
   expect(client.received()).toEqual([`-ERR 'Permissions Violation for Publish to "secret.cmd"'`]);
   expect(other.received()).toEqual([]);
 });
+
+test.each([
+  ["2.9.25", 0],
+  ["2.10.27", 0],
+  ["2.11.1", 0],
+  ["2.10.28", 2],
+  ["2.11.2", 2],
+])(
+  "under an allow list, a hub of %s gets %d of the replies that old servers read otherwise",
+  (version, count) => {
+    const server = new TestServer({ ...LINKS["a region"]!.options(ALLOW, OPEN), leaf: { remotes: [{}] } });
+    const [hub, region] = [server.hub("H", { version }, { version }), server.inbound("B")];
+    hub.send("LS+ public.x");
+    hub.received();
+    const replies = [`${ACK}@public.y`, `${ACK}@public.y@secret.cmd`, "$JS.ACK.s@secret.cmd"];
+    region.send(...replies.map((reply) => line("RMSG $G", [reply, ""])));
+    expect(hub.received().filter((each) => each === "hi")).toHaveLength(1 + count);
+  },
+);

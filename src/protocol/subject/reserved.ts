@@ -3,6 +3,7 @@
 
 import { UNDERSCORE } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
+import { isAtLeast } from "../../lib/version.ts";
 import { isLiteral } from "./subject.ts";
 
 const ROUTING_PREFIX = bytesOf("_GR_.");
@@ -105,6 +106,19 @@ export function ackSubjectAt(buf: Uint8Array, from: number, to: number): number 
     else if (buf[i] === AT && dots >= ACK_DOTS) return i + 1 < to ? i : -1;
   }
   return -1;
+}
+
+/** @hot Reports whether the reply is an acknowledgement whose last `@` is not the one of ackSubjectAt. */
+export function hasFurtherAt(buf: Uint8Array, from: number, to: number): boolean {
+  if (!isJetStreamAck(buf, from, to)) return false;
+  let last = to - 1;
+  while (last > from && buf[last] !== AT) last--;
+  return last > from && last !== ackSubjectAt(buf, from, to);
+}
+
+/** Reports whether a nats-server of this version delivers to the subject behind the last `@` instead. */
+export function readsLastAt(version: string): boolean {
+  return !isAtLeast(version, version.startsWith("2.11.") ? "2.11.2" : "2.10.28");
 }
 
 /** @hot Reports whether the subject is that of a response to a consumer's flow control. */

@@ -1,9 +1,11 @@
 // Validity and form of subjects, read from their bytes. `*` and `>` are wildcards only as whole tokens.
 
 import { CR, DOT, GREATER, LF, SP, STAR, TAB } from "../../lib/ascii.ts";
+import { textOf } from "../../lib/bytes.ts";
 import { PATTERN_BYTES_MAX } from "../../lib/limits.ts";
 
 const FORM_FEED = 0x0c;
+const NON_ASCII = 0x80;
 
 /**
  * Reports whether buf[from, to) is a valid subject for a subscription: not too long, no empty token, no white
@@ -26,6 +28,17 @@ export function isValidSubject(buf: Uint8Array, from: number, to: number): boole
 
 function isSpace(byte: number): boolean {
   return byte === SP || byte === TAB || byte === LF || byte === CR || byte === FORM_FEED;
+}
+
+/**
+ * Reports whether buf[from, to) has white space of any kind that Unicode knows. A nats-server accepts most of
+ * it in names, but splits its stored interest there when it sends that to a new route: `a<U+00A0>b` becomes
+ * the queue group `b` of the subject `a`. Source: sendSubsToRoute of nats-server 2.10 to 2.15.
+ */
+export function hasWhiteSpace(buf: Uint8Array, from: number, to: number): boolean {
+  for (let i = from; i < to; i++)
+    if (buf[i]! <= SP || buf[i]! >= NON_ASCII) return /\p{White_Space}/u.test(textOf(buf, i, to));
+  return false;
 }
 
 /** Reports whether any token is `*` or `>`. */

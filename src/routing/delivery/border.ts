@@ -4,9 +4,15 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Frame } from "../../protocol/frame.ts";
-import { behindPrefixes, isJetStreamAck } from "../../protocol/subject/reserved.ts";
+import {
+  behindPrefixes,
+  hasFurtherAt,
+  isJetStreamAck,
+  readsLastAt,
+} from "../../protocol/subject/reserved.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { SubjectRules } from "../../sessions/gateway/rules.ts";
+import type { RoutingHost } from "../receivers/host.ts";
 import type { ReplyRouter } from "../receivers/reply-router.ts";
 import type { MessageView } from "./message-view.ts";
 import { rewrite } from "./rewrite.ts";
@@ -18,7 +24,7 @@ export class Border {
 
   constructor(
     private readonly router: ReplyRouter,
-    private readonly seed: number,
+    private readonly host: Pick<RoutingHost, "seed" | "leafsOf" | "routes">,
   ) {}
 
   /** @hot Returns a region's message as this side gets it; null if its reply is denied, which is counted. Its
@@ -26,8 +32,22 @@ export class Border {
   enter(frame: Frame, from: GatewayInbound, now: Millis): Frame | null {
     const { buf, account, replyFrom, replyTo } = frame;
     const rules = from.accounts.state(account).in;
+    if (rules.hasAllowList && this.#isMisread(frame)) {
+      from.dropInvalid(true, "nats-server before 2.10.28 and 2.11.2 misreads its @, so upgrade that server");
+      return null;
+    }
     const start = this.router.isWayBack(frame, from) ? replyFrom : behindPrefixes(buf, replyFrom, replyTo);
     return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start, now);
+  }
+
+  /** Whether a server on this side would find another stored subject in the reply than the rules check. */
+  #isMisread({ buf, account, replyFrom, replyTo }: Frame): boolean {
+    if (!hasFurtherAt(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
+    const leafs = this.host.leafsOf(account).values();
+    return (
+      leafs.some(({ remoteVersion }) => readsLastAt(remoteVersion)) ||
+      this.host.routes.ready.some(({ version }) => readsLastAt(version))
+    );
   }
 
   /** The reply begins at `replyFrom`. */
@@ -53,7 +73,7 @@ export class Border {
       reply: reply ?? buf.subarray(replyFrom, replyTo),
       header: null,
     };
-    return rewrite(this.#frame, frame, changed, this.seed);
+    return rewrite(this.#frame, frame, changed, this.host.seed);
   }
 
   /** A message with our prefix goes on to other regions, which would take it for one of ours. So only a

@@ -16,7 +16,7 @@ import { Count } from "../../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
 import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../../protocol/connect.ts";
-import { FAULTS } from "../../protocol/fault.ts";
+import { errorLine, FAULTS } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
@@ -173,6 +173,11 @@ export class ClientSession extends ProtocolSession {
     this.core.forwarder.fromClient(this, now);
   }
 
+  override dropInvalid(isMessage: boolean): void {
+    super.dropInvalid(isMessage);
+    this.egress.text(errorLine(isMessage ? "Invalid Publish Subject" : "Invalid Subject"));
+  }
+
   /** HPUB requires `headers` in CONNECT (client-and-auth.md §1.1). */
   #headersUnannounced(): void {
     const why = "HPUB from a client that did not enable headers";
@@ -195,7 +200,7 @@ export class ClientSession extends ProtocolSession {
   /** Answers and logs a line that the permissions deny. */
   denied(what: string, subject: string, detail = ""): void {
     const text = `Permissions Violation for ${what} "${subject}"${detail}`;
-    this.egress.text(`-ERR '${text}'\r\n`);
+    this.egress.text(errorLine(text));
     this.log.warn(`${this.name} - ${text}`);
   }
 

@@ -1,6 +1,6 @@
 // A session that reads a NATS protocol: the one loop over its input, and what all protocols do with a line.
 
-import { textOf } from "../../lib/bytes.ts";
+import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import {
@@ -30,6 +30,7 @@ const FAST_SHIFT = 8;
 export abstract class ProtocolSession extends Session {
   override readonly reader: LineReader;
   readonly #fastPathBackoff = new FastPathBackoff();
+  #hasLoggedInvalid = false;
 
   /** `verbs`: the table of the protocol. Messages are a fault until the handshake allows them. */
   constructor(
@@ -70,13 +71,25 @@ export abstract class ProtocolSession extends Session {
       const op = reader.next();
       if (op === Op.Starved) return this.enforcePendingMax();
       if (this.isTraced) this.trace(op, this.core.frame);
-      if (op !== Op.Message) this.onLine(op, now);
-      else {
+      if (op === Op.Message) {
         this.onMessage(now);
         this.#tryFastPath(now);
-      }
+      } else if (op === Op.Ambiguous) this.dropInvalid(this.core.frame.size >= 0);
+      else this.onLine(op, now);
       this.stopIfOutOfTime();
     }
+  }
+
+  /** The line just read has an invalid subject, reply or queue group. The connection stays: a nats-server
+   *  forwards such lines for any of its clients. */
+  dropInvalid(isMessage: boolean, remedy = "correct the client that made it"): void {
+    if (isMessage) this.counters[Count.Refused]!++;
+    if (this.#hasLoggedInvalid) return;
+    this.#hasLoggedInvalid = true;
+    const { buf, lineFrom, lineTo } = this.core.frame;
+    const line = JSON.stringify(keptText(textOf(buf, lineFrom, lineTo)));
+    const what = `${isMessage ? "a message" : "a subscription"} with an invalid name: ${line}`;
+    this.log.warn(`${this.name} - Dropped ${what}; ${remedy} (logged once)`, this.fields);
   }
 
   /** The peer is a server that has logged in, or that we have dialed. It forwards what its own limits allow,

@@ -7,7 +7,7 @@ import { AgedMap } from "../../lib/aged-map.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
-import { isValidSubject } from "../../protocol/subject/subject.ts";
+import { hasWhiteSpace, isPublishable } from "../../protocol/subject/subject.ts";
 import type { SessionCore } from "./core.ts";
 import type { WayBack } from "./routed-replies.ts";
 
@@ -29,11 +29,11 @@ export class ReplyInterest {
     private readonly advertise: (account: number, subject: Uint8Array, weight: 0 | 1) => void,
   ) {}
 
-  /** Sends interest in the reply without its prefix. A client may name any text as its reply, and servers
-   *  close the connection for interest in an invalid subject. */
+  /** Sends interest in the reply without its prefix. A client may name any text as its reply. The peer would
+   *  close the connection for an invalid subject, and read a wildcard as interest in other subjects. */
   add({ account, buf, from: start, to, prefixBytes, now }: WayBack): void {
     const from = start + prefixBytes;
-    if (!isValidSubject(buf, from, to)) return;
+    if (!isPublishable(buf, from, to) || hasWhiteSpace(buf, from, to)) return;
     const key = keyOf(account, buf, from, to);
     const isNew = !this.#expected.delete(key);
     if (isNew && !this.#expected.hasRoom(to - from)) return;

@@ -5,6 +5,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
+import { errorLine } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { Op } from "../../protocol/op.ts";
@@ -258,7 +259,7 @@ export abstract class Session {
       this.lastError = answer;
       // The peer closes when it reads the reason, and would lose the messages behind it.
       if (this.egress.lanes !== null) this.egress.lanes.linesLast = true;
-      this.egress.text(`-ERR '${answer}'\r\n`);
+      this.egress.text(errorLine(answer));
     }
     this.closing = reason;
     this.abort = abort;

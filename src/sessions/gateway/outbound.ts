@@ -188,6 +188,8 @@ export class GatewayOutbound extends ProtocolSession {
         return this.#refusedByPeer();
       case Op.Ok:
         return;
+      case Op.Ambiguous:
+        return this.dropInvalid(false);
       case Op.AccountAdd:
       case Op.AccountRemove:
         return this.#interest.accountLine(op === Op.AccountAdd ? "A+" : "A-", now);
@@ -200,7 +202,7 @@ export class GatewayOutbound extends ProtocolSession {
     const { frame } = this.core;
     const isValid = isValidSubject(frame.buf, frame.subjectFrom, frame.subjectTo);
     if (isValid) this.#interest.line(added);
-    else this.closeForFault("subject-invalid");
+    else this.dropInvalid(false);
   }
 
   warnOfLimit(what: string): void {

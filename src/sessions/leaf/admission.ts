@@ -2,6 +2,7 @@
 // §7.
 
 import type { Login } from "../../accounts/login.ts";
+import { isAtLeast } from "../../lib/version.ts";
 import type { FaultName } from "../../protocol/fault.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { CloseReason } from "../common/close.ts";
@@ -32,7 +33,7 @@ export function connectRefusal(
 }
 
 export function clusterNameRefusal(cluster: string): LeafRefusal | null {
-  if (/\s/.test(cluster)) return ["Protocol Violation", "cluster name cannot contain spaces"];
+  if (/\p{White_Space}/u.test(cluster)) return ["Protocol Violation", "cluster name cannot contain spaces"];
   return cluster === "_" ? ["Protocol Violation", "cluster name is reserved"] : null;
 }
 
@@ -52,15 +53,4 @@ export function ownerOf(
   certificate: CertificateNames | null,
 ): string {
   return JSON.stringify([account, user, name, remoteAccount, certificate?.all ?? []]);
-}
-
-/** Whether version x.y.z, with or without a suffix, is at least `least`; false if it is unreadable. */
-function isAtLeast(version: string, least: string): boolean {
-  const parts = (text: string): number[] => (/^v?(\d+)\.(\d+)\.(\d+)/.exec(text) ?? []).slice(1).map(Number);
-  const own = parts(version);
-  if (own.length === 0) return false;
-  for (const [i, wanted] of parts(least).entries()) {
-    if (own[i] !== wanted) return own[i]! > wanted;
-  }
-  return true;
 }

@@ -264,7 +264,7 @@ export class RouteSession extends CompressibleSession {
     }
     const { buf, subjectFrom, subjectTo } = this.core.frame;
     if (op === Op.Unsubscribe) return this.interest.remove();
-    if (!isValidSubject(buf, subjectFrom, subjectTo)) return this.closeForFault("subject-invalid");
+    if (!isValidSubject(buf, subjectFrom, subjectTo)) return this.dropInvalid(false);
     if (!this.out.allowsInterest(buf, subjectFrom, subjectTo)) return;
     // Regions would send these messages, and they do not cross.
     if (this.isBridge && isJetStreamOwn(buf, subjectFrom, subjectTo)) return;

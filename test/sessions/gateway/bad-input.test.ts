@@ -53,9 +53,6 @@ describe("the log gives the byte offset of an acceptor's invalid line", () => {
     ["RS+ $G", "RS+ $G"],
     ["RS+ $G foo q", "RS+ $G foo q"],
     ["RS- $G foo q 1", "RS- $G foo q 1"],
-    ["RS+ $G .foo", "RS+ $G .foo"],
-    ["RS- $G foo.", "RS- $G foo."],
-    ["RS+ $G foo.>.bar q 1", "RS+ $G foo.>.bar"],
     ["INFO {", "INFO {"],
     ["SUB foo 1", "SUB foo 1"],
   ])("%s", (line, near) => {

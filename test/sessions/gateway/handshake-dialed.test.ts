@@ -82,7 +82,6 @@ const REFUSALS: [string, string[], string | null][] = [
   ["our own server name in a later INFO", [infoOf("B"), infoOf("B", { server_name: SERVER_NAME })], null],
   ["three arguments of RS+", [infoOf("B"), "RS+ $G foo q"], null],
   ["one argument of RS-", [infoOf("B"), "RS- $G"], null],
-  ["an invalid subject", [infoOf("B"), "RS+ $G foo..bar"], null],
   ["CONNECT", [infoOf("B"), 'CONNECT {"gateway":"B"}'], "Unknown Protocol Operation"],
   ["an endless line", [infoOf("B"), `RS+ $G ${"x".repeat(1_100_000)}`], "maximum control line exceeded"],
 ];

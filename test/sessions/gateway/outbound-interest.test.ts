@@ -317,12 +317,6 @@ test("accounts that switch soon after others are logged together, a little later
   expect(here.server.logged("switched")).toHaveLength(2);
 });
 
-test("a subject with an empty token closes the connection", () => {
-  const here = link(NEW);
-  here.remote.send(start("B", "ACC"), "RS+ ACC foo", "RS+ ACC foo..bar");
-  expect(here.remote.ended).not.toBeNull();
-});
-
 test("the interest of a lost connection is removed from the store", () => {
   const here = link(NEW);
   here.remote.send(start("B", "ACC"), "RS+ ACC foo", "RS+ ACC foo q 1", complete("B", "ACC"));

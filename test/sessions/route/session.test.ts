@@ -52,7 +52,6 @@ describe("another server connects", () => {
       'Not possible to have a dedicated route for account "ACC" between those servers',
       "Protocol Violation",
     ],
-    ["an invalid subject", [CONNECT, INFO(), "RS+ ACC a..b"], "", "Protocol Violation"],
     ["a wrong number of arguments", [CONNECT, INFO(), "LS+ E ACC a b"], "", "Protocol Violation"],
     ["an unknown verb", [CONNECT, INFO(), "SUB a 1"], "Unknown Protocol Operation", "Parse Error"],
   ];
