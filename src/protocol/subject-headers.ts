@@ -1,6 +1,6 @@
-// Finds the headers in which a nats-server or a client reads a subject. The fast path leaves every message
-// that may have one to the slow path: see fast-path.as. Source: msgtrace.go and stream.go of nats-server
-// 2.15.4.
+// Finds the headers that make a nats-server or a client act on other subjects than the message's own. The
+// fast path leaves every message that may have one to the slow path: see fast-path.as. Source: msgtrace.go
+// and stream.go of nats-server 2.15.4.
 
 import { CASE_BIT, LF, SP, TAB } from "../lib/ascii.ts";
 import { bytesOf, rangeEquals } from "../lib/bytes.ts";
@@ -17,18 +17,44 @@ export const TRACE_DISABLED = "trace disabled";
 const COUNT_MAX = 8;
 export const HEADER_SUBJECT_BYTES_MAX = 4_096;
 
-/** The server publishes a trace to the first one. A stream publishes a scheduled message to the second,
- *  copies it from the third, and removes the schedule on the fourth. Whoever gets a consumer's heartbeat
- *  publishes to the last one. */
-const NAMES = [
-  "nats-trace-dest:",
-  "nats-schedule-target:",
-  "nats-schedule-source:",
-  "nats-scheduler:",
-  "nats-consumer-stalled:",
-].map(bytesOf);
-const TRACE = 0;
-const STALLED = NAMES.length - 1;
+/** What a receiver does with the value of a header. */
+export const HeaderUse = {
+  /** A server publishes a trace to this subject. */
+  Trace: 0,
+  /** Whoever gets a consumer's heartbeat publishes to this subject. */
+  Stalled: 1,
+  /** A stream stores a scheduled message on this subject, copies one from it, or removes its schedule. */
+  Schedule: 2,
+  /** A stream reports the last sequence of this subject or pattern, if it is not the expected one. */
+  Query: 3,
+  /** A stream deletes the messages of all subjects, unless the value is `sub`. */
+  Rollup: 4,
+  /** A stream reports the id of its last message on any subject, if it is not this one. */
+  LastId: 5,
+  /** None: a stream adds the header to a stored message that it returns for a direct get, or republishes. */
+  Copy: 6,
+} as const;
+export type HeaderUse = (typeof HeaderUse)[keyof typeof HeaderUse];
+
+/** @hot Reports whether the header makes a stream reveal or delete what it has stored on other subjects. */
+export function actsOnStored(use: number): boolean {
+  return use === HeaderUse.Query || use === HeaderUse.Rollup || use === HeaderUse.LastId;
+}
+
+export const SUBJECT_HEADERS: readonly (readonly [name: string, use: HeaderUse])[] = [
+  ["Nats-Trace-Dest", HeaderUse.Trace],
+  ["Nats-Consumer-Stalled", HeaderUse.Stalled],
+  ["Nats-Schedule-Target", HeaderUse.Schedule],
+  ["Nats-Schedule-Source", HeaderUse.Schedule],
+  ["Nats-Scheduler", HeaderUse.Schedule],
+  ["Nats-Expected-Last-Subject-Sequence-Subject", HeaderUse.Query],
+  ["Nats-Rollup", HeaderUse.Rollup],
+  ["Nats-Expected-Last-Msg-Id", HeaderUse.LastId],
+  ["Nats-Stream", HeaderUse.Copy],
+];
+const NAMES = SUBJECT_HEADERS.map(([name]) => bytesOf(`${name.toLowerCase()}:`));
+const USES = SUBJECT_HEADERS.map(([, use]) => use);
+const OWN_SUBJECT = bytesOf("sub");
 const DISABLED = bytesOf(TRACE_DISABLED);
 const LOWER_N = 0x6e;
 
@@ -41,28 +67,36 @@ export class SubjectHeaders {
   /** The message has too many of them, or one that is too long. */
   isOverLimit = false;
   isTraced = false;
+  /** The message says that it is a copy of a stored one. Any sender can say so. */
+  isCopy = false;
   /** Bit i is set if value i is the destination of a trace. */
   traceBits = 0;
   /** Value i is at [bounds[2i], bounds[2i + 1]), without blanks around it. */
   readonly bounds = new Int32Array(2 * COUNT_MAX);
+  /** The `HeaderUse` of value i. */
+  readonly uses = new Uint8Array(COUNT_MAX);
 
   /** @hot Reads the header block buf[from, to), once for all receivers of its message. */
   read(buf: Uint8Array, from: number, to: number): this {
     if (this.isRead) return this;
     this.isRead = true;
-    this.isOverLimit = this.isTraced = false;
+    this.isOverLimit = this.isTraced = this.isCopy = false;
     this.count = this.traceBits = 0;
     for (let at = from + 1; at < to; at++) {
       if (buf[at - 1] !== LF || (buf[at]! | CASE_BIT) !== LOWER_N) continue;
       for (let i = 0; i < NAMES.length; i++)
-        if (beginsWithName(buf, at, to, NAMES[i]!)) this.#add(buf, at + NAMES[i]!.length, to, i);
+        if (beginsWithName(buf, at, to, NAMES[i]!)) this.#add(buf, at + NAMES[i]!.length, to, USES[i]!);
     }
     return this;
   }
 
   /** @hot */
-  #add(buf: Uint8Array, start: number, blockTo: number, name: number): void {
-    const isTrace = name === TRACE;
+  #add(buf: Uint8Array, start: number, blockTo: number, use: HeaderUse): void {
+    if (use === HeaderUse.Copy) {
+      this.isCopy = true;
+      return;
+    }
+    const isTrace = use === HeaderUse.Trace;
     this.isTraced ||= isTrace;
     this.isOverLimit ||= this.count === COUNT_MAX;
     if (this.isOverLimit) return;
@@ -73,8 +107,12 @@ export class SubjectHeaders {
     while (to > from && (buf[to - 1] === SP || buf[to - 1] === TAB)) to--;
     if (from === to || (isTrace && rangeEquals(buf, from, to, DISABLED))) return;
     // The honest value. Only the other direction needs permission for it, and it cannot harm.
-    if (name === STALLED && isFlowControl(buf, from, to) && isValidSubject(buf, from, to)) return;
+    if (use === HeaderUse.Stalled && isFlowControl(buf, from, to) && isValidSubject(buf, from, to)) return;
+    if (use === HeaderUse.Rollup && to - from === OWN_SUBJECT.length) {
+      if (beginsWithName(buf, from, to, OWN_SUBJECT)) return;
+    }
     if (isTrace) this.traceBits |= 1 << this.count;
+    this.uses[this.count] = use;
     this.bounds[2 * this.count] = from;
     this.bounds[2 * this.count++ + 1] = to;
   }

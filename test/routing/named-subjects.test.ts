@@ -38,6 +38,8 @@ const FORBIDDEN: readonly Named[] = [
   ["", block("Nats-Consumer-Stalled: secret.cmd")],
   ["", block("Nats-Consumer-Stalled: $JS.API.STREAM.DELETE.X")],
   ["", block("Nats-Consumer-Stalled: $JS.FC.s.c.1 secret.cmd")],
+  ["", block("Nats-Stream: S", "Nats-Consumer-Stalled: secret.cmd")],
+  ["", block("Nats-Stream: S", `${TRACE}: secret.cmd`)],
   ["", "x\r\nNats-Schedule-Target: secret.cmd\r\n\r\n"],
 ];
 /** Copies of stored messages. */
@@ -48,6 +50,7 @@ const STORED: readonly Named[] = [
   [`${PREFIX}${ACK}@secret.cmd`, ""],
   [`$GR.aaaa.${PREFIX}${ACK}@secret.cmd`, ""],
   [`${ACK}@public.y`, block("Nats-Scheduler: secret.cmd")],
+  ["", block("Nats-Schedule-Target: secret.cmd", "Nats-Stream: S")],
 ];
 const HARMLESS: readonly Named[] = [
   [`${ACK}@public.a@example.org`, ""],
@@ -151,6 +154,52 @@ describe.each(Object.keys(LINKS).flatMap((name) => ["from", "to"].map((way) => [
     });
   },
 );
+
+describe("a header that makes a stream act on other subjects", () => {
+  const QUERY = "Nats-Expected-Last-Subject-Sequence-Subject";
+  const region = LINKS["a region"]!;
+  const named = (...lines: string[]): Named[] => lines.map((each) => ["", block(each)]);
+  const outside = named(
+    "Nats-Rollup: all",
+    "nats-rollup:ALL",
+    "Nats-Rollup: sub\r\nNats-Rollup: all",
+    "Nats-Rollup: no space left",
+    "Nats-Expected-Last-Msg-Id: 1",
+    "NATS-EXPECTED-LAST-MSG-ID: 1",
+    ...["secret.a", "*.a", ">", "public."].map((subject) => `${QUERY}: ${subject}`),
+  );
+  const inside = named(
+    "Nats-Rollup: sub",
+    "Nats-Rollup: SUB",
+    `${QUERY}: public.*`,
+    "Nats-Expected-Last-Subject-Sequence: 1",
+    "Nats-Expected-Last-Sequence: 1",
+    "Nats-Expected-Stream: S",
+  );
+  const all = [...outside, ...inside];
+
+  test("does not enter from a region under an allow list", () => {
+    expect(crossing(region, "from", ALLOW, all)).toEqual(inside);
+  });
+
+  test("leaves, and passes a deny list and the permissions of a leaf node", () => {
+    expect(crossing(region, "to", ALLOW, all)).toEqual(all);
+    expect(crossing(region, "from", DENY, all)).toEqual(all);
+    expect(crossing(LINKS["a leaf node"]!, "from", ALLOW, all)).toEqual(all);
+  });
+
+  test.each([
+    [`${ACK}@public.y`, "a: b"],
+    ["", "Nats-Stream: S"],
+  ])("enters without its value in a copy with the reply %j and %j", (reply, first) => {
+    const server = new TestServer(region.options(ALLOW, OPEN));
+    const [from] = region.connect(server);
+    const open = server.spoke("open", { user: "a", pass: "a" });
+    open.send("LS+ public.x");
+    from.send(line(region.lead, [reply, block(first, "Nats-Rollup: all", `${QUERY}: secret.a`)]));
+    expect(open.receivedRaw()).toContain(`${block(first, `${QUERY}: `, "Nats-Rollup: ")}hi`);
+  });
+});
 
 test("a region's message that names a denied subject is counted, and its own subject stays wanted", () => {
   const server = new TestServer(LINKS["a region"]!.options(ALLOW, OPEN));

@@ -11,12 +11,14 @@ import {
   isPrefixedSpace,
 } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
+import { actsOnStored, HeaderUse } from "../../protocol/subject-headers.ts";
 import { SubjectFilter } from "./permission.ts";
 
 /**
  * @hot Reports whether the filter allows each subject that a receiver could read in the message. What a
- * consumer delivers is a copy of a stored message. Its stored subjects must be in the allow list, but the
- * deny list does not apply to them: that is how a subject stays at home while its stream is mirrored.
+ * consumer delivers or a direct get returns is a copy of a stored message. Its stored subjects must be in the
+ * allow list, but the deny list does not apply to them: that is how a subject stays at home while its stream
+ * is read elsewhere.
  * `tagsInboxes`: an inbox gets a tag as the destination of a trace, so it needs no entry in the allow list.
  */
 export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInboxes = false): boolean {
@@ -31,11 +33,13 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
     if (isStored && !allowsStored(filter, buf, at + 1, replyTo)) return false;
   }
   if (frame.headerBytes <= 0) return true;
-  const { count, bounds, traceBits, isOverLimit } = frame.subjectHeaders();
+  const { count, bounds, uses, isCopy, isOverLimit } = frame.subjectHeaders();
   for (let i = 0; i < count; i++) {
+    // These have a rule only where they enter from a region: src/border/stream-headers.ts.
+    if (actsOnStored(uses[i]!)) continue;
     const from = bounds[2 * i]!;
     const to = bounds[2 * i + 1]!;
-    const isTrace = (traceBits & (1 << i)) !== 0;
+    const isTrace = uses[i] === HeaderUse.Trace;
     if (
       isTrace &&
       tagsInboxes &&
@@ -44,15 +48,15 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
       !filter.denies(buf, from, to)
     )
       continue;
-    const isCopy = isStored && !isTrace;
-    if (!(isCopy ? allowsStored(filter, buf, from, to) : allowsDestination(filter, buf, from, to)))
+    const isOfCopy = isStored ? !isTrace : isCopy && uses[i] === HeaderUse.Schedule;
+    if (!(isOfCopy ? allowsStored(filter, buf, from, to) : allowsDestination(filter, buf, from, to)))
       return false;
   }
   return !isOverLimit;
 }
 
-/** @hot */
-function allowsStored(filter: SubjectFilter, buf: Uint8Array, from: number, to: number): boolean {
+/** @hot Reports whether the allow list, if there is one, covers this subject or pattern of a stream. */
+export function allowsStored(filter: SubjectFilter, buf: Uint8Array, from: number, to: number): boolean {
   return !filter.hasAllowList || (isValidSubject(buf, from, to) && filter.allowsAll(buf, from, to));
 }
 

@@ -2,6 +2,7 @@
 // replies get a tag and responses lose it (src/sessions/gateway/reply-tag.ts). And a region may use only its
 // own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
 
+import { headersOfCopy } from "../../border/stream-headers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Frame } from "../../protocol/frame.ts";
 import {
@@ -66,12 +67,13 @@ export class Border {
       return null;
     }
     const subject = inbox ?? (rules.hasAllowList ? this.#withoutPrefix(frame, now) : null);
-    if (subject === null && reply === null && replyFrom === frame.replyFrom) return frame;
+    const header = rules.hasAllowList ? headersOfCopy(frame) : null;
+    if (subject === null && reply === null && header === null && replyFrom === frame.replyFrom) return frame;
     const changed = {
       account,
       subject: subject ?? buf.subarray(subjectFrom, subjectTo),
       reply: reply ?? buf.subarray(replyFrom, replyTo),
-      header: null,
+      header,
     };
     return rewrite(this.#frame, frame, changed, this.host.seed);
   }

@@ -50,10 +50,13 @@ declare function keepsReply(from: u32, to: u32): u32;
 
 const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
 const LF: u32 = 0x0a;
-/** `nats-tra`, `nats-sch` and `nats-con` as words, and the bits that make their letters lower case. */
+/** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol` and `nats-exp` as words, and the bits that make their
+ *  letters lower case. */
 const NATS_TRA: u64 = 0x6172742d7374616e;
 const NATS_SCH: u64 = 0x6863732d7374616e;
 const NATS_CON: u64 = 0x6e6f632d7374616e;
+const NATS_ROL: u64 = 0x6c6f722d7374616e;
+const NATS_EXP: u64 = 0x7078652d7374616e;
 const CASE_BITS: u64 = 0x2020202020202020;
 /** Each batch has this many times the lines of the one before. Many runs end at their first lines, and the
  *  rest of that batch was read in vain. */
@@ -70,8 +73,15 @@ const SEND_BYTES: u32 = 1 << 14;
 let copied: u32 = 0;
 let payloadBytes: u32 = 0;
 
-/** Reports whether a header may name a subject, for a trace or a schedule. Such messages take the slow path.
- *  It must find every line that src/protocol/subject-headers.ts finds. */
+/** Of the headers `Nats-Expected-…`, which many publishers send, only two count. They differ from the others
+ *  at these offsets: the `M` of `…-Last-Msg-Id`, and the last `-` of `…-Last-Subject-Sequence-Subject`. */
+const LAST_ID_AT: u32 = 19;
+const QUERY_AT: u32 = 35;
+const LOWER_M: u32 = 0x6d;
+const HYPHEN: u32 = 0x2d;
+
+/** Reports whether a header may act on other subjects. Such messages take the slow path. It must find every
+ *  line that src/protocol/subject-headers.ts counts. */
 // @ts-ignore: decorator
 @inline
 function mayNameSubject(line: u32): bool {
@@ -83,7 +93,10 @@ function mayNameSubject(line: u32): bool {
       const name = at + ctz(ends) + 1;
       if (name + 8 > end) return false;
       const word = load<u64>(name) | CASE_BITS;
-      if (word == NATS_TRA || word == NATS_SCH || word == NATS_CON) return true;
+      if (word == NATS_TRA || word == NATS_SCH || word == NATS_CON || word == NATS_ROL) return true;
+      if (word != NATS_EXP) continue;
+      if (name + LAST_ID_AT < end && (<u32>load<u8>(name + LAST_ID_AT) | 0x20) == LOWER_M) return true;
+      if (name + QUERY_AT < end && <u32>load<u8>(name + QUERY_AT) == HYPHEN) return true;
     }
   }
   return false;

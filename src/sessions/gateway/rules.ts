@@ -6,6 +6,7 @@
 
 import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
 import type { Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
+import { actsOutside } from "../../border/stream-headers.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -151,7 +152,8 @@ export class SubjectRules {
     const isProbe = isEntering && frame.headerBytes > 0 && frame.subjectHeaders().traceBits !== 0;
     for (let i = 0; i < this.rules.length; i++) {
       const { filter } = this.rules[i]!;
-      if ((isProbe && filter.hasAllowList) || !allowsNamedSubjects(filter, frame, !isEntering)) return i;
+      if (isEntering && filter.hasAllowList && (isProbe || actsOutside(filter, frame))) return i;
+      if (!allowsNamedSubjects(filter, frame, !isEntering)) return i;
     }
     return -1;
   }
