@@ -71,4 +71,10 @@ export interface PairStatus {
 
 /** Equal JetStream names, and how long they are still remembered. Heartbeats bring them to the standby, see
  *  src/server/clash-watch.ts. */
-export type ReportedClash = readonly [account: string, pattern: string, left: Millis, ...regions: string[]];
+export type ReportedClash = readonly [
+  account: string,
+  pattern: string,
+  left: Millis,
+  standing: string,
+  ...regions: string[],
+];

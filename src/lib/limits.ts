@@ -243,8 +243,9 @@ export const REFUSED_SIZES_MAX = 1_024;
 export const REFUSED_SIZE_MILLIS = 3_600_000;
 
 /** How long equal JetStream names stay apart after the subscription of one has ended, in milliseconds. It
- *  covers the election of a leader and the restart of a nats-server, while clients still acknowledge. */
-export const CLASH_MILLIS = 300_000;
+ *  covers the election of a leader, while clients still acknowledge. A consumer without a leader delivers
+ *  nothing, so this is twice nats-server's default `ack_wait`. */
+export const CLASH_MILLIS = 60_000;
 
 /** Maximum number of such clashes that are remembered, in all and in one account; a bucket counts twice.
  *  Beyond it, subjects stay apart only while both subscriptions exist, and replies are not checked. */

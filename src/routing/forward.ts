@@ -79,6 +79,7 @@ export class Forwarder {
     this.delivery = new Delivery(
       new SeededRandom(host.random.uint32(), fastPathMemory?.randomState),
       new MessageWriter(),
+      host.clashes,
     );
     this.fastPath =
       fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
@@ -120,7 +121,8 @@ export class Forwarder {
       return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     }
     const entered = this.#border.enter(frame, from, now);
-    if (entered === null || from.refusesNamed(entered) || this.host.clashes.stopsReply(entered, now)) return;
+    if (entered === null || from.refusesNamed(entered)) return;
+    if (this.host.clashes.stopsReply(entered, from.gateway)) return;
     if (routingPrefixBytes(entered.buf, entered.subjectFrom, entered.subjectTo) > 0)
       return this.routeByPrefix(entered, Source.Gateway, null, now);
     // A response that has lost its tag or prefix names no queue groups: the region has not looked for any.
@@ -186,6 +188,7 @@ export class Forwarder {
     const { kind } = from;
     const isLeaf = kind === Kind.Leaf;
     const set = this.#targets(from, source, frame);
+    if (kind === Kind.GatewayInbound && set.clash?.blocks(from.gateway) === true) return;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host, now);
     if (kind === Kind.GatewayInbound) views.forServers.gateway = from.gateway;
@@ -193,7 +196,7 @@ export class Forwarder {
     const gateways =
       isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from, listed) : set.gateways;
     this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
-    if (gateways.length > 0 && !this.host.clashes.stopsReply(frame, now)) {
+    if (gateways.length > 0) {
       // During a switchover the hub names only the switchover's group, which stands for all groups of
       // regions.
       const isForAllGroups = isLeaf && this.#namesSwitchoverGroup(frame);
@@ -295,7 +298,6 @@ export class Forwarder {
         this.#stripPrefixAndDeliver(frame, now);
         break;
       case "region":
-        if (this.host.clashes.stopsReply(frame, now)) break;
         delivery.toGateways(frame, view, [destination.target], replyRouter.prefixesFor(frame, now), false);
         break;
       case "route":
@@ -347,7 +349,7 @@ export class Forwarder {
     if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
     const set = known ?? this.#resolver.resolve(account, source, buf, subjectFrom, subjectTo);
-    if (typeof set.stoppedBy === "object") set.stoppedBy.stoppedAt = this.host.now();
+    if (set.clash !== null) set.clash.usedAt = this.host.now();
     const received = this.#mapper.isFixed(frame) ? this.host.frame : frame;
     if (this.fastPath?.offer(from, received, frame, set) !== true && known === undefined)
       this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set);

@@ -65,7 +65,7 @@ export class Propagator implements SharedInterest {
     if (queue !== 0) this.host.queues.hold(queue);
     const group = store.rowGroup(row);
     this.#invalidate(account, group, buf, from, to);
-    this.host.clashes.interestAdded(account, buf, from, to);
+    this.host.clashes.interestAdded(account, row, buf, from, to);
     if (holder === InterestKind.Gateway && !this.#isRegionsInterestSent(account)) return;
     if (this.#isAlone(group, account, holder)) this.#sendToGateways(true, account, buf, from, to, queue);
     // One more plain subscription of a client changes nothing for any peer.

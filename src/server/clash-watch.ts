@@ -6,6 +6,7 @@ import type { ReportedClash } from "../failover/status.ts";
 import type { Millis } from "../lib/clock.ts";
 import { CLASH_MILLIS } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";
+import { STANDINGS } from "../routing/receivers/clash.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import { shownName } from "../routing/receivers/name-clashes.ts";
 import type { GatewayRemotes } from "../sessions/gateway/remotes.ts";
@@ -14,7 +15,7 @@ import type { LeafRemotes } from "../sessions/leaf/remotes.ts";
 const TICK_MILLIS: Millis = 1_000;
 /** The heartbeats of one second repeat about this many bytes of the list, and then go on to the next part. */
 const REPORT_BYTES = 2_000;
-/** A consumer is a problem for this long after a message was stopped. With `js_ack_fc_v2` none is, although
+/** A consumer is a problem for this long after a message used its name. With `js_ack_fc_v2` none does, although
  *  nats-server still subscribes to the old subjects. */
 const LISTED_MILLIS: Millis = 3_600_000;
 const LISTED_COUNT_MAX = 20;
@@ -59,17 +60,27 @@ export class ClashWatch {
 
   *#remembered(): Generator<ReportedClash, void> {
     for (const [account, clashes] of this.core.clashes.accounts) {
-      for (const { pattern, regions, until } of clashes.values())
-        if (until > 0) yield [account, pattern, Math.max(0, Math.floor(until - this.core.now())), ...regions];
+      for (const [pattern, { claims }] of clashes) {
+        const remembered = [...claims].filter(([, { until }]) => until > 0);
+        const alike = Map.groupBy(remembered, ([, { standing, until }]) => `${standing} ${until}`);
+        for (const group of alike.values()) {
+          const { standing, until } = group[0]![1];
+          const leftMillis = Math.max(0, Math.floor(until - this.core.now()));
+          yield [account, pattern, leftMillis, standing, ...group.map(([region]) => region)];
+        }
+      }
     }
   }
 
   /** Handles the report in a heartbeat of the active server. */
   heard(report: readonly ReportedClash[], now: Millis): void {
     const { accounts, clashes } = this.core;
-    for (const [name, pattern, leftMillis, ...regions] of report) {
+    for (const [name, pattern, leftMillis, word, ...regions] of report) {
       const account = accounts.idOf(name);
-      if (account !== 0) clashes.learn(account, pattern, regions, now + Math.min(leftMillis, CLASH_MILLIS));
+      const standing = STANDINGS.find((each) => each === word);
+      if (account === 0 || standing === undefined) continue;
+      const claims = new Map(regions.map((region) => [region, standing]));
+      clashes.learn(account, pattern, claims, now + Math.min(leftMillis, CLASH_MILLIS));
     }
   }
 
@@ -78,12 +89,17 @@ export class ClashWatch {
     for (const [account, clashes] of this.core.clashes.accounts) {
       const listed = new Set<string>();
       for (const clash of clashes.values()) {
-        const { kind, regions, stoppedAt } = clash;
-        if (kind === "consumer" && (stoppedAt === null || now - stoppedAt >= LISTED_MILLIS)) continue;
-        const about = shownName(clash);
-        if (listed.has(about)) continue;
-        const where = regions.map((region) => `"${region}"`).join(" and ");
-        const reason = `the ${kind} "${about}" exists in the regions ${where}, so no other region can use it`;
+        const { name, usedAt } = clash;
+        if (name.kind === "consumer" && (usedAt === null || now - usedAt >= LISTED_MILLIS)) continue;
+        const about = shownName(name);
+        const regions = [...clash.regionsOf("trusted"), ...clash.regionsOf("listed")];
+        if (listed.has(about) || regions.length < 2) continue;
+        const blocked = regions.filter((region) => clash.blocked.includes(region));
+        const effect =
+          blocked.length === regions.length
+            ? "no other region can use it"
+            : `its messages do not cross to or from ${quoted(blocked)}`;
+        const reason = `the ${name.kind} "${about}" exists in the regions ${quoted(regions)}, so ${effect}`;
         yield { account, about, reason };
         if (listed.add(about).size === LISTED_COUNT_MAX) break;
       }
@@ -93,4 +109,11 @@ export class ClashWatch {
 
 function isDown({ state }: { readonly state: string }): boolean {
   return state === "waiting" || state === "dialing";
+}
+
+function quoted(regions: readonly string[]): string {
+  return regions
+    .toSorted()
+    .map((region) => `"${region}"`)
+    .join(" and ");
 }

@@ -35,28 +35,32 @@ function arrives(from: Peer<Session>, line: string, at: Peer<Session>): boolean 
   return count > 0;
 }
 
-/** A sidecar of the region A, and the regions B and C. */
-function regions(fastPath = true) {
-  const server = new TestServer({ fastPath, leaf: { remotes: [{}] } });
+/** A sidecar of the region A, and the regions B and C. Those in `listed` are under an allow list. */
+function regions(fastPath = true, listed: readonly string[] = []) {
+  const list = [{ name: "rule", permission: { allow: ["$JS.>", "$O.>", "push"], deny: [] } }];
+  const rule = { in: list, out: list, accounts: null, accountsName: "" };
+  const rules = { others: null, remotes: new Map(listed.map((name) => [name, rule])) };
+  const server = new TestServer({ fastPath, gateway: { rules }, leaf: { remotes: [{}] } });
   const hub = server.hub("east");
   const [b, c] = [server.outbound("B"), server.outbound("C")];
   b.send(start("B", "$G"), complete("B", "$G"));
   c.send(start("C", "$G"), complete("C", "$G"));
   const fromB = server.inbound("B");
-  server.inbound("C");
+  const fromC = server.inbound("C");
   return {
     server,
     hub,
     b,
     c,
     fromB,
+    fromC,
     leaves: (rest: string) => arrives(hub, `LMSG ${rest}`, b),
     enters: (rest: string) => arrives(fromB, `RMSG $G ${rest}`, hub),
     /** Lets time pass while the peers answer. */
     pass(millis: number): void {
       for (let passed = 0; passed < millis; passed += 1_000) {
         server.wait(1_000);
-        for (const peer of [hub, b, c, fromB]) if (peer.ended === null) peer.received();
+        for (const peer of [hub, b, c, fromB, fromC]) if (peer.ended === null) peer.received();
       }
     },
   };
@@ -93,6 +97,64 @@ describe.each([false, true])("with the fast path: %p", (fastPath) => {
     expect(crosses("$JS.ACK.S.other.1.2.3.4.5@jobs.a")).toEqual([true, true]);
     expect(crosses("$JS.ACK.west.hash.S.C.1.2.3.4.5@jobs.a")).toEqual([true, true]);
   });
+
+  /** For B and for C: whether it can acknowledge here, and whether it gets the consumer's messages. */
+  function usable({ hub, b, c, fromB, fromC }: ReturnType<typeof regions>): boolean[] {
+    return [
+      ...[fromB, fromC].map((from) => arrives(from, `RMSG $G ${ACK}`, hub)),
+      ...[b, c].map((to) => arrives(hub, `LMSG push ${ACK}@push`, to)),
+    ];
+  }
+
+  test.each([[["B"]], [["B", "C"]]])(
+    "a claim under an allow list blocks only its region, of %j",
+    (listed) => {
+      const all = regions(fastPath, listed);
+      for (const region of [all.b, all.c]) region.send("RS+ $G push");
+      all.b.send(`RS+ $G ${WORKER}`);
+      all.hub.send(`LS+ ${WORKER}`);
+      all.pass(4_000);
+      expect(usable(all)).toEqual([false, true, false, true]);
+      expect(problemsOf(all.server.core).map(({ reason }) => reason)).toEqual([
+        'the consumer "S/C" exists in the regions "A" and "B", so its messages do not cross to or from "B"',
+      ]);
+      all.hub.send(`LS- ${WORKER}`);
+      all.pass(10_000);
+      expect(all.leaves(ACK)).toBe(false);
+    },
+  );
+
+  test.each([[["B"]], [["B", "C"]]])("nor does it take a third region's consumer, of %j", (listed) => {
+    const { hub, b, c, fromC, leaves, enters, pass } = regions(fastPath, listed);
+    hub.send("LS+ push");
+    c.send(`RS+ $G ${WORKER}`);
+    b.send(`RS+ $G ${WORKER}`);
+    const expectOnlyC = (): void => {
+      expect([leaves(ACK), arrives(hub, `LMSG ${ACK}`, c)]).toEqual([false, true]);
+      const delivery = `push ${ACK}@push`;
+      expect([enters(delivery), arrives(fromC, `RMSG $G ${delivery}`, hub)]).toEqual([false, true]);
+    };
+    expectOnlyC();
+    pass(4_000);
+    // An election of the consumer's leader.
+    c.send(`RS- $G ${WORKER}`);
+    pass(10_000);
+    c.send(`RS+ $G ${WORKER}`);
+    expectOnlyC();
+  });
+
+  test("a region that stays down blocks only itself after a minute", () => {
+    const all = regions(fastPath);
+    all.hub.send(`LS+ ${WORKER}`);
+    all.b.send(`RS+ $G ${WORKER}`);
+    all.pass(4_000);
+    all.b.disconnect();
+    const acknowledge = () => [all.fromB, all.fromC].map((from) => arrives(from, `RMSG $G ${ACK}`, all.hub));
+    expect(acknowledge()).toEqual([false, false]);
+    all.pass(CLASH_MILLIS + 10_000);
+    expect(acknowledge()).toEqual([false, true]);
+    expect(problemsOf(all.server.core).map(({ kind }) => kind)).not.toContain("equal JetStream names");
+  });
 });
 
 function clashing() {
@@ -103,7 +165,7 @@ function clashing() {
   return all;
 }
 
-test("a clash outlasts a consumer without a leader, and ends minutes after it is gone", () => {
+test("a clash outlasts a consumer without a leader, and ends a minute after it is gone", () => {
   const { server, hub, leaves, pass } = clashing();
   hub.send(`LS- ${WORKER}`);
   pass(CLASH_MILLIS - 15_000);
@@ -167,10 +229,21 @@ describe("in a pair", () => {
   test("a standby that takes over knows them, although the consumer has no leader", () => {
     const scene = Scene.standby();
     scene.toRegion.send(`RS+ $G ${WORKER}`);
-    scene.says = { ...scene.says, clashes: [["$G", WORKER, CLASH_MILLIS, "A", "B"]] };
+    scene.says = { ...scene.says, clashes: [["$G", WORKER, CLASH_MILLIS, "trusted", "A", "B"]] };
     scene.pass(500).says = { role: "standby", term: 1 };
     scene.hub.send(`LS- ${presenceOf()}`);
     expect([scene.pass(3_000).role, ackLeaves(scene)]).toEqual(["active", false]);
+  });
+
+  test("it also knows which claim counts for less", () => {
+    const scene = Scene.standby();
+    const clashes = [
+      ["$G", WORKER, CLASH_MILLIS, "trusted", "A"],
+      ["$G", WORKER, CLASH_MILLIS, "listed", "X"],
+    ] as const;
+    scene.says = { ...scene.says, clashes };
+    scene.pass(500);
+    expect(scene.server.core.clashes.accounts.get("$G")?.get(WORKER)?.blocked).toEqual(["X"]);
   });
 
   test("a region's consumer that the cluster still has from the failed server is no clash", () => {

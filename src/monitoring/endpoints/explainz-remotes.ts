@@ -67,7 +67,8 @@ export function explainGateways(
     const target = set.gateways.find((each) => each.session === session);
     if (target === undefined) {
       const refusedBy = state?.out.names[state.out.denyingRule(subject, 0, subject.length)] ?? "";
-      const reason = reasonNotSent(source, set, refusedBy, mode, by.length > 0);
+      const isKeptApart = set.isKeptApart || set.clash?.blocks(session.gateway) === true;
+      const reason = reasonNotSent(source, isKeptApart, refusedBy, mode, by.length > 0);
       const author = reports.get(regionOf(remote.name))?.[0];
       const isUnwanted = reason === "no-interest" || reason === "no-account";
       const cause = isUnwanted && author !== undefined ? reportedCause(core, author, account, subject) : null;
@@ -131,14 +132,14 @@ function connected(core: Core, { session }: GatewayRemote): GatewayOutbound | nu
 
 function reasonNotSent(
   source: Source,
-  set: TargetSet,
+  isKeptApart: boolean,
   refusedBy: string,
   mode: OutboundMode,
   hasRows: boolean,
 ): Reason {
   if (source === Source.Gateway) return "one-hop";
   if (refusedBy !== "") return "refused";
-  if (set.stoppedBy !== false) return "equal-names";
+  if (isKeptApart) return "equal-names";
   if (mode === "NoInterest") return "no-account";
   if (hasRows) return "served-nearer";
   return mode === "Optimistic" ? "muted" : "no-interest";

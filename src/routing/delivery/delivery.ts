@@ -14,6 +14,7 @@ import { Kind } from "../../sessions/common/kind.ts";
 import type { WayBack } from "../../sessions/common/routed-replies.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import type { NameClashes } from "../receivers/name-clashes.ts";
 import { isMemberSkipped, isSkipped, isWanted, type Origin } from "../receivers/origin.ts";
 import { isListed, longListOf } from "../receivers/queue-list.ts";
 import type { ReplyPrefixes } from "../receivers/reply-router.ts";
@@ -44,6 +45,7 @@ export class Delivery {
   constructor(
     private readonly random: Random,
     readonly writer: MessageWriter,
+    private readonly clashes: NameClashes,
   ) {}
 
   /** @hot Delivers to all clients, leaf nodes and other servers of the cluster with interest, and to one
@@ -200,7 +202,7 @@ export class Delivery {
     let count = 0;
     for (let i = 0; i < gateways.length; i++) {
       const target = gateways[i]!;
-      if (isDenied(target, frame)) continue;
+      if (isDenied(target, frame) || this.clashes.stopsReply(frame, target.session.gateway)) continue;
       count++;
       const prefix =
         prefixes === null ? NOTHING : target.session.newReplyPrefix ? prefixes.current : prefixes.old;

@@ -100,7 +100,7 @@ export function fastPathPlan(set: TargetSet, use: PlanUse): FastPathPlan | null 
   const { from, account, mapped } = use;
   const { plain, queues, leafs, routes, gateways, imports, suppressed, refused } = set;
   // Before any target is built: each message to a set without a plan comes here again.
-  if (imports !== null || set.isTagged || plain.length > TARGETS_MAX) return null;
+  if (imports !== null || set.isTagged || set.clash !== null || plain.length > TARGETS_MAX) return null;
   // Most subjects with a plan of their own have only plain subscriptions of clients.
   const hasOthers = queues.length + leafs.length + routes.length + gateways.length > 0;
   const others = hasOthers ? serversAndGroups(set, use) : NO_OTHERS;

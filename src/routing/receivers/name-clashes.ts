@@ -3,34 +3,24 @@
 // docs/develop/decisions/0034-equal-jetstream-names.md.
 //
 // A region *serves* a name if it has exactly the subscription that a nats-server makes for it. A name that
-// two regions serve is a *clash*.
+// two regions serve is a *clash*, in which each of them has a *claim*: clash.ts.
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS, CLASHES_MAX } from "../../lib/limits.ts";
+import { ACCOUNT_CLASHES_MAX, CLASHES_MAX } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { type JetStreamName, jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { ackSubjectAt, behindPrefixes } from "../../protocol/subject/reserved.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
+import { Clash, type Serving, type Standing } from "./clash.ts";
 import type { RoutingHost } from "./host.ts";
+import type { TargetSet } from "./targets.ts";
 
-/** A shorter clash is not remembered: a leader has moved, or interest was on its way out. */
-const LASTING_MILLIS: Millis = 2_000;
 /** A remembered clash is compared with the interest this often. */
-const REVIEW_MILLIS: Millis = 10_000;
+const REVIEW_MILLIS: Millis = 5_000;
 
 const OWN_HOLDERS = [InterestKind.Hub, InterestKind.Spoke, InterestKind.Route];
-
-export interface Clash extends JetStreamName {
-  /** Two or more, sorted. */
-  regions: readonly string[];
-  readonly since: Millis;
-  /** It is remembered until then, whatever the interest; 0: not remembered. */
-  until: Millis;
-  /** When it last kept a message from crossing; null: never. */
-  stoppedAt: Millis | null;
-}
 
 export class NameClashes {
   /** By the name of the account, and by pattern. */
@@ -42,23 +32,24 @@ export class NameClashes {
     readonly ownRegion: string,
   ) {}
 
-  /** Whether a message with this subject must not pass between this side and the regions. Returns the clash
-   *  that is the reason, or true if there is none in the list. */
-  stops(account: number, source: Source, buf: Uint8Array, from: number, to: number): Clash | boolean {
+  /** Notes in the set of the subject buf[from, to) which regions its messages must not pass to or from. */
+  restrict(set: TargetSet, account: number, source: Source, buf: Uint8Array, from: number, to: number): void {
     const name = jetStreamNameOf(buf, from, to);
-    if (name === null) return false;
-    const regions = this.#servedBy(account, name.pattern);
-    const clash = regions.length > 1 ? this.#add(account, name, regions) : this.#find(account, name);
+    if (name === null) return;
+    const serving = this.#serving(account, name);
+    set.clash = this.#update(account, name, serving);
     // A region in optimistic mode reports no interest, so own names stay here without a clash too.
-    return clash ?? (regions.length > 1 || (source !== Source.Gateway && regions[0] === this.ownRegion));
+    const staysHere = source !== Source.Gateway && (set.clash?.claims ?? serving).has(this.ownRegion);
+    set.isKeptApart = staysHere || set.clash?.blocks(this.ownRegion) === true;
   }
 
-  /** @hot Whether the message must not pass either, because the acknowledgement that its reply asks for would
-   *  reach the wrong consumer. */
-  stopsReply({ account, buf, replyFrom, replyTo }: Frame, now: Millis): boolean {
+  /** @hot Whether the message must not pass to or from this gateway either, because the acknowledgement that
+   *  its reply asks for would reach the wrong consumer. */
+  stopsReply({ account, buf, replyFrom, replyTo }: Frame, gateway: string): boolean {
     const clash = this.ofReply(account, buf, replyFrom, replyTo);
-    if (clash !== undefined) clash.stoppedAt = now;
-    return clash !== undefined;
+    if (clash === undefined || !clash.blocks(gateway)) return false;
+    clash.usedAt = this.host.now();
+    return true;
   }
 
   /** @hot Returns the clash of the consumer to which the reply buf[start, to) belongs. */
@@ -70,33 +61,32 @@ export class NameClashes {
     return name === null ? undefined : this.#find(account, name);
   }
 
-  /** Interest in the pattern buf[from, to) was stored. */
-  interestAdded(account: number, buf: Uint8Array, from: number, to: number): void {
-    this.stops(account, Source.Gateway, buf, from, to);
+  /** Interest in the pattern buf[from, to) was stored as this row. */
+  interestAdded(account: number, row: number, buf: Uint8Array, from: number, to: number): void {
+    const name = jetStreamNameOf(buf, from, to);
+    if (name !== null) this.#update(account, name, this.#serving(account, name, row));
   }
 
-  /** Remembers a clash that the active server has reported. */
-  learn(account: number, pattern: string, regions: readonly string[], until: Millis): void {
+  /** Remembers claims that the active server has reported. */
+  learn(account: number, pattern: string, claims: Serving, until: Millis): void {
     const name = jetStreamNameOf(Buffer.from(pattern, "latin1"), 0, pattern.length);
-    const clash = name === null ? undefined : this.#add(account, name, regions);
-    if (clash !== undefined) clash.until = until;
+    if (name !== null)
+      this.#claim(account, this.#find(account, name) ?? this.#add(account, name), claims, until);
   }
 
-  /** Remembers the clashes that last, and forgets those that have ended. While one of its regions is down,
-   *  the end of its interest says nothing. */
+  /** Lets each clash remember and forget its claims, and removes those that block nobody. */
   review(now: Millis, isDown: (account: string, region: string) => boolean): void {
     for (const [name, clashes] of this.accounts) {
       const account = this.host.accounts.idOf(name);
-      for (const clash of clashes.values()) {
-        if (clash.until - now > CLASH_MILLIS - REVIEW_MILLIS) continue;
-        const isWaiting = clash.until > 0 && clash.regions.some((region) => isDown(name, region));
-        if (isWaiting || this.#servedBy(account, clash.pattern).length > 1) {
-          if (now - clash.since >= LASTING_MILLIS) clash.until = now + CLASH_MILLIS;
-        } else if (now >= clash.until) {
-          clashes.delete(clash.pattern);
-          this.#count--;
-          if (account !== 0) this.host.generations.bump(account);
-        }
+      for (const [pattern, clash] of clashes) {
+        if (now < clash.reviewAt) continue;
+        const serving = this.#serving(account, clash.name);
+        clash.review(serving, now, (region) => isDown(name, region));
+        this.#claim(account, clash, serving);
+        if ([...clash.claims.values()].every(({ until }) => until > 0)) clash.reviewAt = now + REVIEW_MILLIS;
+        if (clash.blocked.length > 0) continue;
+        clashes.delete(pattern);
+        this.#count--;
       }
       if (clashes.size === 0) this.accounts.delete(name);
     }
@@ -106,37 +96,57 @@ export class NameClashes {
     return this.#count === 0 ? undefined : this.accounts.get(this.host.accounts.text(account))?.get(pattern);
   }
 
-  /** Returns undefined if there is no room. */
-  #add(account: number, name: JetStreamName, regions: readonly string[]): Clash | undefined {
-    const { host } = this;
-    const known = this.#find(account, name);
-    if (known !== undefined) return Object.assign(known, { regions });
-    const key = host.accounts.text(account);
-    const clashes = this.accounts.get(key) ?? new Map<string, Clash>();
-    if (!host.hasAccount(account) || this.#count >= CLASHES_MAX || clashes.size >= ACCOUNT_CLASHES_MAX)
-      return;
-    const clash = { ...name, regions, since: host.now(), until: 0, stoppedAt: null };
-    this.accounts.set(key, clashes.set(name.pattern, clash));
-    this.#count++;
-    host.generations.bump(account);
+  /** Returns the clash of the name, with the claims of all that serve it now; null if there is none. */
+  #update(account: number, name: JetStreamName, serving: Serving): Clash | null {
+    const clash = this.#find(account, name) ?? (serving.size > 1 ? this.#add(account, name) : null);
+    if (clash !== null) this.#claim(account, clash, serving);
     return clash;
   }
 
-  /** Returns the regions that have exactly this subscription, sorted. */
-  #servedBy(account: number, pattern: string): string[] {
+  /** Returns a new clash. If there is no room, only the caller has it. */
+  #add(account: number, name: JetStreamName): Clash {
+    const clash = new Clash(name, this.ownRegion);
+    const key = this.host.accounts.text(account);
+    const clashes = this.accounts.get(key) ?? new Map<string, Clash>();
+    if (this.host.hasAccount(account) && this.#count < CLASHES_MAX && clashes.size < ACCOUNT_CLASHES_MAX) {
+      this.accounts.set(key, clashes.set(name.pattern, clash));
+      this.#count++;
+    }
+    return clash;
+  }
+
+  #claim(account: number, clash: Clash, claims: Serving, until?: Millis): void {
+    const known = clash.claims.size;
+    for (const [region, standing] of claims) clash.claim(region, standing, this.host.now(), until);
+    if (clash.claims.size > known) clash.reviewAt = 0;
+    const isChanged = clash.decide();
+    if (isChanged && account !== 0 && this.#find(account, clash.name) === clash)
+      this.host.generations.bump(account);
+  }
+
+  /** Returns the regions that have exactly the subscription for this name. That of `newRow` comes last. */
+  #serving(account: number, { pattern }: JetStreamName, newRow = 0): Serving {
     const { store, outbounds, switchoverGroups } = this.host;
+    const serving = new Map<string, Standing>();
     const node = store.node(account, Buffer.from(pattern, "latin1"), 0, pattern.length);
-    if (node === 0) return [];
-    const regions = new Set<string>();
+    if (node === 0) return serving;
     // Early in a switchover, the successor cannot tell the cluster's interest from the regions'.
     const isOwn = OWN_HOLDERS.some((holder) => store.groupOf(node, 0, holder) !== 0);
-    if (isOwn && switchoverGroups.get(account)?.phase.isSilent !== true) regions.add(this.ownRegion);
+    if (isOwn && switchoverGroups.get(account)?.phase.isSilent !== true)
+      serving.set(this.ownRegion, "trusted");
     const group = store.groupOf(node, 0, InterestKind.Gateway);
-    for (let row = group === 0 ? 0 : store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
+    const rows: number[] = [];
+    for (let row = group === 0 ? 0 : store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
+      if (row === newRow) rows.push(row);
+      else rows.unshift(row);
+    for (const row of rows) {
       const session = outbounds.find(({ id }) => id === store.rowOwner(row));
-      if (session !== undefined) regions.add(regionOf(session.gateway));
+      if (session === undefined) continue;
+      const { out } = session.state(account);
+      const isListed = out.hasAllowList || out.opposite.hasAllowList;
+      serving.set(regionOf(session.gateway), isListed ? "listed" : "trusted");
     }
-    return [...regions].sort();
+    return serving;
   }
 }
 

@@ -24,7 +24,7 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
   const suppressed: OutboundAccount[] = [];
   const refused: Refusal[] = [];
   for (const session of host.outbounds) {
-    if (session.isRegionPeer) continue;
+    if (session.isRegionPeer || set.clash?.blocks(session.gateway) === true) continue;
     const state = session.state(account);
     const { out } = state;
     const rule = out.isOpen ? -1 : check(match, (buf, from, to) => out.denyingRule(buf, from, to));

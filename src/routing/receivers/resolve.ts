@@ -149,7 +149,7 @@ export class Resolver {
     const { groups, leafs, routes, plainRegions, regionGroups } = this.#tables;
     for (const table of [groups, leafs, routes, plainRegions, regionGroups])
       if (table.size > 0) table.clear();
-    set.stoppedBy = this.host.clashes.stops(account, source, buf, from, to);
+    this.host.clashes.restrict(set, account, source, buf, from, to);
     const apart = source === Source.Gateway ? ALL_HOLDERS : COLUMNS.region;
     const { messages } = receiversOf(source, bridgingOf(this.host, account, buf, from, to));
     const work: Work = {
@@ -160,7 +160,7 @@ export class Resolver {
       routes,
       plainRegions,
       regionGroups,
-      receivers: messages & ~omitted & ~(set.stoppedBy === false ? 0 : apart),
+      receivers: messages & ~omitted & ~(set.isKeptApart ? apart : 0),
       buf,
       from,
       to,

@@ -9,7 +9,7 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { InterestSource } from "../../sessions/route/remote-interest.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { ServiceImport } from "../imports/imports.ts";
-import type { Clash } from "./name-clashes.ts";
+import type { Clash } from "./clash.ts";
 import type { Handler } from "./system-subscriptions.ts";
 
 /** A connection from which messages come. */
@@ -200,8 +200,10 @@ export class TargetSet {
   suppressed: readonly OutboundAccount[] = NONE;
   /** Gateways to which a rule denies the subject. */
   refused: readonly Refusal[] = NONE;
-  /** The result of NameClashes.stops(). */
-  stoppedBy: Clash | boolean = false;
+  /** The subject has a name of JetStream that several regions claim; see name-clashes.ts. */
+  clash: Clash | null = null;
+  /** Because of its name of JetStream, it passes between this side and no region. */
+  isKeptApart = false;
   /** Regions have received plain interest that matches, so they must not get "no interest" for the subject.
    *  Also true if the subscriber may not get this message. */
   isAnnounced = false;
