@@ -182,9 +182,43 @@ table("wide-allow-list", [
   [
     ruled('allow: ["$JS.*.API.>"]'),
     "1:50 gateway.gateways[0].allow: warning: $JS.*.API.> lets the region create streams",
-    ruled('allow: ["$JS.*.API.STREAM.INFO.>", "$JS.*.API.CONSUMER.>", "$JS.ACK.>"]'),
+    ruled('allow: ["$JS.*.API.STREAM.INFO.>", "$JS.*.API.DIRECT.GET.S.>", "$JS.EVENT.METRIC.>"]'),
   ],
   [ruled('import: {allow: ["$JS.a.API.STREAM.*.X"]}'), "1:59", ruled('export: {allow: ["$JS.b.>"]}')],
+  ...(
+    [
+      ["import", "$JS.a.API.CONSUMER.*.S.C", "choose a deliver subject", "$JS.a.API.CONSUMER.INFO.S.C"],
+      ["import", "$JS.a.API.STREAM.SNAPSHOT.S", "choose a deliver subject", "$JS.a.API.STREAM.INFO.S"],
+      ["import", "$JS.a.API.CONSUMER.MSG.>", "take or skip", "$JS.a.API.CONSUMER.MSG.NEXT.S.C"],
+      ["import", "$JS.a.API.CONSUMER.RESET.S.*", "take or skip", "$JS.a.API.CONSUMER.RESET.S.C"],
+      ["import", "$JS.ACK.>", "acknowledge", "$JS.ACK.S.C.>"],
+      ["import", "$JS.ACK.a.*.S.>", "acknowledge", "$JS.ACK.a.*.S.C.>"],
+      ["export", "$JS.ACK.S.>", "make clients here acknowledge", "$JS.ACK.S.C.>"],
+      ["import", "$JS.FC.S.>", "acknowledge", "$JS.FC.S.C.>"],
+      ["export", "$JSC.*.*", "read the responses to your own mirrors", "$JSC.R.b.*.S.C.*"],
+      ["import", "$JSC.R.a.>", "send forged responses to your own mirrors", "$JSC.R.a.*.S.C.*"],
+      ["import", "$JS.M.*", "stop your own mirrors", "copy.M.*"],
+      ["export", "$JS.S.>", "learn the deliver subjects", "copy.S.>"],
+      ["export", "$JS.EVENT.>", "read the JetStream API requests", "$JS.EVENT.ADVISORY.STREAM.>"],
+      ["import", "$SYS.REQ.>", "list the connections", "$SYS.REQ.USER.INFO"],
+      ["export", "$LDS.*", "report a loop", "a.*"],
+    ] as const
+  ).map(([way, entry, effect, harmless]): [string, string, string] => [
+    ruled(`${way}: {allow: ["${entry}"]}`),
+    `1:59 gateway.gateways[0].${way}.allow: warning: ${entry} lets the region ${effect}`,
+    ruled(`${way}: {allow: ["${harmless}"]}`),
+  ]),
+  // Other lists on the way can close what an entry opens.
+  [
+    ruled('allow: ["$JS.M.>"], export: {deny: ["$JS.>"]}'),
+    "1:50",
+    ruled('allow: ["$JS.M.>"], deny: ["$JS.>"]'),
+  ],
+  [
+    ruled('allow: ["$JS.>"], accounts: {$G: {}}'),
+    "1:50",
+    ruled('allow: ["$JS.>"], accounts: {$G: {allow: ["$JS.ACK.S.C.>"]}}'),
+  ],
 ]);
 
 const sidecar = (...remotes: string[]): string =>

@@ -1,14 +1,11 @@
 // Warnings about links to other servers: where they lead, and who may claim to be one.
 
-import { SubjectFilter } from "../../accounts/permissions/permission.ts";
-import { bytesOf } from "../../lib/bytes.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewaySettings } from "../blocks/gateway.ts";
 import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
 import { rulesOf } from "../blocks/gateway-subjects.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
-import { listOf } from "../blocks/permissions.ts";
 import { isCredentialsFolder } from "../blocks/users.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -94,52 +91,6 @@ function lintUnprovenRegion(gateway: GatewaySettings, locations: Locations): voi
     `other regions can log in as a server of ${regionOf(own)}; write authorization: {user: NAME, ` +
     "password: ...} here and the same login in its URLs, or tls.verify_cert_and_check_known_urls: true";
   locations.danger("unproven-name", ["gateway", "gateways", at], message);
-}
-
-/** `_INBOX` or `_R_` as the first word, or wildcards alone. `>` says that there is no boundary. */
-const INBOXES = /^(_INBOX\.|_R_\.|(\*\.)+[*>]$)/;
-
-const OPENED = {
-  export: "read the responses and fetched messages of clients here that use these inboxes",
-  import: "send forged responses to clients here that use these inboxes",
-};
-
-/** A stream can store any subject, and publish its messages again under any other. */
-const STREAM_CHANGES = ["CREATE", "UPDATE", "RESTORE"].map((verb) => bytesOf(`$JS.*.API.STREAM.${verb}.*`));
-/** Their second word is no domain. */
-const NOT_API = /^\$JS\.(ACK|FC|M|S|EVENT)\./;
-
-function changesStreams(entry: string): boolean {
-  const filter = new SubjectFilter({ allow: [entry], deny: [] });
-  return !NOT_API.test(entry) && STREAM_CHANGES.some((each) => filter.allowsInterest(each, 0, each.length));
-}
-
-/** Finds entries that open more than their subjects. Responses pass an allow list by their tag, so an entry
- *  for inboxes only opens those of other requests. */
-export function lintAllowLists({ settings: { gateway }, locations }: Linted): void {
-  const check = (allow: Parameters<typeof listOf>[0], path: Path, opened: string): void => {
-    const entries = listOf(allow);
-    if (entries.includes(">")) return;
-    const warn = (entry: string | undefined, effect: string): void => {
-      if (entry !== undefined)
-        locations.danger("wide-allow-list", [...path, "allow"], `${entry} lets the region ${effect}`);
-    };
-    warn(
-      entries.find((each) => INBOXES.test(each)),
-      `${opened}; remove it, because responses need no entry`,
-    );
-    if (opened === OPENED.export) return;
-    const effect = "create streams, and through them read and publish any subject";
-    warn(entries.find(changesStreams), `${effect}; list only the requests that it needs`);
-  };
-  for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
-    const accounts = Object.entries(remote.accounts ?? {});
-    for (const [name, rules] of [[null, remote] as const, ...accounts]) {
-      const path = ["gateway", "gateways", at, ...(name === null ? [] : ["accounts", name])];
-      check(rules.allow, path, `${OPENED.export}, and forge them`);
-      for (const way of ["export", "import"] as const) check(rules[way]?.allow, [...path, way], OPENED[way]);
-    }
-  }
 }
 
 /** Returns the named entries for other clusters. */

@@ -11,8 +11,8 @@ import {
   lintSystemAccount,
   lintUnverified,
 } from "./access.ts";
+import { lintAllowLists } from "./allow-lists.ts";
 import {
-  lintAllowLists,
   lintSelfConnections,
   lintSingleUrls,
   lintUnknownGateways,

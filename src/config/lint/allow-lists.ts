@@ -1,0 +1,144 @@
+// Warnings about entries of allow lists that open more than they seem to. The subjects are those of
+// jetstream_api.go, stream.go and events.go of nats-server 2.15.4.
+
+import { SubjectFilter } from "../../accounts/permissions/permission.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { intersection } from "../../protocol/subject/match.ts";
+import type { RemoteSettings } from "../blocks/gateway-remotes.ts";
+import { listOf } from "../blocks/permissions.ts";
+import type { Path } from "../schema/diagnostic.ts";
+import type { Linted } from "./lint.ts";
+
+const WAYS = ["export", "import"] as const;
+type Way = (typeof WAYS)[number];
+
+/** An entry that overlaps one of the subjects lets the region do what the table says for its direction. */
+interface Opening extends Partial<Record<Way, string>> {
+  readonly subjects: readonly string[];
+  readonly remedy: string;
+}
+
+/** In the table, `?` is a token that a server chooses or that stands for all names. Only a wildcard of an
+ *  entry overlaps it. */
+const api = (...requests: string[]): string[] => requests.map((request) => `$JS.*.API.${request}`);
+const SINGLE_CONSUMERS = "list single consumers that you create, as in docs/guide/jetstream.md";
+
+/** The most dangerous first, because an entry gets one warning. */
+const OPENINGS: readonly Opening[] = [
+  {
+    subjects: ["_INBOX.>", "_R_.>"],
+    export: "read the responses and fetched messages of clients here that use these inboxes",
+    import: "send forged responses to clients here that use these inboxes",
+    remedy: "remove it, because responses need no entry",
+  },
+  {
+    subjects: api("STREAM.CREATE.*", "STREAM.UPDATE.*", "STREAM.RESTORE.*"),
+    import: "create streams, and through them read and publish any subject",
+    remedy: "list only the requests that it needs",
+  },
+  {
+    subjects: api("CONSUMER.CREATE.>", "CONSUMER.DURABLE.CREATE.>", "STREAM.SNAPSHOT.*"),
+    import: "choose a deliver subject, and so send messages to any service or stream here",
+    remedy: SINGLE_CONSUMERS,
+  },
+  {
+    subjects: api("CONSUMER.MSG.NEXT.*.?", "CONSUMER.RESET.*.?"),
+    import: "take or skip the messages of your own consumers",
+    remedy: SINGLE_CONSUMERS,
+  },
+  {
+    // Each without and with `js_ack_fc_v2`.
+    subjects: ["$JS.ACK.*.?.?.?.?.?.?", "$JS.ACK.*.?.*.?.?.?.?.?.?", "$JS.FC.*.?.?", "$JS.FC.*.?.*.?.?"],
+    export: "make clients here acknowledge messages of your own consumers",
+    import: "acknowledge the messages of your own consumers",
+    remedy: SINGLE_CONSUMERS,
+  },
+  {
+    // Without and with `js_api_reply_v2`.
+    subjects: ["$JSC.R.?", "$JSC.R.*.?.*.?.?"],
+    export: "read the responses to your own mirrors and sources",
+    import: "send forged responses to your own mirrors and sources",
+    remedy: SINGLE_CONSUMERS,
+  },
+  {
+    subjects: ["$JS.M.?", "$JS.S.?"],
+    export: "learn the deliver subjects of your own mirrors and sources",
+    import: "stop your own mirrors and sources, or store forged messages in them",
+    remedy: SINGLE_CONSUMERS,
+  },
+  {
+    subjects: ["$JS.EVENT.ADVISORY.API"],
+    export: "read the JetStream API requests and responses of the whole account",
+    remedy: "list only the advisories that it needs",
+  },
+  {
+    subjects: ["$SYS.REQ.*.PING.CONNZ"],
+    import: "list the connections and subscriptions of the account, also those of the sidecars",
+    remedy: "list only the requests that it needs",
+  },
+  {
+    subjects: ["$LDS.>"],
+    export: "report a loop of leaf nodes, which stops the account",
+    remedy: "remove it",
+  },
+];
+
+/** Their second token is no domain, although they overlap `$JS.*.API.>`. */
+const NOT_API = /^\$JS\.(ACK|FC|M|S|EVENT|SNAPSHOT)\.API\./;
+
+/** One rule of the configuration. */
+interface Lists {
+  readonly path: Path;
+  readonly ways: readonly Way[];
+  readonly allow: readonly string[];
+  readonly filter: SubjectFilter;
+}
+
+export function lintAllowLists({ settings: { gateway }, locations }: Linted): void {
+  for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
+    const path = ["gateway", "gateways", at];
+    const common = listsOf(remote, path);
+    const accounts = Object.entries(remote.accounts ?? {});
+    const own = accounts.map(([name, rules]) => listsOf(rules, [...path, "accounts", name]));
+    // A message must pass the lists of the region and those of its account.
+    const crossings = own.length === 0 ? [common] : own.map((lists) => [...common, ...lists]);
+    for (const lists of [...common, ...own.flat()]) {
+      const applying = crossings.filter((crossing) => crossing.includes(lists));
+      for (const entry of lists.allow) {
+        const warning = warningOf(entry, lists.ways, applying);
+        if (warning !== null) locations.danger("wide-allow-list", [...lists.path, "allow"], warning);
+      }
+    }
+  }
+}
+
+function listsOf(rules: Pick<RemoteSettings, "allow" | "deny" | Way>, path: Path): Lists[] {
+  const of = (written: RemoteSettings[Way], at: Path, ways: readonly Way[]): Lists => {
+    const allow = written?.allow === undefined ? null : listOf(written.allow);
+    const filter = new SubjectFilter({ allow, deny: listOf(written?.deny) });
+    // `>` says that there is no boundary.
+    return { path: at, ways, allow: filter.hasAllowList ? allow! : [], filter };
+  };
+  return [of(rules, path, WAYS), ...WAYS.map((way) => of(rules[way], [...path, way], [way]))];
+}
+
+function warningOf(entry: string, ways: readonly Way[], crossings: readonly Lists[][]): string | null {
+  for (const opening of OPENINGS) {
+    const parts = opening.subjects
+      .flatMap((subject) => intersection(entry, subject) ?? [])
+      .filter((part) => !NOT_API.test(part));
+    const effects = ways
+      .filter((way) => crossings.some((crossing) => parts.some((part) => passes(part, way, crossing))))
+      .flatMap((way) => opening[way] ?? []);
+    if (effects.length > 0) return `${entry} lets the region ${effects.join(", and ")}; ${opening.remedy}`;
+  }
+  return null;
+}
+
+/** Reports whether some subject of the pattern passes each list of this direction. */
+function passes(pattern: string, way: Way, crossing: readonly Lists[]): boolean {
+  const bytes = bytesOf(pattern);
+  return crossing.every(
+    ({ ways, filter }) => !ways.includes(way) || filter.allowsInterest(bytes, 0, bytes.length),
+  );
+}
