@@ -6,6 +6,7 @@ import { headersOfCopy } from "../../border/stream-headers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Frame } from "../../protocol/frame.ts";
 import {
+  ackSubjectAt,
   behindPrefixes,
   hasFurtherAt,
   isJetStreamAck,
@@ -89,10 +90,14 @@ export class Border {
 }
 
 /** A responder publishes to the reply in our cluster, so the region must be allowed to do that itself. The
- *  exception is a stored message that one of our clients has asked for: clients read its metadata there. */
+ *  exception is a stored message that one of our clients has asked for: clients read its metadata there.
+ *  They also acknowledge there, so that subject must be one that may go to the region. */
 function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
   if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
-  return isResponse && isJetStreamAck(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo);
+  const from = behindPrefixes(buf, replyFrom, replyTo);
+  if (!isResponse || !isJetStreamAck(buf, from, replyTo)) return false;
+  const at = ackSubjectAt(buf, from, replyTo);
+  return rules.opposite.passes(buf, from, at < 0 ? replyTo : at);
 }
 
 /** Returns the view of a message that leaves under an allow list, and what to write before its reply. */

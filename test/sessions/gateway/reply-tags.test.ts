@@ -132,10 +132,11 @@ describe("the response to our request", () => {
     expect(messages(second.hub)).toEqual(["LMSG _INBOX.app.1 0"]);
   });
 
-  test("keeps the reply of a stored message", () => {
-    const { hub, toB, fromB } = border();
+  test("keeps the reply of a stored message, if its acknowledgement may go to the region", () => {
+    const { hub, toB, fromB } = border({ ...PUBLIC, out: rule(["public.>", "$JS.ACK.S.C.*.*.*.*.*"]) });
     hub.send("LMSG public.next _INBOX.app.1 0\r\n");
-    fromB.send(`RMSG $G ${replyAt(toB)} ${ACK}@public.a 0\r\n`);
+    const inbox = replyAt(toB);
+    for (const ack of [ACK, "$JS.ACK.S.ours.1.2.3.4.5"]) fromB.send(`RMSG $G ${inbox} ${ack}@public.a 0\r\n`);
     expect(messages(hub)).toEqual([`LMSG _INBOX.app.1 ${ACK}@public.a 0`]);
   });
 });
