@@ -15,8 +15,8 @@ import type { LeafRemotes } from "../sessions/leaf/remotes.ts";
 const TICK_MILLIS: Millis = 1_000;
 /** The heartbeats of one second repeat about this many bytes of the list, and then go on to the next part. */
 const REPORT_BYTES = 2_000;
-/** A consumer is a problem for this long after a message used its name. With `js_ack_fc_v2` none does, although
- *  nats-server still subscribes to the old subjects. */
+/** A consumer is a problem for this long after a message used its name. With `js_ack_fc_v2` none does,
+ *  although nats-server still subscribes to the old subjects. */
 const LISTED_MILLIS: Millis = 3_600_000;
 const LISTED_COUNT_MAX = 20;
 
