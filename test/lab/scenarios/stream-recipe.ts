@@ -1,0 +1,89 @@
+// The lists, consumers and streams of docs/guide/jetstream.md, as the page has them, and the region east
+// that uses them.
+
+import type { NatsConnection } from "@nats-io/transport-node";
+import { parse } from "yaml";
+import type { JsonObject } from "../member.ts";
+import { blocksOf, readPage } from "../page.ts";
+import { loopback as at, freePort } from "../ports.ts";
+import { loginOf } from "../topology/description.ts";
+import type { World } from "../topology/world.ts";
+
+export const ACCOUNT = "SHOP";
+
+const PAGE = readPage("docs/guide/jetstream.md");
+
+type Lists = { allow: string[]; deny?: string[] };
+type Directions = Record<"import" | "export", Lists>;
+
+/** The account's rules in the first YAML block behind this heading. */
+function rulesBehind<Rules>(heading: string): Rules {
+  const { text } = blocksOf(PAGE.split(`# ${heading}\n`)[1]!).find(({ marks }) => marks[0] === "yaml")!;
+  return parse(text).gateway.gateways[0].accounts[ACCOUNT];
+}
+
+export const TRUSTING = rulesBehind<Lists>("Let only streams cross");
+export const OFFERING = rulesBehind<Directions>("It reads or mirrors your stream");
+export const READING = rulesBehind<Directions>("You read or copy its stream");
+
+function joined(way: keyof Directions): Lists {
+  const both = [OFFERING[way], READING[way]];
+  return { allow: both.flatMap(({ allow }) => allow), deny: both.flatMap(({ deny = [] }) => deny) };
+}
+export const BOTH: Directions = { import: joined("import"), export: joined("export") };
+
+/** A JSON file of the page, as text. */
+export function fileOf(name: string): string {
+  return blocksOf(PAGE).find(({ marks }) => marks.includes(`file=${name}`))!.text;
+}
+
+export interface Region {
+  readonly name: string;
+  /** The port of its sidecar's gateway listener. */
+  readonly port: number;
+}
+
+/** Starts a nats-server with JetStream and its sidecar, and returns a client. The server has the region's
+ *  name. `rules` are those for the other region. */
+export async function runRegion(
+  world: World,
+  { name, port }: Region,
+  other: Region,
+  rules: JsonObject,
+  flags: JsonObject = { js_api_reply_v2: true },
+): Promise<NatsConnection> {
+  const leaf = at(freePort());
+  const { user, pass: password } = loginOf(ACCOUNT);
+  await world.run(name, "2.15", {
+    leafnodes: { listen: leaf },
+    jetstream: { domain: name, store_dir: `${world.dir}/${name}-${port}` },
+    feature_flags: flags,
+    accounts: { [ACCOUNT]: { users: [{ user, password }], jetstream: "enabled" }, SYS: {} },
+    system_account: "SYS",
+  });
+  const entry = { name: other.name, urls: [`nats://${at(other.port)}`], accounts: { [ACCOUNT]: rules } };
+  await world.run(`${name}-sidecar`, "isthmus", {
+    accounts: [ACCOUNT],
+    gateway: { name, listen: at(port), gateways: [entry] },
+    leafnodes: { remotes: [{ urls: [`nats-leaf://${user}:${password}@${leaf}`], account: ACCOUNT }] },
+  });
+  return world.client(name, { account: ACCOUNT });
+}
+
+/** Sends a request to the JetStream API of the client's own region; throws its error. */
+async function request(client: NatsConnection, subject: string, body: object): Promise<void> {
+  const response = await client.request(`$JS.API.${subject}`, JSON.stringify(body), { timeout: 10_000 });
+  const { error } = response.json<{ error?: { description: string } }>();
+  if (error !== undefined) throw new Error(`${subject}: ${error.description}`);
+}
+
+export function addStream(client: NatsConnection, config: JsonObject): Promise<void> {
+  return request(client, `STREAM.CREATE.${config["name"]}`, config);
+}
+
+export function addConsumer(client: NatsConnection, stream: string, config: JsonObject): Promise<void> {
+  return request(client, `CONSUMER.CREATE.${stream}.${config["durable_name"]}`, {
+    stream_name: stream,
+    config,
+  });
+}
