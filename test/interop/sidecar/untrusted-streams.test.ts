@@ -49,8 +49,8 @@ test("check warns of the list for trusted regions, and not of the others", () =>
 describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
   const world = useWorld("each");
 
-  function regions(ofEast: JsonObject, ofVendor: JsonObject, flags?: JsonObject) {
-    const [east, vendor] = ["east", "vendor"].map((name) => ({ name, port: freePort() }));
+  function regions(ofEast: JsonObject, ofVendor: JsonObject, flags?: JsonObject, servers = 1) {
+    const [east, vendor] = ["east", "vendor"].map((name) => ({ name, port: freePort(), servers }));
     return Promise.all([
       runRegion(world, east!, vendor!, ofEast, flags),
       runRegion(world, vendor!, east!, ofVendor, flags),
@@ -63,9 +63,15 @@ describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
     other: NatsConnection,
     [domain, stream, consumer]: readonly [string, string, string],
     copy: JsonObject,
+    replicas = 1,
   ): Promise<void> {
     const subject = stream.toLowerCase();
-    await addStream(owner, { name: stream, subjects: [`${subject}.>`], allow_rollup_hdrs: true });
+    // A new cluster places replicas only when it has heard from all its servers.
+    const add = (client: NatsConnection, config: JsonObject) => {
+      const isAdded = () => addStream(client, { ...config, num_replicas: replicas }).then(() => true);
+      return until("the stream is added", isAdded, COPY_MILLIS);
+    };
+    await add(owner, { name: stream, subjects: [`${subject}.>`], allow_rollup_hdrs: true });
     for (const file of ["vendor.json", "vendor-copy.json"])
       await addConsumer(
         owner,
@@ -79,7 +85,7 @@ describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
     const reader = await until("it is found", () => far.consumers.get(stream, consumer), COPY_MILLIS);
     const message = await until("it is read", async () => (await reader.next({ expires: 2_000 })) ?? false);
     expect([message.string(), await message.ackAck()]).toEqual(["first", true]);
-    await addStream(other, copy);
+    await add(other, copy);
     // More than the consumer may have unacknowledged, so flow control must work.
     const count = 1_500;
     await Promise.all(Array.from({ length: count }, () => publish("more")));
@@ -101,17 +107,14 @@ describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
     await expectShared(vendor, east, ["vendor", "PRICES", "east"], SOURCE);
   });
 
-  test("both at once, with js_ack_fc_v2", async () => {
+  test("both at once, between clusters of three with js_ack_fc_v2", async () => {
     const rules = JSON.stringify(BOTH)
       .replaceAll(/(?<=(?:ACK|FC)\.)ORDERS/g, "east.*.$&")
       .replaceAll(/(?<=(?:ACK|FC)\.)PRICES/g, "vendor.*.$&");
-    const [east, vendor] = await regions(
-      JSON.parse(rules),
-      {},
-      { js_api_reply_v2: true, js_ack_fc_v2: true },
-    );
-    await expectShared(east, vendor, ["east", "ORDERS", "vendor"], MIRROR);
-    await expectShared(vendor, east, ["vendor", "PRICES", "east"], SOURCE);
+    const flags = { js_api_reply_v2: true, js_ack_fc_v2: true };
+    const [east, vendor] = await regions(JSON.parse(rules), {}, flags, 3);
+    await expectShared(east, vendor, ["east", "ORDERS", "vendor"], MIRROR, 3);
+    await expectShared(vendor, east, ["vendor", "PRICES", "east"], SOURCE, 3);
   });
 
   test.each([

@@ -8,6 +8,7 @@ import { blocksOf, readPage } from "../page.ts";
 import { loopback as at, freePort } from "../ports.ts";
 import { loginOf } from "../topology/description.ts";
 import type { World } from "../topology/world.ts";
+import { until } from "../wait.ts";
 
 export const ACCOUNT = "SHOP";
 
@@ -41,33 +42,47 @@ export interface Region {
   readonly name: string;
   /** The port of its sidecar's gateway listener. */
   readonly port: number;
+  /** The number of its nats-servers; 1 if absent. */
+  readonly servers?: number;
 }
 
-/** Starts a nats-server with JetStream and its sidecar, and returns a client. The server has the region's
- *  name. `rules` are those for the other region. */
+/** Starts nats-servers with JetStream and their sidecar, and returns a client of the last nats-server. The
+ *  sidecar is connected to the first. `rules` are those for the other region. */
 export async function runRegion(
   world: World,
-  { name, port }: Region,
+  { name, port, servers = 1 }: Region,
   other: Region,
   rules: JsonObject,
   flags: JsonObject = { js_api_reply_v2: true },
 ): Promise<NatsConnection> {
   const leaf = at(freePort());
   const { user, pass: password } = loginOf(ACCOUNT);
-  await world.run(name, "2.15", {
-    leafnodes: { listen: leaf },
-    jetstream: { domain: name, store_dir: `${world.dir}/${name}-${port}` },
-    feature_flags: flags,
-    accounts: { [ACCOUNT]: { users: [{ user, password }], jetstream: "enabled" }, SYS: {} },
-    system_account: "SYS",
-  });
+  const addresses = Array.from({ length: servers }, () => at(freePort()));
+  const routes = addresses.map((address) => `nats://${address}`);
+  const members = addresses.map((listen, i) =>
+    world.add(`${name}-${i + 1}`, "2.15", {
+      cluster: servers === 1 ? undefined : { name: name.toUpperCase(), listen, routes },
+      leafnodes: { listen: i === 0 ? leaf : at(freePort()), no_advertise: true },
+      jetstream: { domain: name, store_dir: `${world.dir}/${name}-${port}-${i}` },
+      feature_flags: flags,
+      accounts: { [ACCOUNT]: { users: [{ user, password }], jetstream: "enabled" }, SYS: {} },
+      system_account: "SYS",
+    }),
+  );
+  await world.startAll(members);
   const entry = { name: other.name, urls: [`nats://${at(other.port)}`], accounts: { [ACCOUNT]: rules } };
   await world.run(`${name}-sidecar`, "isthmus", {
     accounts: [ACCOUNT],
     gateway: { name, listen: at(port), gateways: [entry] },
     leafnodes: { remotes: [{ urls: [`nats-leaf://${user}:${password}@${leaf}`], account: ACCOUNT }] },
   });
-  return world.client(name, { account: ACCOUNT });
+  const client = await world.client(`${name}-${servers}`, { account: ACCOUNT });
+  const hasLeader = async () => {
+    const response = await client.request("$JS.API.STREAM.NAMES", "", { timeout: 500 });
+    return response.json<{ error?: object }>().error === undefined;
+  };
+  await until(`JetStream of ${name} has a leader`, hasLeader, 40_000);
+  return client;
 }
 
 /** Sends a request to the JetStream API of the client's own region; throws its error. */
