@@ -71,7 +71,7 @@ export class SubjectHeaders {
   isCopy = false;
   /** Bit i is set if value i is the destination of a trace. */
   traceBits = 0;
-  /** Value i is at [bounds[2i], bounds[2i + 1]), without blanks around it. */
+  /** Value i is at [bounds[2i], bounds[2i + 1]), as nats-server reads it. */
   readonly bounds = new Int32Array(2 * COUNT_MAX);
   /** The `HeaderUse` of value i. */
   readonly uses = new Uint8Array(COUNT_MAX);
@@ -103,8 +103,9 @@ export class SubjectHeaders {
     let to = headerLineEnd(buf, start, Math.min(blockTo, start + HEADER_SUBJECT_BYTES_MAX));
     this.isOverLimit = to - start === HEADER_SUBJECT_BYTES_MAX;
     let from = start;
-    while (from < to && (buf[from] === SP || buf[from] === TAB)) from++;
-    while (to > from && (buf[to - 1] === SP || buf[to - 1] === TAB)) to--;
+    // Only the reader of traces removes tabs and trailing blanks. A stream takes them for parts of the value.
+    while (from < to && (buf[from] === SP || (isTrace && buf[from] === TAB))) from++;
+    while (isTrace && to > from && (buf[to - 1] === SP || buf[to - 1] === TAB)) to--;
     if (from === to || (isTrace && rangeEquals(buf, from, to, DISABLED))) return;
     // The honest value. Only the other direction needs permission for it, and it cannot harm.
     if (use === HeaderUse.Stalled && isFlowControl(buf, from, to) && isValidSubject(buf, from, to)) return;

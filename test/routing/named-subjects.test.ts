@@ -36,6 +36,8 @@ const FORBIDDEN: readonly Named[] = [
   ["", block("Nats-Schedule-Target: public.y", "Nats-Schedule-Source: secret.cmd")],
   ["", block("Nats-Schedule-Next: purge", "Nats-Scheduler: secret.cmd")],
   ["", block("Nats-Consumer-Stalled: secret.cmd")],
+  ["", block("Nats-Consumer-Stalled: \t")],
+  ["", block("Nats-Schedule-Target: public.y ")],
   ["", block("Nats-Consumer-Stalled: $JS.API.STREAM.DELETE.X")],
   ["", block("Nats-Consumer-Stalled: $JS.FC.s.c.1 secret.cmd")],
   ["", block("Nats-Stream: S", "Nats-Consumer-Stalled: secret.cmd")],
