@@ -8,8 +8,7 @@
 # standby; see docs/guide/sidecar.md. All keys are in docs/reference/configuration.md.
 
 server_name: east-sidecar
-listen: 127.0.0.1:4221    # clients; a nats-server on this machine keeps 4222 and 8222
-http: 127.0.0.1:8221      # monitoring, and the dashboard at /ui/
+http: 127.0.0.1:8221      # monitoring, and the dashboard at /ui/; a nats-server on this machine keeps 8222
 admin: auto               # the socket by which status, reload and the other commands find this server
 
 # The cluster. Its nats-servers need: leafnodes { listen: 127.0.0.1:7422 }

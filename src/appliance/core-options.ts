@@ -38,7 +38,7 @@ export function coreOptions(
   requireRatesPossible(configuration, process.platform);
   const { accounts } = configuration;
   const linked = credentials.remotes.filter(({ inspect }) => !inspect).map(({ account }) => account);
-  const { listen, advertise, tls, ...client } = configuration.client;
+  const { hasListener: _, listen, advertise, tls, ...client } = configuration.client;
   const serverName = configuration.serverName ?? serverId;
   const cluster = configuration.clusterName ?? serverName;
   const self = { serverId, serverName, version: NATS_VERSION, cluster, maxPayload: client.maxPayload };
@@ -120,7 +120,7 @@ function routeOptions(configuration: Configuration, self: ServerIdentity): Route
       import: cluster.import,
       export: cluster.export,
       addresses: {
-        clients: cluster.noAdvertise ? [] : [urlOf(client)],
+        clients: cluster.noAdvertise || !client.hasListener ? [] : [urlOf(client)],
         webSocket: cluster.noAdvertise || webSocket === null ? [] : [urlOf(webSocket)],
         leafs: leafs === null || leafs.noAdvertise ? [] : [urlOf(leafs)],
         // The other servers have no part in the gateway of a bridge.

@@ -93,8 +93,8 @@ export class Listeners {
       if (kind === "gateway") this.#logGateway(next.gateway!, ports.gateway);
       this.log.info(`Listening for ${who} on ${scheme}${address.host}:${ports[kind]}`);
     }
-    const { tls } = next.client;
-    if (tls === null || isDeepStrictEqual(tls, this.#opened?.client.tls)) return;
+    const { tls, hasListener } = next.client;
+    if (tls === null || !hasListener || isDeepStrictEqual(tls, this.#opened?.client.tls)) return;
     this.log.info(`TLS ${tls.allowClear ? "available" : "required"} for client connections`);
     if (tls.handshakeFirst !== true) return;
     this.log.warn('Clients that are not using "TLS Handshake First" option will fail to connect');
@@ -109,7 +109,7 @@ export class Listeners {
 
 function addressOf(kind: ListenerName, configuration: Configuration): BoundAddress | null {
   const { client, cluster, gateway, leaf, webSocket } = configuration;
-  if (kind === "client") return client.listen;
+  if (kind === "client") return client.hasListener ? client.listen : null;
   if (kind === "gateway") return gateway?.listen ?? null;
   if (kind === "leaf") return leaf?.listener?.listen ?? null;
   if (kind === "route") return cluster?.listen ?? null;

@@ -18,6 +18,7 @@ test("an empty file opens only a client listener on loopback", () => {
     labels: { tags: [], metadata: { product: "isthmus", product_version: PRODUCT_VERSION } },
     clusterName: null,
     client: {
+      hasListener: true,
       listen: { host: "127.0.0.1", port: 4222 },
       advertise: null,
       tls: null,
@@ -285,4 +286,15 @@ describe("flags override the file", () => {
       "command line http: monitoring cannot listen on h:4222, where clients do",
     ]);
   });
+});
+
+test("a sidecar has a client listener only if its file names one", () => {
+  const sidecar = "gateway: { name: east }\nleafnodes: { remotes: [{ url: 'nats-leaf://hub:7422' }] }\n";
+  const portOf = (text: string) => {
+    const { hasListener, listen } = configuration(text).client;
+    return hasListener ? listen.port : null;
+  };
+  const keys = ["", "http: 127.0.0.1:8221", "host: 127.0.0.1", "port: 4222", "listen: 127.0.0.1:4221"];
+  expect(keys.map((key) => portOf(sidecar + key))).toEqual([null, null, 4222, 4222, 4221]);
+  expect(sidecar.split("\n").map(portOf)).toEqual([4222, 4222, 4222]);
 });

@@ -78,7 +78,7 @@ test("limits apply at once, except those that are checked at login", () => {
 });
 
 test("changes of listen addresses apply at once", () => {
-  expect(planned({ port: 4333 })).toEqual(["now changed port"]);
+  expect(planned({ port: 4333 })).toEqual(["now added port"]);
   expect(planned({ gateway: { ...BASE.gateway, port: 7333 } })).toEqual(["now changed gateway.port"]);
   expect(planned({ leafnodes: { ...BASE.leafnodes, port: 7433 } })).toEqual(["now changed leafnodes.port"]);
 });

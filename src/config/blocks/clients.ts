@@ -17,8 +17,10 @@ import { checkMapping } from "./users.ts";
 
 const INT32_MAX = 2 ** 31 - 1;
 
+const CLIENT_PORT = 4222;
+
 export const CLIENTS = {
-  ...listenerKeys("clients", { default: 4222 }),
+  ...listenerKeys("clients", {}, undefined, `${CLIENT_PORT}; a sidecar has no listener`),
   client_advertise: key(advertise(), "host or host:port announced to clients (default: the listen address)."),
   tls: key(
     CLIENT_TLS,
@@ -102,8 +104,11 @@ export function checkClientTls(settings: Settings, locations: Locations): void {
 }
 
 export function buildClient(settings: Settings) {
+  const port = clientPort(settings);
   return {
-    listen: listenAddress(settings),
+    /** Without a listener, the port of `listen` is 0. */
+    hasListener: port !== undefined,
+    listen: listenAddress({ ...settings, port: port ?? 0 }),
     advertise: settings.client_advertise ?? null,
     tls: buildClientTls(settings),
     authTimeoutMillis: settings.authorization?.timeout ?? authTimeout(settings.tls?.timeout ?? null),
@@ -118,6 +123,13 @@ export function buildClient(settings: Settings) {
     pingMillis: settings.ping_interval,
     pingMax: settings.ping_max,
   };
+}
+
+/** Returns undefined if there is no listener. A sidecar has one only if the file asks for it, because its
+ *  clients would be in the accounts of the cluster without the cluster's login. */
+export function clientPort({ gateway, leafnodes, listen, host, port }: Settings): number | undefined {
+  const isSidecar = gateway !== undefined && (leafnodes?.remotes ?? []).some(({ hub }) => !hub);
+  return listen?.port ?? port ?? (isSidecar && host === undefined ? undefined : CLIENT_PORT);
 }
 
 function buildClientTls({ tls, allow_non_tls }: Settings) {

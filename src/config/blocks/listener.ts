@@ -9,15 +9,16 @@ const MOVES = { touches: "keeps existing connections open" };
 
 /**
  * The keys of a listener that accepts `what`, a plural noun. Without a default port, the listener is disabled
- * unless the file has a port; the help then names the usual one.
+ * unless the file has a port; the help then names the usual one. `otherwise` replaces that default in the help.
  */
 export function listenerKeys<const P extends { default?: number }>(
   what: string,
   ofPort: P,
   usualPort?: number,
+  otherwise = "no listener",
 ) {
   const usually = usualPort === undefined ? "" : `, usually ${usualPort}`;
-  const absent = ofPort.default === undefined ? " (default: no listener)" : "";
+  const absent = ofPort.default === undefined ? ` (default: ${otherwise})` : "";
   return {
     host: key(host(), `Address to listen on for ${what} (default: ${LOOPBACK}).`, {
       aliases: ["net"],

@@ -2,6 +2,7 @@
 
 import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
+import { clientPort } from "./clients.ts";
 import type { Settings } from "./config.ts";
 import { type HostAndPort, LOOPBACK, listenAddress } from "./listener.ts";
 import { monitorAddress, secureMonitorAddress } from "./monitoring.ts";
@@ -48,7 +49,7 @@ export function listenersOf(settings: Settings): ConfiguredListener[] {
       advertise: advertise === undefined ? null : { path: advertisePath, address: advertise },
     });
   };
-  add("clients", [], settings, settings.client_advertise);
+  add("clients", [], { ...settings, port: clientPort(settings) }, settings.client_advertise);
   add("gateways", ["gateway"], gateway, gateway?.advertise);
   add("leafs", ["leafnodes"], leafnodes, leafnodes?.advertise);
   add("routes", ["cluster"], cluster, cluster?.advertise);

@@ -5,7 +5,7 @@ import type { Locations } from "../schema/diagnostic.ts";
 import { listen, port, text } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
-import { checkSame, listenAddress } from "./listener.ts";
+import { checkSame, LOOPBACK, writtenHost } from "./listener.ts";
 
 export const MONITORING = {
   http: key(listen(), "host:port for monitoring over HTTP (default: no monitoring)."),
@@ -59,7 +59,7 @@ function monitorAt(
   listen: ListenAddress | undefined,
   port: number | undefined,
 ): BoundAddress | null {
-  const { host } = listenAddress(settings);
+  const host = writtenHost(settings) ?? LOOPBACK;
   if (listen !== undefined) return { host: listen.host ?? host, port: listen.port };
   return port === undefined ? null : { host, port };
 }

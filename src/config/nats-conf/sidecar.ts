@@ -71,7 +71,6 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
   };
   const lineMax = Number(root.get("max_control_line").text);
   const yaml = yamlOf(request.region, {
-    listen: "127.0.0.1:4221",
     http: "127.0.0.1:8221",
     admin: "/run/isthmus/admin.sock",
     max_control_line: lineMax > DEFAULT_LINE_BYTES ? lineMax : undefined,

@@ -1,6 +1,7 @@
 // The syntax of nats-server for the reader of settings, with nats-server's rules for keys: the last one of a
 // name counts, a key may only define a variable, 0 means the default, and listeners use all addresses.
 
+import { SETTINGS } from "../blocks/config.ts";
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { knownKey } from "../schema/key-names.ts";
@@ -106,7 +107,8 @@ function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): read
     return entries.with(listen, { ...entry, value, comments: [...entry.comments, ...REMARK] });
   }
   const port = indexOf("port");
-  if (port < 0 && block.keys["port"]!.default === undefined) return entries;
+  const hasDefaultPort = block === SETTINGS || block.keys["port"]!.default !== undefined;
+  if (port < 0 && !hasDefaultPort) return entries;
   const location = entries[port]?.location ?? ofMap;
   const value = { is: "text", value: EVERYWHERE, location, variable: null } as const;
   const host = { key: "host", location, value, comments: REMARK, trailing: null, isVariable: false };

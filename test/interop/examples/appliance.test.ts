@@ -55,8 +55,9 @@ test("it is short, has no warnings, and listens on the loopback address beside a
   const { configuration, warnings } = loadText(TEXT, "appliance.yaml", { environment: {} });
   expect(warnings).toEqual([]);
   const { client, monitor, gateway } = configuration;
-  expect([client.listen, monitor?.listen, gateway?.listen]).toEqual(
-    [4221, 8221, 7221].map((port) => ({ host: "127.0.0.1", port })),
+  expect(client.hasListener).toBe(false);
+  expect([monitor?.listen, gateway?.listen]).toEqual(
+    [8221, 7221].map((port) => ({ host: "127.0.0.1", port })),
   );
 });
 
