@@ -149,9 +149,10 @@ export class TlsContext {
     if (peer === undefined) {
       return verify || pinned.length > 0 ? "a client certificate is required now" : null;
     }
-    // Intermediate certificates of the chain are not kept. If one is needed, the peer must reconnect and send
-    // them again.
-    const isTrusted = !verify || insecure || ca === authorities || isIssuedBy(peer, ca);
+    // Intermediate certificates of the chain are not kept. If one is needed and an authority was removed, the
+    // peer must reconnect and send them again.
+    const keepsAll = ca === authorities || (typeof authorities === "string" && ca?.includes(authorities));
+    const isTrusted = !verify || insecure || keepsAll || isIssuedBy(peer, ca);
     if (!isTrusted) return "the CA of its certificate is not trusted now";
     return this.#refusalByPins(peer);
   }
