@@ -1,24 +1,57 @@
 #!/bin/sh
 # Creates certificates for gateways and leaf nodes, for those who have no certificate authority of their own:
 #
-#   certificates.sh FOLDER NAME[,HOST]... ...
+#   certificates.sh [--region REGION] FOLDER NAME[,HOST]... ...
 #
 # FOLDER/NAME gets tls.crt, tls.key and ca.crt, which are valid for the host NAME and each HOST for a year. To renew them,
 # delete them and run the same command. The authority, FOLDER/ca.crt and FOLDER/ca.key, is created once: all regions need
 # the same one. With ca.key, anybody can create a certificate and join as a region: do not copy this file to servers. Only
 # the user who runs the command can read the files. FOLDER/password, also created once, is for the login of gateways.
-set -eu
+#
+# With --region, an intermediate authority of that region signs the certificates, and FOLDER/NAME also gets its region.crt.
+# A server that trusts ca.crt accepts all regions; one that trusts region.crt accepts only its own. Keep
+# FOLDER/REGION.ca.key as secret as ca.key.
+set -euf
+fail() { printf 'certificates.sh: %s\n' "$1" >&2; exit 1; }
 # openssl reports its progress like its errors.
 quietly() {
-  said=$("$@" 2>&1) || { printf 'certificates.sh: %s failed:\n%s\n' "${names:-the authority}" "$said" >&2; exit 1; }
+  said=$("$@" 2>&1) || fail "${names:-the authority} failed:
+$said"
 }
-folder=${1:?write certificates.sh FOLDER NAME[,HOST]...}
+usage='write certificates.sh [--region REGION] FOLDER NAME[,HOST]...'
+region=
+if [ "${1:-}" = --region ]; then
+  region=${2:?$usage}
+  shift 2
+fi
+folder=${1:?$usage}
 shift
+# The names become paths, subjects, and lines of openssl's configuration.
+case $region in -* | *[!A-Za-z0-9_-]*) fail "a region has only letters, digits, _ and -; $usage" ;; esac
+for each in "$@"; do
+  case $each in '' | [-.,]* | *[!A-Za-z0-9_.:*,-]*) fail "\"$each\" is no list of host names and addresses; $usage" ;; esac
+done
 umask 077
-mkdir -p "$folder"
-cd "$folder"
+mkdir -p -- "$folder"
+cd -- "$folder"
 key="-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
-[ -e ca.key ] || quietly openssl req -x509 $key -subj "/CN=Isthmus" -days 3650 -keyout ca.key -out ca.crt
+
+# authority FILE SUBJECT: creates FILE.crt and FILE.key, unless they exist.
+authority() { [ -e "$1.key" ] || quietly openssl req -x509 $key -subj "$2" -days 3650 -keyout "$1.key" -out "$1.crt"; }
+
+# sign AUTHORITY DAYS FILE EXTENSION...: turns $name/request into the certificate $name/FILE.
+sign() {
+  by=$1 days=$2 file=$3
+  shift 3
+  printf '%s\n' "$@" >"$name/extensions"
+  quietly openssl x509 -req -in "$name/request" -CA "$by.crt" -CAkey "$by.key" -set_serial "0x$(openssl rand -hex 16)" \
+    -days "$days" -extfile "$name/extensions" -out "$name/$file"
+  rm "$name/request" "$name/extensions"
+}
+
+authority ca /CN=Isthmus
+signer=${region:+$region.}ca
+authority "$signer" "/CN=Isthmus $region"
 [ -e password ] || openssl rand -hex 20 >password
 for names in "$@"; do
   name=${names%%,*}
@@ -32,10 +65,14 @@ for names in "$@"; do
       *) alternatives=$alternatives,IP:$host ;;
     esac
   done
-  printf 'subjectAltName=%s\nextendedKeyUsage=serverAuth,clientAuth\n' "$alternatives" >"$name/extensions"
   quietly openssl req $key -subj "/CN=$name" -keyout "$name/tls.key" -out "$name/request"
-  quietly openssl x509 -req -in "$name/request" -CA ca.crt -CAkey ca.key -CAcreateserial -days 365 \
-    -extfile "$name/extensions" -out "$name/tls.crt"
+  sign "$signer" 365 tls.crt "subjectAltName=$alternatives" extendedKeyUsage=serverAuth,clientAuth
   cp ca.crt "$name/"
-  rm "$name/request" "$name/extensions"
+  [ -n "$region" ] || continue
+  # region.crt is self-signed, as a trust anchor must be. The chain in tls.crt has the same key, signed by ca.crt.
+  cp "$signer.crt" "$name/region.crt"
+  quietly openssl req -new -key "$signer.key" -subj "/CN=Isthmus $region" -out "$name/request"
+  sign ca 3650 intermediate basicConstraints=critical,CA:TRUE,pathlen:0 keyUsage=keyCertSign subjectKeyIdentifier=hash
+  cat "$name/intermediate" >>"$name/tls.crt"
+  rm "$name/intermediate"
 done

@@ -2,7 +2,9 @@
 # standby. Prometheus and Grafana watch them. Run in the root folder of the repository:
 #
 #   bun run build && skopeo copy oci-archive:dist/isthmus-0.5.0-image.tar docker-daemon:isthmus:0.5.0
-#   packaging/certificates.sh packaging/compose/certificates {east,west}-{1,2} {east,west}-nats-{1,2} client
+#   packaging/certificates.sh --region east packaging/compose/certificates east-{1,2} east-nats-{1,2}
+#   packaging/certificates.sh --region west packaging/compose/certificates west-{1,2} west-nats-{1,2}
+#   packaging/certificates.sh packaging/compose/certificates client
 #   chmod -R a+rX packaging/compose/certificates/*/    # for the users in the containers; others cannot open the folder above
 #   docker compose -f packaging/compose.yaml up
 #

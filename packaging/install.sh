@@ -27,20 +27,40 @@ umask 077
 files=$(mktemp -d)
 trap 'rm -r "$files"' EXIT
 
-fail() { echo "install.sh: $1" >&2; exit 1; }
+fail() { printf 'install.sh: %s\n' "$1" >&2; exit 1; }
 there() { ssh "root@$host" "$@"; }
+# Prints its argument as one word for the shell that ssh starts.
+quoted() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }
+# each FOLDER PATTERN COMMAND: runs the command with the path of each such file, relative to the folder.
+each() {
+  (cd -- "$1" && find . -type f -name "$2") | while IFS= read -r path; do "$3" "$path" </dev/null; done
+}
 # Copies the contents of $files into a folder of the host.
 send() { (cd "$files" && tar -cf - -- *) | there "tar -C $1 --skip-old-files --no-same-owner -xf -"; }
 change() { patch --force --silent --fuzz=1 "$@" "$files/conf" "$files/changes"; }
-check() { there 'set -a; [ ! -e /etc/default/isthmus ] || . /etc/default/isthmus; cd /etc/isthmus/ && isthmus check -c appliance.yaml'; }
+
+# systemd reads /etc/default/isthmus as lines of NAME=VALUE. As a script, it would run parts of a password.
+check() {
+  there "$(cat <<'END'
+[ ! -e /etc/default/isthmus ] || while IFS='=' read -r name value || [ -n "$name" ]; do
+  case $name in ('' | [0-9]* | *[!A-Za-z0-9_]*) continue ;; esac
+  case $value in (\"*\" | \'*\') value=${value#?} && value=${value%?} ;; esac
+  export "$name=$value"
+done </etc/default/isthmus
+cd /etc/isthmus/ && isthmus check -c appliance.yaml
+END
+  )"
+}
 
 # Installs the package, also over a newer one. It keeps the configuration, and restarts nothing.
 package() {
   if architecture=$(there 'dpkg --print-architecture 2>/dev/null'); then
     pattern="isthmus_*_$architecture.deb" install='dpkg --force-confold --install'
   else
-    pattern="isthmus-*.$(there uname -m).rpm" install='rpm --upgrade --oldpackage --replacepkgs'
+    architecture=$(there uname -m)
+    pattern="isthmus-*.$architecture.rpm" install='rpm --upgrade --oldpackage --replacepkgs'
   fi
+  case $architecture in *[!a-z0-9_]*) fail "$host names no valid architecture" ;; esac
   set -- "${PACKAGES:-.}"/$pattern
   [ -e "$1" ] || set -- "${PACKAGES:-dist}"/$pattern
   [ -e "$1" ] && [ $# = 1 ] || fail "$host needs $pattern; set PACKAGES to a folder with exactly one such file"
@@ -51,15 +71,23 @@ nats_server() {
   cp -R "$certificates/$host" "$files/leaf-tls"
   send /etc/nats/
   there 'chown -R nats /etc/nats/leaf-tls'
-  # The files of two servers differ, at least in server_name, so each gets only the difference.
-  for new in $(cd "$folder" && find . -name '*.new'); do
-    file=${new%.new}
-    there "cat /etc/nats/$file" >"$files/conf"
-    diff -U2 "$folder/$file" "$folder/$new" >"$files/changes" || true
-    change --reverse --dry-run >/dev/null && continue
-    change || fail "$host: /etc/nats/$file differs too much from $folder/$file; add the lines of $folder/$new yourself"
-    there "cp -p /etc/nats/$file /etc/nats/$file.orig && cat >/etc/nats/$file" <"$files/conf"
-  done
+  each "$folder" '*.new' add_lines
+}
+
+# The files of two servers differ, at least in server_name, so each gets only the difference.
+add_lines() {
+  file=${1%.new}
+  remote=$(quoted "/etc/nats/$file")
+  there "cat $remote" >"$files/conf"
+  diff -U2 -- "$folder/$file" "$folder/$1" >"$files/changes" || true
+  change --reverse --dry-run >/dev/null && return
+  change || fail "$host: /etc/nats/$file differs too much from $folder/$file; add the lines of $folder/$1 yourself"
+  there "cp -p $remote $remote.orig && cat >$remote" <"$files/conf"
+}
+
+compare_credentials() {
+  there "cmp -s - $(quoted "/etc/isthmus/$1")" <"$files/$1" ||
+    printf 'install.sh: %s keeps its %s, which differs\n' "$host" "$1" >&2
 }
 
 sidecar() {
@@ -74,9 +102,7 @@ sidecar() {
   cp "$certificates/password" "$files/tls"
   rm -f "$files/users.sh"
   send /etc/isthmus/
-  for file in $(cd "$files" && find . -name '*.creds'); do
-    there "cmp -s - /etc/isthmus/$file" <"$files/$file" || echo "install.sh: $host keeps its $file, which differs" >&2
-  done
+  each "$files" '*.creds' compare_credentials
   # Only new files: Isthmus takes a change of the owner for a new password.
   there 'find /etc/isthmus/ \( ! -perm -g=r -o -perm -o=r \) -exec chown root:isthmus {} + -exec chmod u=rwX,g=rX,o= {} +'
   check
@@ -100,9 +126,18 @@ upgrade() {
   echo "$host is ready: $(there isthmus --version)"
 }
 
+check_files() {
+  [ -z "$(cd -- "$folder" && find . -name '*
+*')" ] || fail "a name in $folder has a line break; remove that file"
+  create="$(quoted "$(dirname "$0")/certificates.sh") --region REGION $(quoted "$certificates") $(quoted "$host")"
+  [ -d "$certificates/$host" ] || fail "no certificate for $host; run $create"
+  if [ ! -e "$certificates/$host/region.crt" ] && grep -rqF -- tls/region.crt "$folder"; then
+    fail "the certificate of $host belongs to no region; delete $certificates/$host, and run $create"
+  fi
+}
+
 for host in "$@"; do
-  [ "$kind" = upgrade ] || [ -d "$certificates/$host" ] ||
-    fail "no certificate for $host; run $(dirname "$0")/certificates.sh $certificates $host"
+  [ "$kind" = upgrade ] || check_files
   case $kind in
     nats-server) nats_server ;;
     sidecar) sidecar ;;

@@ -43,11 +43,16 @@ function bash(): string {
   const files = [...new Set([...namesOf(FLAGS, "file"), ...namesOf(subs, "file")])];
   return `# ${NOTE}
 # Into a folder of bash-completion as "isthmus", or: source isthmus.bash
+# The names of files are neither split into words nor expanded.
+_isthmus_files() {
+  local name
+  while IFS= read -r name; do COMPREPLY+=("$name"); done < <(compgen -f -- "$current")
+}
 _isthmus() {
   local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    ${files.join("|")}) COMPREPLY=($(compgen -f -- "$current")); return ;;
+    ${files.join("|")}) _isthmus_files; return ;;
     ${namesOf(FLAGS, "value").join("|")}) return ;;
   esac
   case \${COMP_WORDS[1]} in
@@ -56,7 +61,7 @@ ${cases.join("\n")}
       if [ "$COMP_CWORD" = 1 ]; then words="${SUBCOMMANDS.map(({ name }) => name).join(" ")} $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
-  if [ \${#COMPREPLY[@]} = 0 ]; then COMPREPLY=($(compgen -f -- "$current")); fi
+  if [ \${#COMPREPLY[@]} = 0 ]; then _isthmus_files; fi
 }
 complete -o filenames -F _isthmus isthmus
 `;

@@ -80,7 +80,13 @@ system_account: SYS
 function importedFiles(plan: Plan, region: Region, ports: Ports, gateways: ByRegion<Address>) {
   const [{ dir }, certificates] = [plan.worlds[region], join(plan.worlds.east.dir, "certificates")];
   run(
-    [join(REPO_ROOT, "packaging/certificates.sh"), certificates, `${region},${gateways[region].host}`],
+    [
+      join(REPO_ROOT, "packaging/certificates.sh"),
+      "--region",
+      region,
+      certificates,
+      `${region},${gateways[region].host}`,
+    ],
     dir,
   );
   cpSync(join(certificates, region), join(dir, "tls"), { recursive: true });

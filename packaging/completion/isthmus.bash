@@ -1,10 +1,15 @@
 # Written by `bun run generate` from src/cli; not to be edited.
 # Into a folder of bash-completion as "isthmus", or: source isthmus.bash
+# The names of files are neither split into words nor expanded.
+_isthmus_files() {
+  local name
+  while IFS= read -r name; do COMPREPLY+=("$name"); done < <(compgen -f -- "$current")
+}
 _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|--admin|-l|--log|-o|--output|--from|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--to-tlscert|--tlskey|--to-tlskey|--tlsca|--to-tlsca) COMPREPLY=($(compgen -f -- "$current")); return ;;
+    -c|--config|-P|--pid|--admin|-l|--log|-o|--output|--from|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--to-tlscert|--tlskey|--to-tlskey|--tlsca|--to-tlsca) _isthmus_files; return ;;
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
@@ -29,6 +34,6 @@ _isthmus() {
       if [ "$COMP_CWORD" = 1 ]; then words="demo status check import plan explain healthcheck top tap bench diag reload drain kick log-level yield rollout $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
-  if [ ${#COMPREPLY[@]} = 0 ]; then COMPREPLY=($(compgen -f -- "$current")); fi
+  if [ ${#COMPREPLY[@]} = 0 ]; then _isthmus_files; fi
 }
 complete -o filenames -F _isthmus isthmus

@@ -19,5 +19,5 @@ gateway:
 leafnodes:
   remotes:
     - urls: ["nats-leaf://${REGION}-nats-1:7422", "nats-leaf://${REGION}-nats-2:7422"]
-      tls: { cert_file: /run/secrets/tls/tls.crt, key_file: /run/secrets/tls/tls.key, ca_file: /run/secrets/tls/ca.crt }
+      tls: { cert_file: /run/secrets/tls/tls.crt, key_file: /run/secrets/tls/tls.key, ca_file: /run/secrets/tls/region.crt }
       compression: "off"

@@ -35,7 +35,7 @@ test("each account has a connection to every server, and the system account one 
   const hub = {
     urls: ["nats-leaf://n1:7422", "nats-leaf://n2:7422"],
     password: "secret",
-    tls: { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" },
+    tls: { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/region.crt" },
     ignore_discovered_servers: true,
     compression: "off",
   };
@@ -129,7 +129,7 @@ test.each([
   ["leafnodes { port: 7422 }", "leafnodes"],
   ["leafnodes { isolate: true }", "leafnodes.isolate_leafnode_interest"],
   ['leafnodes { remotes: [{url: "nats-leaf://hub"}] }', "leafnodes.remotes"],
-  ["leafnodes { tls { pinned_certs: [a] } }", "leafnodes.tls.pinned_certs"],
+  ["leafnodes { port: 1, tls { pinned_certs: [a] } }", "leafnodes.tls.pinned_certs"],
   ["leafnodes { authorization { users: [] } }", "leafnodes.authorization.users"],
   ['mappings { "log.>": "log.east.>" }', 'mappings["log.>"]'],
   [account("limits { max_subs: 10 }"), "accounts.A.limits.max_subscriptions"],
@@ -157,6 +157,7 @@ test.each([
 
 test.each([
   ["jetstream { domain: east }, gateway { name: east }", "gateway: these gateways make one JetStream system"],
+  ["leafnodes { tls { cert_file: c } }", "leafnodes.tls: is unused without a port"],
   ["leafnodes { min_version: 2.100.0 }", "Isthmus connects as version"],
   ["leafnodes { tls { verify_and_map: true } }", "a certificate names one user"],
   ["leafnodes { authorization { user: edge, password: edge } }", "admits a single user"],
@@ -169,4 +170,14 @@ test.each([
   ["accounts { A { users: [{user: isthmus-A, password: a}] } }", "has the user isthmus-A already"],
 ])("refused: %s", (conf, reason) => {
   expect(() => plan(conf)).toThrow(reason);
+});
+
+test("the host of a route cannot become a variable of the sidecars", () => {
+  const conf = `cluster { routes: ["nats-route://$\{SECRET}.example.com:6222"] }`;
+  expect(() => plan(conf, { servers: [] })).toThrow("is no host");
+});
+
+test("gateways without TLS and login get a warning that anyone can join", () => {
+  expect(plan("gateway { name: east }").warnings).toContain("can join as a region");
+  expect(plan("gateway { name: east, tls {} }").warnings).not.toContain("can join as a region");
 });

@@ -1,7 +1,8 @@
 // The shell completions offer exactly what the command line accepts, and the committed files are up to date.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { completionFiles } from "../../scripts/completion.ts";
 import { ROOT } from "../architecture/sources.ts";
@@ -35,6 +36,16 @@ test.skipIf(bash === null)("bash completes commands, flags and files", () => {
   expect(completed("isthmus", "-c", "applia")).toEqual(["appliance.yaml"]);
   expect(completed("isthmus", "plan", "--fr")).toEqual(["--from"]);
   expect(completed("isthmus", "check", "--j")).toEqual(["--json"]);
+});
+
+test.skipIf(bash === null)("bash offers the name of a file as it is", () => {
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-completion-"));
+  try {
+    writeFileSync(join(dir, "a *.yaml"), "");
+    expect(completed("isthmus", "-c", `${dir}/a`)).toEqual([`${dir}/a *.yaml`]);
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
 });
 
 const OTHERS = [

@@ -83,14 +83,16 @@ test("Prometheus collects the metrics of every Isthmus server", () => {
 const why = whyNoDeployment();
 if (why !== undefined) console.error(`SKIPPED the servers of compose: ${why}`);
 test.skipIf(why !== undefined)("messages cross between the regions of compose", async () => {
-  const deployment = new Deployment([...SERVERS.map((name) => `${name},monitoring.${name}`), "client"]);
-  const client = (name: string): Promise<NatsConnection> => {
-    const folder = deployment.certificatesOf("client");
+  const hosts = [...SERVERS.map((name) => `${name},monitoring.${name}`), "client"];
+  const deployment = new Deployment(hosts, ["east", "west"]);
+  const client = (name: string, owner = "client"): Promise<NatsConnection> => {
+    const folder = deployment.certificatesOf(owner);
     const [caFile, certFile, keyFile] = ["ca.crt", "tls.crt", "tls.key"].map((file) => join(folder, file));
     const tls = { caFile: caFile!, certFile: certFile!, keyFile: keyFile! };
     return connect({ servers: `tls://${deployment.addressOf(name)}:4222`, tls });
   };
   let gateway: ServerProcess | undefined;
+  const hubs: ServerProcess[] = [];
   try {
     for (const name of SERVERS.toSorted((a, b) => b.length - a.length)) {
       const isNats = name.includes("nats");
@@ -98,6 +100,7 @@ test.skipIf(why !== undefined)("messages cross between the regions of compose", 
       const config = read(isNats ? "compose/nats.conf" : "compose/isthmus.yaml");
       const server = await deployment.start(name, { isNats, config, env });
       if (name === "east-1") gateway = server;
+      if (isNats) hubs.push(server);
       if (isNats) continue;
       const { warnings } = loadConfiguration(join(deployment.dir, `${name}.yaml`), { environment: env });
       expect(warnings.map(formatDiagnostic)).toEqual([]);
@@ -120,12 +123,14 @@ test.skipIf(why !== undefined)("messages cross between the regions of compose", 
       () => "refused",
     );
     expect(await anonymous).toBe("refused");
+    await expect(client("east-nats-1", "west-1")).rejects.toThrow(/authorization violation/i);
     // A client's certificate is of the same authority, but not for a region.
     await deployment.stop("west-1");
     const env = { ...services["west-1"]!.environment, MONITORING: "client:8443" };
-    const intruder = await deployment.start("client", { config: read("compose/isthmus.yaml"), env });
+    const config = read("compose/isthmus.yaml").replace("region.crt", "ca.crt");
+    await deployment.start("client", { config, env });
     await until("the client may not log in as a leaf node", () =>
-      intruder.log.includes("Authorization Violation"),
+      hubs.some(({ log }) => log.includes("certificate signed by unknown authority")),
     );
     await until("the client may not connect as a region", () =>
       gateway!.log.includes('gateway "west/1" may not connect: its certificate is for'),

@@ -207,7 +207,7 @@ describe.skipIf(why !== undefined)("install.sh, with a pair:", () => {
       join(first.root, "etc/nats/nats.conf"),
       "server_name: nats\naccounts { APP { users: [{ user: app, password: app }] } }\n",
     );
-    await script("certificates.sh certificates gw-1 gw-2");
+    await script("certificates.sh --region east certificates gw-1 gw-2");
     await machines.run("scp", "-r", "root@gw-1:/etc/nats", "east");
     const words =
       "import --sidecar east/nats.conf -o east/sidecar --region east --servers gw-1 east=gw-1,gw-2";

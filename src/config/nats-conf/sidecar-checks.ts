@@ -58,7 +58,10 @@ function checkListener(leaf: ConfKey): void {
     "leaf nodes of this cluster cannot reach other regions, and two sidecars cannot see each other here: if " +
       "the link between them fails, both may forward. Write request_isolation at the other leaf nodes instead",
   );
-  warnIfOn(tls.get("verify"), "the sidecars show their certificates; add their authority to ca_file");
+  warnIfOn(
+    tls.get("verify"),
+    "the sidecars show their certificates; add their region.crt to ca_file, and not ca.crt, which admits all regions",
+  );
   warnIfOn(tls.get("pinned_certs"), "add the certificates of the sidecars");
   warnIfOn(
     leaf.get("remotes"),

@@ -2,7 +2,7 @@
 // cluster, and the order of the steps. Source: docs/guide/sidecar.md.
 
 import { Document, isCollection, isSeq, visit } from "yaml";
-import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
+import { formatAddress, GATEWAY_PORT, parseAdvertise } from "../schema/address.ts";
 import type { Diagnostic } from "../schema/diagnostic.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
 import { checkCluster } from "./sidecar-checks.ts";
@@ -24,8 +24,11 @@ const DEFAULT_LINE_BYTES = 4096;
 
 /** Where packaging/install.sh puts the certificate of a nats-server, and that of a sidecar. */
 const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
-const SIDECAR_AUTHORITY = "/etc/nats/leaf-tls/ca.crt";
 const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
+
+/** Both ends of a leaf node connection trust only the authority of their region, which
+ *  `certificates.sh --region` creates. ca.crt would let in the certificates of all regions. */
+const REGION_AUTHORITY = { atCluster: "/etc/nats/leaf-tls/region.crt", atSidecar: "tls/region.crt" };
 
 /** The authority of a listener's certificate that the cluster had before. */
 const CLUSTER_AUTHORITY = "cluster-ca.crt";
@@ -104,9 +107,11 @@ function addListener(root: ConfKey, more: readonly string[]): void {
   const leaf = root.get("leafnodes", "leaf");
   // Without `verify`, each user of a client could log in as a leaf node, and close the sidecars' connections.
   const files = `cert_file: "${CLUSTER_TLS.cert_file}", key_file: "${CLUSTER_TLS.key_file}"`;
-  const tls = `tls { ${files}, ca_file: "${SIDECAR_AUTHORITY}", verify: true }`;
+  const tls = `tls { ${files}, ca_file: "${REGION_AUTHORITY.atCluster}", verify: true }`;
   const host = leaf.get("host", "net").exists ? `port: ${LEAF_PORT}` : `listen: 0.0.0.0:${LEAF_PORT}`;
-  const keys = [host, ...(leaf.get("tls").exists ? [] : [tls]), ...more];
+  if (leaf.get("tls").exists)
+    leaf.get("tls").refuse("is unused without a port, and the sidecars' listener needs its own; remove it");
+  const keys = [host, tls, ...more];
   if (leaf.exists) for (const key of keys) leaf.add(key);
   else root.add(["leafnodes {", ...keys.map((key) => `  ${key}`), "}"].join("\n"));
 }
@@ -116,6 +121,8 @@ function serversOf(root: ConfKey, { servers }: SidecarRequest): readonly string[
   const routes = root.get("cluster").get("routes");
   const hosts = routes.items.flatMap(({ text }) => URL.parse(text)?.hostname || []);
   if (hosts.length === 0) routes.refuse("no route names the nats-servers; write --servers HOST,HOST");
+  for (const host of hosts.filter((each) => "problem" in parseAdvertise(each)))
+    routes.refuse(`${JSON.stringify(host)} is no host; write --servers HOST,HOST`);
   return [...new Set(hosts)];
 }
 
@@ -129,7 +136,7 @@ function hubTlsOf(leaf: ConfKey): object | undefined {
   const isOurs = !tls.exists || tls.get("cert_file").secret === CLUSTER_TLS.cert_file;
   return {
     ...(!tls.exists || tls.get("verify").isOn ? OWN_TLS : {}),
-    ca_file: isOurs ? OWN_TLS.ca_file : CLUSTER_AUTHORITY,
+    ca_file: isOurs ? REGION_AUTHORITY.atSidecar : CLUSTER_AUTHORITY,
     handshake_first: tls.get("handshake_first", "first", "immediate").isOn || undefined,
   };
 }
@@ -142,6 +149,10 @@ function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
   if (old.exists) old.get("gateways").warn("the sidecars accept only listed hosts, none that gossip finds");
   if (old.exists && hasTls) old.get("tls").warn("the sidecars need certificates of the same authority");
   if (!hasTls) old.warn("has no tls, so the sidecars get none: messages between regions are not encrypted");
+  if (!hasTls && !user.exists)
+    old.warn(
+      "has no authorization, so the sidecars get none: whoever reaches their port can join as a region",
+    );
   const listed = [...regions].map(([name, hosts]) => ({
     name,
     urls: hosts.map(({ host, port }) => `nats://${formatAddress({ host, port: port ?? GATEWAY_PORT })}`),
@@ -193,6 +204,8 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChange
       `Deny the other users to publish to ${CONNECTION_LISTS}, which shows how to disturb the sidecars; see SECURITY.md.`,
     yaml.includes(CLUSTER_AUTHORITY) &&
       `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_AUTHORITY}.`,
+    yaml.includes(REGION_AUTHORITY.atSidecar) &&
+      `The sidecars and nats-servers need certificates of \`certificates.sh --region ${request.region}\`.`,
     hasChanges &&
       `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, as ` +
         "`install.sh nats-server` does, and restart them one after the other.",

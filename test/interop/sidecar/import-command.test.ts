@@ -45,7 +45,9 @@ async function leafsAt(port: number) {
 describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import --sidecar", () => {
   const root = mkdtempSync(join(tmpdir(), "isthmus-sidecar-"));
   const servers: ServerProcess[] = [];
-  beforeAll(() => void Bun.spawnSync([join(REPO_ROOT, "packaging/certificates.sh"), root, "gw"]));
+  beforeAll(
+    () => void Bun.spawnSync([join(REPO_ROOT, "packaging/certificates.sh"), "--region", "east", root, "gw"]),
+  );
   afterEach(() => Promise.all(servers.splice(0).map((server) => server.stop())));
   afterAll(() => rmSync(root, { recursive: true, force: true }));
 
@@ -85,7 +87,7 @@ describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import
     const here = { "0.0.0.0": "127.0.0.1", ":7422": `:${leaf}`, "/etc/nats/leaf-tls": "tls" };
     const file = ["nats.conf.new", "nats.conf"].map((name) => join(dir, name)).find(existsSync)!;
     await start("2.15", file, here);
-    const ports = { ":4221": `:${freePort()}`, ":8221": `:${monitor}`, "/run/isthmus": dir };
+    const ports = { ":8221": `:${monitor}`, "/run/isthmus": dir };
     await start("isthmus", join(dir, "appliance.yaml"), { ...here, ...ports, "disabled: true": "" });
     const linked = async () => (await leafsAt(http)).map(({ account }) => account).sort();
     await until("the sidecar is in each account", async () => `${await linked()}` === `${accounts}`);

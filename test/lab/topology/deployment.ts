@@ -30,8 +30,8 @@ export class Deployment {
   readonly #started = new Map<string, ServerProcess>();
 
   /** `names`: the servers, each with all names of its host after the first one, such as
-   *  "east-0,gw-0.east". */
-  constructor(names: readonly string[]) {
+   *  "east-0,gw-0.east". A name that begins with one of `regions` gets a certificate of that region. */
+  constructor(names: readonly string[], regions: readonly string[] = []) {
     // Other test processes have other addresses, so that all can use the ports of the files.
     const network = [1 + Math.floor(Math.random() * 250), Math.floor(Math.random() * 250)].join(".");
     const servers = names.map((written) => written.split(","));
@@ -39,9 +39,12 @@ export class Deployment {
     const lines = servers.map((written) => `${this.addressOf(written[0]!)} ${written.join(" ")}\n`);
     writeFileSync(this.#hosts, `127.0.0.1 localhost\n${lines.join("")}`);
     const hosts = servers.map((written) => [...written, this.addressOf(written[0]!)].join(","));
-    const command = [join(REPO_ROOT, "packaging/certificates.sh"), this.#certificates, ...hosts];
-    const made = Bun.spawnSync(command, { stderr: "pipe" });
-    if (!made.success) throw new Error(`certificates.sh: ${made.stderr}`);
+    for (const [region, own] of Map.groupBy(hosts, (host) => regions.find((name) => host.startsWith(name)))) {
+      const flags = region === undefined ? [] : ["--region", region];
+      const command = [join(REPO_ROOT, "packaging/certificates.sh"), ...flags, this.#certificates, ...own];
+      const made = Bun.spawnSync(command, { stderr: "pipe" });
+      if (!made.success) throw new Error(`certificates.sh: ${made.stderr}`);
+    }
   }
 
   get #certificates(): string {

@@ -6,7 +6,7 @@ metadata:
   labels:
     {{- include "isthmus.labels" . | nindent 4 }}
   annotations:
-    external-dns.alpha.kubernetes.io/hostname: {{ .server.host }}
+    external-dns.alpha.kubernetes.io/hostname: {{ quote .server.host }}
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local

@@ -41,7 +41,7 @@ volumeMounts:
   - { name: config, mountPath: /etc/isthmus, readOnly: true }
   - { name: tls, mountPath: /run/secrets/tls, readOnly: true }
   {{- range .Values.secretNames }}
-  - { name: secret-{{ . }}, mountPath: /run/secrets/{{ . }}, readOnly: true }
+  - { name: {{ print "secret-" . | quote }}, mountPath: {{ print "/run/secrets/" . | quote }}, readOnly: true }
   {{- end }}
   - { name: run, mountPath: /run/isthmus }
   - { name: tmp, mountPath: /tmp }
@@ -88,7 +88,7 @@ spec:
   {{- with .Values.global.image.pullSecretNames }}
   imagePullSecrets:
     {{- range . }}
-    - name: {{ . }}
+    - name: {{ quote . }}
     {{- end }}
   {{- end }}
   containers:
@@ -99,8 +99,8 @@ spec:
     - name: tls
       secret: { secretName: {{ include "isthmus.tlsSecret" . }}, defaultMode: 0440 }
     {{- range .Values.secretNames }}
-    - name: secret-{{ . }}
-      secret: { secretName: {{ . }}, defaultMode: 0440 }
+    - name: {{ print "secret-" . | quote }}
+      secret: { secretName: {{ quote . }}, defaultMode: 0440 }
     {{- end }}
     - name: run
       emptyDir: { medium: Memory, sizeLimit: 1Mi }

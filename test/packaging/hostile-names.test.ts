@@ -1,0 +1,94 @@
+// The folder for install.sh is a copy from a nats-server, so whoever can write there chooses its names. No
+// name, and no value of a configuration, may run as a command.
+
+import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { ROOT } from "../architecture/sources.ts";
+import { whyNoCertificates } from "../lab/certificates.ts";
+
+setDefaultTimeout(30_000);
+
+/** Each of them creates the file `ran` if a shell reads it, or falls apart into words. */
+const NAMES = ["x;>ran;", "$(>ran)", "`>ran`", "x';>ran;'", 'x";>ran;"', "two words", "*", "-x", "a\\b"];
+
+/** The host is the folder `host`, in which a shell runs the command. */
+const PROGRAMS = {
+  ssh: `shift; cd host; exec sh -c "$(printf '%s\\n' "$*" | sed -E 's#/(etc|usr/share)/#'"$PWD"'&#g')"`,
+  isthmus: 'printf "%s\\n" "$PASSWORD" "$QUOTED"',
+  systemctl: "",
+  chown: "",
+};
+
+let dir: string;
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), "isthmus-names-"));
+  for (const [name, script] of Object.entries(PROGRAMS)) write(`bin/${name}`, `#!/bin/sh\n${script}\n`);
+  for (const file of ["certificates/h/tls.crt", "certificates/password", "host/usr/share/isthmus/x"])
+    write(file);
+});
+afterEach(() => rmSync(dir, { recursive: true, force: true }));
+
+function write(path: string, text = ""): void {
+  mkdirSync(dirname(join(dir, path)), { recursive: true });
+  writeFileSync(join(dir, path), text, { mode: 0o755 });
+}
+
+/** Also checks that nothing has created the file `ran`. */
+function run(script: string, ...words: readonly string[]) {
+  const env = { ...process.env, PATH: `${dir}/bin:${process.env["PATH"]}` };
+  const command = ["sh", join(ROOT, "packaging", script), ...words];
+  const { exitCode, stdout, stderr } = Bun.spawnSync(command, { cwd: dir, env });
+  expect(readdirSync(dir, { recursive: true }).filter((path) => /(^|\/)ran$/.test(`${path}`))).toEqual([]);
+  return { exitCode, stdout: `${stdout}`, stderr: `${stderr}` };
+}
+
+describe("install.sh", () => {
+  test("changes the files of a nats-server, whatever their names", () => {
+    for (const name of NAMES) {
+      for (const folder of ["my east", "host/etc/nats"]) write(`${folder}/${name}`, "old\n");
+      write(`my east/${name}.new`, "old\nnew\n");
+    }
+    expect(run("install.sh", "nats-server", "my east", "h")).toMatchObject({ exitCode: 0, stderr: "" });
+    const read = (name: string): string => readFileSync(join(dir, "host/etc/nats", name), "utf8");
+    for (const name of NAMES) expect([read(name), read(`${name}.orig`)]).toEqual(["old\nnew\n", "old\n"]);
+  });
+
+  test("compares the credentials of a sidecar, whatever their names", () => {
+    for (const name of NAMES) write(`east/creds/${name}.creds`, name);
+    write("east/appliance.yaml");
+    write("host/etc/isthmus/creds/two words.creds", "another");
+    expect(run("install.sh", "sidecar", "east", "h")).toMatchObject({
+      exitCode: 0,
+      stderr: "install.sh: h keeps its ./creds/two words.creds, which differs\n",
+    });
+  });
+
+  test("reads the variables of the service, and runs none", () => {
+    write("east/appliance.yaml");
+    write("host/etc/isthmus/appliance.yaml");
+    write("host/etc/default/isthmus", "# a comment\nPASSWORD=a=$(>ran);b\n\nQUOTED='c d'");
+    expect(run("install.sh", "sidecar", "east", "h").stdout).toBe("a=$(>ran);b\nc d\n");
+  });
+
+  test("refuses a name with a line break", () => {
+    write("east/a\n>ran\n.new");
+    expect(run("install.sh", "nats-server", "east", "h").stderr).toContain("has a line break");
+  });
+
+  test("refuses a certificate without a region if the files need one", () => {
+    write("east/nats.conf.new", 'ca_file: "/etc/nats/leaf-tls/region.crt"');
+    expect(run("install.sh", "nats-server", "east", "h").stderr).toContain("belongs to no region");
+  });
+});
+
+test.skipIf(whyNoCertificates() !== undefined)(
+  "certificates.sh takes only hosts and regions for names",
+  () => {
+    for (const name of ["a\nbasicConstraints=CA:TRUE", "../a", "a/O=b", "-a", "a b", "$(>ran)"]) {
+      expect(run("certificates.sh", "made", name).stderr).toContain("is no list of host names");
+      expect(run("certificates.sh", "--region", name, "made").stderr).toContain("a region has only letters");
+    }
+  },
+);
