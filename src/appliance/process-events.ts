@@ -2,6 +2,7 @@
 // nats-server 2.15, signal.go.
 
 import type { Log } from "../lib/log.ts";
+import { printableLines } from "../lib/printable.ts";
 import { errorText } from "../lib/unexpected.ts";
 import type { Control } from "./control.ts";
 
@@ -47,7 +48,7 @@ export function handleSignals(server: Signalled, exit: (code: number) => void): 
     });
   }
   process.on("SIGQUIT", () => {
-    process.stderr.write(`SIGQUIT: quit\n${JSON.stringify(server.state(), null, 2)}\n`);
+    process.stderr.write(`SIGQUIT: quit\n${printableLines(JSON.stringify(server.state(), null, 2))}\n`);
     exit(QUIT_CODE);
   });
 }

@@ -16,7 +16,7 @@ export async function explainMessage(
     if (flags[name] !== undefined) query.set(name, flags[name]);
   const found = (await server.get(`/explainz?${query}`)) as Explainz;
   if (flags["json"] === "true") out.line(JSON.stringify(found, null, 2));
-  else for (const line of printed([explanationOf(found)])) out.line(line);
+  else out.lines(printed([explanationOf(found)]), false);
   return 0;
 }
 

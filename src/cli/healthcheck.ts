@@ -30,6 +30,6 @@ export async function healthcheck(server: ServerClient, { flags }: Invocation, o
   const { status, body } = answer;
   const { status: word = "unavailable", error } = body as Partial<Healthz>;
   if (flags["json"] === "true") out.line(JSON.stringify({ path, http_status: status, ...(body as object) }));
-  else out.line(error === undefined ? word : `${word}: ${error}`);
+  else out.lines([error === undefined ? word : `${word}: ${error}`], false);
   return status === 200 ? 0 : EXIT_REFUSED;
 }

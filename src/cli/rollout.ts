@@ -95,7 +95,7 @@ class RolloutSteps {
   /** Names the accounts that are down, unless that was said already. */
   warn(states: readonly ServerState[]): void {
     for (const line of accountWarnings(states)) {
-      if (!this.#warned.has(line)) this.out.line(line);
+      if (!this.#warned.has(line)) this.out.lines([line], false);
       this.#warned.add(line);
     }
   }

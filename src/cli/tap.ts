@@ -41,7 +41,7 @@ export async function tap(server: ServerClient, { words, flags }: Invocation, ou
   for await (const line of linesOf(answer)) {
     const event = JSON.parse(line) as Line;
     isOver = event.ended !== undefined;
-    out.line(flags["json"] !== "true" ? lineText(event) : line);
+    out.lines([flags["json"] !== "true" ? lineText(event) : line], false);
   }
   if (isOver) return 0;
   throw new Error("the server closed the tap");

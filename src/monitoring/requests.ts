@@ -1,6 +1,7 @@
 // The table of monitoring requests, over HTTP and in the system account. Source: nats-server 2.15, monitor.go
 // and events.go.
 
+import { printable } from "../lib/printable.ts";
 import type { Accstatz } from "../monitoring-api/shapes/clients.ts";
 import { jsonInSlices } from "./common/answer-text.ts";
 import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./common/options.ts";
@@ -162,7 +163,7 @@ function probe<T>(
 ): MonitorRequest {
   return row({ ...names, isProbe: true }, options, (source, read) => {
     const { status, body } = check(source, read);
-    return new HttpAnswer(JSON.stringify(body), JSON_TYPE, status);
+    return new HttpAnswer(printable(JSON.stringify(body)), JSON_TYPE, status);
   });
 }
 

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { printable } from "../../src/lib/printable.ts";
+import { commandLine } from "../support/command-line.ts";
 
 const EVIL = "\x1b]0;owned\x07\x9b2J\r\nfake";
 
@@ -18,6 +19,17 @@ test("control characters are escaped as in JSON, so that a document keeps its me
   expect(JSON.parse(printable(JSON.stringify({ name: EVIL })))).toEqual({ name: EVIL });
   expect(printable("Grüße, 東京")).toBe("Grüße, 東京");
   expect(printable("\u202egro.live\u2069\u2028x")).toBe("\\u202egro.live\\u2069\\u2028x");
+});
+
+test.each(["import", "check -c"])("%s with a file whose name has control characters", async (command) => {
+  const { stderr } = await commandLine([...command.split(" "), `${EVIL}.conf`]);
+  expect(stderr).toContain(printable(EVIL));
+});
+
+test("healthcheck prints the reason as one line", async () => {
+  const fetch = () => Response.json({ status: "unavailable", error: EVIL }, { status: 503 });
+  await using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+  expect((await commandLine(["healthcheck", "--url", `${server.url}`])).stdout).toContain(printable(EVIL));
 });
 
 test.each(["explain ACC subject", "top --once"])("%s", async (line) => {

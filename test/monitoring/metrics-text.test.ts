@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { printable, printableLines } from "../../src/lib/printable.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { labelsOf, MetricsText, NO_LABELS, withLabels } from "../../src/monitoring/metrics/text.ts";
 import { readPrometheus } from "./prometheus.ts";
@@ -16,7 +17,7 @@ const hostile = fc.oneof(
   }),
 );
 
-test("labels with any text are read back unchanged", () => {
+test("labels with any text are read back as logs show them", () => {
   fc.assert(
     fc.property(hostile, hostile, hostile, (a, b, help) => {
       const text = new MetricsText({ m_total: { type: "counter", help } });
@@ -24,8 +25,8 @@ test("labels with any text are read back unchanged", () => {
       const family = readPrometheus(textOf(text)).get("m_total");
       expect(family).toEqual({
         type: "counter",
-        help,
-        samples: [{ name: "m_total", labels: { a, b }, value: 1 }],
+        help: printableLines(help),
+        samples: [{ name: "m_total", labels: { a: printable(a), b: printable(b) }, value: 1 }],
       });
     }),
   );

@@ -214,8 +214,8 @@ describe("leaf nodes", () => {
 
 test("names of peers are escaped in labels", () => {
   const { instance } = peopled();
-  const name = `a"} 1\nevil{x="\\n`;
-  instance.accepted(name);
+  instance.accepted(`a"} 1\nevil{x="\\n\x1b[2J\x9b\u202e`);
+  const name = `a"} 1\\u000aevil{x="\\n\\u001b[2J\\u009b\\u202e`;
   const leaf = `a"}evil{x="\\`; // Names of leaf nodes contain no spaces.
   instance.spoke(leaf);
   const scraped = new Scraped(instance);

@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
+import { printableLines } from "../../src/lib/printable.ts";
 import { MonitorServer } from "../../src/monitoring/server.ts";
 import { MonitoredInstance } from "./support.ts";
 
@@ -60,7 +61,7 @@ test("all endpoints return indented JSON, and /healthz one line", async () => {
       `${name} 200 application/json`,
     );
     expect(body).toStartWith('{\n  "server_id": "NTESTSERVER",');
-    expect(JSON.stringify(JSON.parse(body), null, 2)).toBe(body);
+    expect(printableLines(JSON.stringify(JSON.parse(body), null, 2))).toBe(body);
   }
   expect(await (await ask("/healthz")).text()).toBe('{"status":"ok"}');
 });
@@ -73,7 +74,9 @@ test("the index page links to every endpoint", async () => {
 });
 
 test("a leaf node's name is escaped in the JSON", async () => {
-  const { leafs } = (await (await ask("/leafz?subs=1")).json()) as { leafs: { name: string }[] };
+  const text = await (await ask("/leafz?subs=1")).text();
+  expect(text).not.toContain("\u2028");
+  const { leafs } = JSON.parse(text) as { leafs: { name: string }[] };
   expect(leafs.map(({ name }) => name)).toEqual([`"}<script>\u2028`]);
 });
 

@@ -9,7 +9,7 @@ const MOVES = { touches: "keeps existing connections open" };
 
 /**
  * The keys of a listener that accepts `what`, a plural noun. Without a default port, the listener is disabled
- * unless the file has a port; the help then names the usual one. `otherwise` replaces that default in the help.
+ * unless the file has a port; the help then names the usual one, and `otherwise` as the default.
  */
 export function listenerKeys<const P extends { default?: number }>(
   what: string,

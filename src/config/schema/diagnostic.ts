@@ -1,6 +1,7 @@
 // Configuration diagnostics: what is wrong, where, and what to write instead.
 
 import { IsthmusError } from "../../lib/errors.ts";
+import { printable } from "../../lib/printable.ts";
 
 export type Severity = "error" | "warning";
 
@@ -60,7 +61,7 @@ export function formatDiagnostic(diagnostic: Diagnostic): string {
     diagnostic.line > 0 ? `${diagnostic.file}:${diagnostic.line}:${diagnostic.column}` : diagnostic.file;
   const path = diagnostic.path === "" ? "" : ` ${diagnostic.path}`;
   const warning = diagnostic.severity === "warning" ? " warning:" : "";
-  return `${location}${path}:${warning} ${diagnostic.message}`;
+  return printable(`${location}${path}:${warning} ${diagnostic.message}`);
 }
 
 /** Thrown for an invalid configuration; carries all diagnostics, including warnings. */

@@ -1,5 +1,6 @@
 // The text of an answer, written and encoded in slices. Its size is limited.
 
+import { printableLines } from "../../lib/printable.ts";
 import { QueryError } from "./query.ts";
 import { Pace, type Sliced } from "./slices.ts";
 
@@ -42,7 +43,7 @@ export class AnswerText {
   }
 
   #encode(): void {
-    const chunk = Buffer.from(this.#parts.join(""));
+    const chunk = Buffer.from(printableLines(this.#parts.join("")));
     this.#chunks.push(chunk);
     this.#size += chunk.length;
     this.#parts = [];

@@ -1,6 +1,7 @@
 // Writer for the text format of Prometheus, version 0.0.4. Families keep their order, each with HELP and
 // TYPE; label values are escaped, since peers choose some of them.
 
+import { printable, printableLines } from "../../lib/printable.ts";
 import { AnswerText } from "../common/answer-text.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 
@@ -56,13 +57,13 @@ export class MetricsText<Name extends string> {
   }
 }
 
+/** The format has no escape for most control characters, so a label has them as logs show them. */
 function escapedValue(value: string): string {
-  if (!/[\\"\n]/.test(value)) return value;
-  return value.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n");
+  return printable(value).replace(/[\\"]/g, "\\$&");
 }
 
 function escapedHelp(help: string): string {
-  return help.replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
+  return printableLines(help).replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
 }
 
 /** In the syntax that Go parses. */
