@@ -67,25 +67,25 @@ export class Border {
       from.countDenied(account, buf, frame.replyFrom, replyTo);
       return null;
     }
-    const subject = inbox ?? (rules.hasAllowList ? this.#withoutPrefix(frame, now) : null);
+    const subject = inbox ?? buf.subarray(subjectFrom, subjectTo);
+    const start = rules.hasAllowList ? this.#prefixBytesToDrop(account, subject, now) : 0;
     const header = rules.hasAllowList ? headersOfCopy(frame) : null;
-    if (subject === null && reply === null && header === null && replyFrom === frame.replyFrom) return frame;
+    const keepsReply = reply === null && replyFrom === frame.replyFrom;
+    if (inbox === null && start === 0 && keepsReply && header === null) return frame;
     const changed = {
       account,
-      subject: subject ?? buf.subarray(subjectFrom, subjectTo),
+      subject: subject.subarray(start),
       reply: reply ?? buf.subarray(replyFrom, replyTo),
       header,
     };
     return rewrite(this.#frame, frame, changed, this.host.seed);
   }
 
-  /** A message with our prefix goes on to other regions, which would take it for one of ours. So only a
-   *  proved response keeps the prefix. Returns null if the subject stays as it is. */
-  #withoutPrefix({ buf, account, subjectFrom, subjectTo }: Frame, now: Millis): Uint8Array | null {
-    const start = behindPrefixes(buf, subjectFrom, subjectTo);
-    return start === subjectFrom || this.router.needsPrefix(account, now)
-      ? null
-      : buf.subarray(start, subjectTo);
+  /** A message with our prefix goes on to other regions, which would take it for one of ours. So it keeps the
+   *  prefix only while interest would not deliver it. A tag changes nothing: it can be used again. */
+  #prefixBytesToDrop(account: number, subject: Uint8Array, now: Millis): number {
+    const bytes = behindPrefixes(subject, 0, subject.length);
+    return bytes > 0 && this.router.needsPrefix(account, now) ? 0 : bytes;
   }
 }
 
