@@ -75,7 +75,9 @@ export class GatewayInbound extends ProtocolSession {
     this.rules = rulesOf(options, "", core);
     this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.rules.in(account)));
     const finished = (account: number, what: SnapshotContent) => this.#snapshotSent(account, what);
-    this.#interestSender = new GatewayInterestSender(core, egress, finished);
+    this.#interestSender = new GatewayInterestSender(core, egress, finished, (account) =>
+      this.rules.in(account),
+    );
     this.#handshake = new InboundHandshake(this);
   }
 
@@ -253,7 +255,7 @@ export class GatewayInbound extends ProtocolSession {
     const action = this.#transition(account, state, full ? "Full" : "Missed");
     if (action === "snapshot") this.#sendSnapshot(account, state, "threshold");
     if (action !== "addNoInterest") return;
-    if (addNoInterest(state, name)) this.#interestSender.write(false, account, buf, from, to, 0);
+    if (addNoInterest(state, name)) this.#interestSender.writeLine(false, account, buf, from, to, 0);
   }
 
   /** @hot Returns true, and counts the message, if a rule denies a subject that it names besides its own.
@@ -322,7 +324,7 @@ export class GatewayInbound extends ProtocolSession {
 
   #restoreInterest(account: number, subject: Uint8Array, from: number, to: number): void {
     if (removeNoInterest(this.accounts.state(account), subject, from, to))
-      this.#interestSender.write(true, account, subject, from, to, 0);
+      this.#interestSender.restore(account, subject, from, to);
   }
 
   protected onLine(op: Op, now: Millis): void {

@@ -1,8 +1,10 @@
 // The interest that a region gets: RS+ and RS- by account. Queue groups and plain interest are separate
 // snapshots, and WebAssembly writes the plain one. Source: gateway.md §3.5.
 
+import { AdvertisedParts } from "../../border/advertised-parts.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { LF } from "../../lib/ascii.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../lib/limits.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
@@ -42,12 +44,15 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
   /** The groups of the snapshots. A stalled region may get them after the next switchover has begun. */
   readonly #heldGroups: number[] = [];
+  readonly #parts = new AdvertisedParts();
 
   constructor(
     core: SessionCore,
     egress: Egress,
     /** Called when the last line of a snapshot is written. */
     private readonly onSnapshotSent: (account: number, content: SnapshotContent) => void,
+    /** Returns the rules for messages from the region. */
+    private readonly rulesOf: (account: number) => SubjectRules,
   ) {
     super(core, egress);
   }
@@ -90,18 +95,21 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     const { egress, core } = this;
     const name = core.accounts.bytes(account);
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
-    const lines = core.store.writeSnapshot(cursor, name, HOLDERS, room);
-    if (rules.isOpen) return egress.bytes(lines);
+    const written = core.store.writeSnapshot(cursor, name, HOLDERS, room);
+    if (rules.isOpen) return egress.bytes(written);
+    // A copy, because write() may use the store.
+    const lines = Buffer.from(written);
     for (let from = 0; from < lines.length; ) {
       const end = lines.indexOf(LF, from) + 1;
-      if (rules.allowsInterest(lines, from + HEAD_BYTES + name.length, end - 2))
-        egress.bytes(lines.subarray(from, end));
+      const start = from + HEAD_BYTES + name.length;
+      if (rules.allowsInterest(lines, start, end - 2)) this.write(true, account, lines, start, end - 2, 0);
       from = end;
     }
   }
 
   protected writeSubject({ account, rules, content, group, hasQueues }: GatewaySnapshot, node: number): void {
-    const queues = this.queuesAt(node, HOLDERS);
+    // A copy, because write() may call queuesAt() too.
+    const queues = [...this.queuesAt(node, HOLDERS)];
     if (queues.length === 0 || (hasQueues !== null && hasQueues !== queues.some(Boolean))) return;
     const length = this.copySubject(node);
     const { subject } = this;
@@ -112,7 +120,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
         if (queue !== 0) this.write(content !== "withdraw", account, subject, 0, length, queue);
     }
     if (content !== "queues")
-      this.write(content === "add" || content === "announce", account, subject, 0, length, group);
+      this.write(content === "add" || content === "announce", account, subject, 0, length, group, true);
   }
 
   protected override finished({ account, content, isPart }: GatewaySnapshot): void {
@@ -139,11 +147,59 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     group: number,
   ): void {
     if (added || !this.outlasts(this.core.store.node(account, subject, from, to), queue, HOLDERS))
-      this.write(added, account, subject, from, to, group);
+      this.write(added, account, subject, from, to, group, true);
+  }
+
+  /** Writes a change of interest in a pattern; under an allow list, in its parts within the list.
+   *  `isShared`: `queue` is the group of a switchover. */
+  write(
+    added: boolean,
+    account: number,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+    isShared = false,
+  ): void {
+    const parts = this.rulesOf(account).advertisedParts(subject, from, to);
+    if (parts === null && this.#parts.isEmpty)
+      return this.writeLine(added, account, subject, from, to, queue);
+    const scope = `${account} ${queue}`;
+    const pattern = latin1TextOf(subject, from, to);
+    for (const part of parts ?? [subject.subarray(from, to)]) {
+      const text = latin1TextOf(part, 0, part.length);
+      if (added)
+        this.#parts.add(scope, text, pattern, () => this.#isSubscribed(account, part, queue, isShared));
+      if (added || this.#parts.remove(scope, text, pattern))
+        this.writeLine(added, account, part, 0, part.length, queue);
+    }
+  }
+
+  /** The group of a switchover stands for all interest in a subject. */
+  #isSubscribed(account: number, subject: Uint8Array, queue: number, isShared: boolean): boolean {
+    const node = this.core.store.node(account, subject, 0, subject.length);
+    const queues = node === 0 ? [] : this.queuesAt(node, HOLDERS);
+    return isShared ? queues.length > 0 : queues.includes(queue);
+  }
+
+  /** In optimistic mode: takes back the RS- of the subjects that a pattern covers. No RS- follows when the
+   *  interest ends, so its parts are not recorded. */
+  restore(account: number, subject: Uint8Array, from: number, to: number): void {
+    for (const part of this.rulesOf(account).advertisedParts(subject, from, to) ?? [
+      subject.subarray(from, to),
+    ])
+      this.writeLine(true, account, part, 0, part.length, 0);
   }
 
   /** Writes one RS+ or RS-. A region counts as one member of a queue group. */
-  write(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number): void {
+  writeLine(
+    added: boolean,
+    account: number,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+  ): void {
     const line = this.#line;
     line.account = this.core.accounts.bytes(account);
     line.queue = this.queueName(queue);

@@ -172,7 +172,10 @@ export class GatewayOutbound extends ProtocolSession {
     const server = { id: serverId, name: serverName, host: this.options.identity.host, ver: version };
     const body = JSON.stringify({ server, acc: name });
     const subject = `$SYS.ACCOUNT.${name}.LEAFNODE.CONNECT`;
-    this.egress.text(`RMSG ${this.host.systemAccount} ${subject} ${Buffer.byteLength(body)}\r\n${body}\r\n`);
+    // The region does not learn the name of an account that does not cross, so it gets nats-server's default.
+    const own = this.host.systemAccount;
+    const system = this.state(this.core.accounts.idOf(own)).out.isClosed ? "$SYS" : own;
+    this.egress.text(`RMSG ${system} ${subject} ${Buffer.byteLength(body)}\r\n${body}\r\n`);
   }
 
   protected onLine(op: Op, now: Millis): void {

@@ -7,7 +7,7 @@
 import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
 import type { Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
 import { actsOutside } from "../../border/stream-headers.ts";
-import { textOf } from "../../lib/bytes.ts";
+import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { intersection } from "../../protocol/subject/match.ts";
@@ -142,6 +142,13 @@ export class SubjectRules {
       parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
     }
     return [...new Set(parts)];
+  }
+
+  /** Returns what the remote learns in place of our interest in a pattern; null: the pattern itself. */
+  advertisedParts(buf: Uint8Array, from: number, to: number): Uint8Array[] | null {
+    const parts = this.hasAllowList ? this.allowedParts(buf, from, to) : null;
+    if (parts === null || this.responsePatterns.some((own) => rangeEquals(buf, from, to, own))) return null;
+    return parts.map(bytesOf).filter((part) => this.allowsInterest(part, 0, part.length));
   }
 
   /** @hot Returns the index of the rule that denies another subject in the message; -1 if none does. */

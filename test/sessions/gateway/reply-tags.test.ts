@@ -59,7 +59,7 @@ test("a region learns no interest outside the list, and the cluster gets none bu
   expect(hub.received()).toEqual([`LS+ _INBOX.${tag}.*.b.*`, `LS- _INBOX.${tag}.*.b.*`]);
   const advertised = readable(server.inbound("D").received()).filter((line) => line.startsWith("RS+ $G"));
   const own = `_I${hash6("A")}`;
-  expect(advertised).toEqual([`RS+ $G _INBOX.${own}.>`, `RS+ $G _R_.${own}.>`, "RS+ $G >"]);
+  expect(advertised).toEqual([`RS+ $G _INBOX.${own}.>`, `RS+ $G _R_.${own}.>`, "RS+ $G public.>"]);
 });
 
 describe("the response to a region's request", () => {
@@ -228,7 +228,11 @@ test.each(["_INBOX.b.1", "public.report"])("a region's trace to %s does not ente
 });
 
 test("a region reaches no third one by our routing prefix", () => {
-  const { hub, toC, fromB } = border();
-  fromB.send(`RMSG $G ${MAPPED}dddddd.public.x 0\r\n`);
-  expect([messages(hub).length, messages(toC)]).toEqual([1, []]);
+  const { server, hub, toB, toC, fromB } = border({ in: PUBLIC.in });
+  hub.send("LMSG public.svc _INBOX.app.1 0\r\n");
+  const tagged = replyAt(toB).replace(/^_GR_\.\w+\.\w+\./, "");
+  server.wait(10_000);
+  toC.received();
+  for (const subject of ["public.x", tagged]) fromB.send(`RMSG $G ${MAPPED}dddddd.${subject} 0\r\n`);
+  expect([messages(hub), messages(toC)]).toEqual([["LMSG public.x 0", "LMSG _INBOX.app.1 0"], []]);
 });

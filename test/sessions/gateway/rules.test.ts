@@ -214,6 +214,17 @@ describe("a routed reply cannot carry a denied subject to another region", () =>
   });
 });
 
+test.each([
+  [{ ACC: {} }, "$SYS"],
+  [{ ACC: {}, ACC2: {} }, "ACC2"],
+])("with the accounts %j, a region in optimistic mode is asked for interest in %s", (accounts, system) => {
+  const gateway = { rules: ruleOptions(remote({}, accounts)) };
+  const server = new TestServer({ gateway, accounts: { systemAccount: "ACC2" }, leaf: {} });
+  const old = server.outbound("B", { gateway_iom: false });
+  server.spoke("edge", { user: "a", pass: "a" });
+  expect(old.received()[0]).toStartWith(`RMSG ${system} $SYS.ACCOUNT.ACC.LEAFNODE.CONNECT `);
+});
+
 test("a region does not receive the names of accounts that do not cross to it", () => {
   for (const gateway_iom of [true, false]) {
     const server = serverOf(remote({}, { ACC: {} }));
