@@ -42,6 +42,12 @@ const behindDeadBalancer: Change = (config) => {
   };
 };
 
+const withoutWest: Change = (config) => {
+  const gateway = config["gateway"] as JsonObject;
+  const gateways = (gateway["gateways"] as JsonObject[]).filter(({ name }) => name !== "WEST");
+  return { ...config, gateway: { ...gateway, gateways } };
+};
+
 /** "ok", or why the server is not ready. */
 async function readiness({ monitorUrl }: Member): Promise<string> {
   const { error = "ok" } = (await (await fetch(`${monitorUrl}/readyz`)).json()) as { error?: string };
@@ -84,6 +90,14 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     expect(waited).toMatchObject({ code: 1, out: expect.stringContaining("account BILLING") });
     await upgrade(behindDeadBalancer);
     await says(standby, /^missing what "east\/1" has: region WEST \(it has not dialed this server/);
+  });
+
+  test("is ready without a region that does not dial it, once that region's entry is removed", async () => {
+    await using pair = await startPair();
+    await pair.upgrade(behindDeadBalancer);
+    await says(pair.standby, /region WEST/);
+    await pair.standby.reload(withoutWest);
+    await isReady(pair.standby);
   });
 
   test("is not ready with a wrong gateway password, when only the cluster shows its active peer", async () => {
