@@ -42,7 +42,8 @@ change() { patch --force --silent --fuzz=1 "$@" "$files/conf" "$files/changes"; 
 # systemd reads /etc/default/isthmus as lines of NAME=VALUE. As a script, it would run parts of a password.
 check() {
   there "$(cat <<'END'
-[ ! -e /etc/default/isthmus ] || while IFS='=' read -r name value || [ -n "$name" ]; do
+[ ! -e /etc/default/isthmus ] || while read -r line || [ -n "$line" ]; do
+  name=${line%%=*} value=${line#*=}
   case $name in ('' | [0-9]* | *[!A-Za-z0-9_]*) continue ;; esac
   case $value in (\"*\" | \'*\') value=${value#?} && value=${value%?} ;; esac
   export "$name=$value"

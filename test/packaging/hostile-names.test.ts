@@ -68,8 +68,8 @@ describe("install.sh", () => {
   test("reads the variables of the service, and runs none", () => {
     write("east/appliance.yaml");
     write("host/etc/isthmus/appliance.yaml");
-    write("host/etc/default/isthmus", "# a comment\nPASSWORD=a=$(>ran);b\n\nQUOTED='c d'");
-    expect(run("install.sh", "sidecar", "east", "h").stdout).toBe("a=$(>ran);b\nc d\n");
+    write("host/etc/default/isthmus", "# a comment\nPASSWORD=a=$(>ran);b=\n\nQUOTED='c d'");
+    expect(run("install.sh", "sidecar", "east", "h").stdout).toBe("a=$(>ran);b=\nc d\n");
   });
 
   test("refuses a name with a line break", () => {
