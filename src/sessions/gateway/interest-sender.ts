@@ -185,10 +185,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** In optimistic mode: takes back the RS- of the subjects that a pattern covers. No RS- follows when the
    *  interest ends, so its parts are not recorded. */
   restore(account: number, subject: Uint8Array, from: number, to: number): void {
-    for (const part of this.rulesOf(account).advertisedParts(subject, from, to) ?? [
-      subject.subarray(from, to),
-    ])
-      this.writeLine(true, account, part, 0, part.length, 0);
+    const parts = this.rulesOf(account).advertisedParts(subject, from, to) ?? [subject.subarray(from, to)];
+    for (const part of parts) this.writeLine(true, account, part, 0, part.length, 0);
   }
 
   /** Writes one RS+ or RS-. A region counts as one member of a queue group. */

@@ -115,6 +115,25 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
     await until(`${name} reports`, () => servers().includes(name));
   });
 
+  test("a region gets the allowed part of a wider subscription, also after a switchover", async () => {
+    const [east, north] = [await client("EAST"), await client("NORTH")];
+    const known = async (): Promise<string> =>
+      (await fetch(`${pair().world.member("NORTH").monitorUrl}/gatewayz?accs=1&subs=1`)).text();
+    const received = await collect(east, "*.patients.bob");
+    for (const [i, step] of [flushed, () => pair().yield()].entries()) {
+      await step();
+      await pair().settled();
+      await flushed();
+      north.publish("public.patients.bob", String(i));
+      await received.has(i + 1);
+      expect(await known()).toContain('"public.patients.bob"');
+      expect(await known()).not.toContain("*.patients.bob");
+    }
+    await east.close();
+    await until("the part is withdrawn", async () => !(await known()).includes("patients"));
+    expect(received.texts).toEqual(numbers(2));
+  });
+
   test("streamed responses arrive once, after a switchover and after a failover", async () => {
     const open = [];
     for (const [from, to] of WAYS) {
