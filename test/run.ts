@@ -7,17 +7,21 @@
 //   sim     the simulation with 50 new seeds
 //   kubernetes  the chart against a real API server
 //   systemd the packages under a real systemd
-//   FILE…   these files, as they run in the other parts
+//   FILE…   these files, as they run in the other parts; after the name of a part, as they run in that one
+// Options:
+//   --no-skip    a skipped test fails, unless its reason is in ALLOWED_SKIPS of lab/skip.ts
+//   --no-repeat  no file runs a second time
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CACHE_DIR } from "./lab/tools/nats-server.ts";
+import { parseArgs } from "node:util";
+import { TEST_SEED } from "./lab/seed.ts";
 import { compileForTests } from "./runner/executable.ts";
 import { type Job, type JobResult, runJob } from "./runner/job.ts";
 import { type Part, partOf } from "./runner/parts.ts";
-import { afterSecondRun } from "./runner/second-run.ts";
-import { resultLine, summaryLines } from "./runner/summary.ts";
+import { withRepeats } from "./runner/repeat.ts";
+import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 
 /** Jobs that run at once, on two cores. A unit job keeps a core busy. A job with real peers waits for their
  *  timers most of the time, and needs a free core when they fire. */
@@ -27,17 +31,25 @@ const REAL_LANES = 4;
 /** These load both cores and compare round trips meanwhile, so no other job runs beside them. */
 const ALONE = ["test/interop/attacks/exhaustion.test.ts"];
 
-/** Up to this many failed files run again, alone. More failures are no matter of timing. */
-const AGAIN_MAX = 5;
-const PASSED_ALONE_FILE = join(CACHE_DIR, "passed-only-alone.json");
+/** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
+const JOB_MILLIS = 30 * 60_000;
 
-async function main({ unit, real, tools }: Part, executable: string): Promise<number> {
+const OPTIONS = { "no-skip": { type: "boolean" }, "no-repeat": { type: "boolean" } } as const;
+type Options = { readonly [name in keyof typeof OPTIONS]?: boolean };
+
+async function main({ unit, real, tools }: Part, executable: string, options: Options): Promise<number> {
+  console.log(`TEST_SEED=${TEST_SEED}`);
   const results: JobResult[] = [];
-  const run = (job: Job, lane: number): Promise<JobResult> =>
-    runJob(job, {
+  const run = async (job: Job, lane: number): Promise<JobResult> => {
+    const env = {
+      TEST_SEED: String(TEST_SEED),
       ISTHMUS_TEST_LANE: `${lane}/${REAL_LANES}`,
       ...(real.includes(job) ? { ISTHMUS_TEST_EXECUTABLE: executable } : {}),
-    });
+    };
+    const result = await runJob(job, { env, maySkip: !options["no-skip"], timeoutMillis: JOB_MILLIS });
+    if (result.failures.length > 0) console.log(`\n── ${job.title}\n${result.output}`);
+    return result;
+  };
   const runAndPrint = async (job: Job, lane: number): Promise<void> => {
     const result = await run(job, lane);
     results.push(result);
@@ -51,14 +63,14 @@ async function main({ unit, real, tools }: Part, executable: string): Promise<nu
   await inLanes(REAL_LANES, together, runAndPrint);
   await inLanes(1, alone, runAndPrint);
 
-  const failures = results.filter(({ job, failed }) => job.isTest && failed > 0);
-  for (const first of failures.length > AGAIN_MAX ? [] : failures) {
-    const second = await run(first.job, 0);
+  const runAgain = async ({ job }: JobResult): Promise<JobResult> => {
+    const second = await run(job, 0);
     console.log(`[again, alone] ${resultLine(second)}`);
-    results[results.indexOf(first)] = afterSecondRun(first, second, PASSED_ALONE_FILE);
-  }
-  console.log(summaryLines(results, PASSED_ALONE_FILE).join("\n"));
-  return results.some(({ failed }) => failed > 0) ? 1 : 0;
+    return second;
+  };
+  const final = options["no-repeat"] ? results : await withRepeats(results, runAgain);
+  console.log(summaryLines(final, TEST_SEED).join("\n"));
+  return totalsOf(final).failed > 0 ? 1 : 0;
 }
 
 /** Each lane takes the next job when its last one has ended. */
@@ -79,9 +91,10 @@ async function fetchTools(tools: readonly string[]): Promise<void> {
   await Bun.spawn(command, { stdout: "inherit", stderr: "inherit" }).exited;
 }
 
-const part = partOf(process.argv.slice(2));
+const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+const part = partOf(positionals);
 const scratch = mkdtempSync(join(tmpdir(), "isthmus-tests-"));
 process.on("exit", () => rmSync(scratch, { recursive: true }));
 process.on("SIGINT", () => process.exit(130));
 process.on("SIGTERM", () => process.exit(143));
-process.exit(await main(part, join(scratch, "isthmus")));
+process.exit(await main(part, join(scratch, "isthmus"), values));

@@ -6,6 +6,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      option:
+        description: An option of test/run.ts
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -23,11 +28,11 @@ jobs:
         with:
           path: .cache
           key: tools-${{ hashFiles('test/lab/tools/*.ts') }}
-      - name: Install the keys of Debian, whose C library is in the image
-        run: sudo apt-get update && sudo apt-get install --yes debian-archive-keyring
-      # The tests with network namespaces need root.
+      # Root installs packages, and makes the network namespaces of the tests.
       - name: Test
+        env:
+          OPTION: ${{ inputs.option }}
         run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" CI=true .ci/run
+          sudo env "PATH=$PATH" CI=true .ci/run ${OPTION:+"$OPTION"}
           sudo chown -R "$USER" .cache

@@ -1,6 +1,6 @@
 // Renewed certificates are reloaded from disk, invalid ones are not, and expiry is logged in advance.
 
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { appendFileSync, copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,13 +10,13 @@ import { readConfiguration } from "../../src/config/read/read.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
+import { describeUnless } from "../lab/skip.ts";
 
 const why = whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED certificates on disk: ${why}`);
 
 const DAY = 24 * 60 * 60 * 1_000;
 
-describe.skipIf(why !== undefined)(`certificates on disk ${why ?? ""}`.trim(), () => {
+describeUnless(why, "certificates on disk", () => {
   let dir: string;
   let authority: Authority;
   let made: Record<"old" | "renewed" | "ended" | "short" | "elsewhere" | "foreign", JsonObject>;

@@ -126,6 +126,14 @@ test("no test is left out or alone", () => {
   expect(hits(others, "code", /\b(?:test|describe|it)\.(?:only|todo|failing)\b/)).toEqual([]);
 });
 
+test("the random input of a test comes from its seed", () => {
+  // Ports and addresses must differ between processes, and the soak prints a seed of its own.
+  const exempt = /^test\/lab\/(?:seed|ports|topology\/deployment|scenarios\/soak\/command)\.ts$/;
+  const tests = others.filter(({ path }) => path.startsWith("test/") && !exempt.test(path));
+  const unseeded = /\b(?:Math\.random|getRandomValues|random(?:Bytes|Fill|FillSync|Int|UUID))\(/;
+  expect(hits(tests, "code", unseeded), "use lab/seed.ts").toEqual([]);
+});
+
 test("files are named in kebab-case", () => {
   const odd = ["src", "test", "bench"].flatMap(filesOf).filter((path) => {
     const name = path.split("/").at(-1)!;

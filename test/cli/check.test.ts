@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import { Operator } from "../lab/operator.ts";
+import { testUnless } from "../lab/skip.ts";
 import { commandLine } from "../support/command-line.ts";
 
 let folder = "";
@@ -123,7 +124,7 @@ describe("isthmus check", () => {
   });
 });
 
-test.skipIf(whyNoCertificates() !== undefined)("a key of another certificate is an error", async () => {
+testUnless(whyNoCertificates(), "a key of another certificate is an error", async () => {
   const authority = new Authority(folder, "check");
   const [one, other] = ["one", "other"].map((holder) => authority.tls(holder));
   const text = (key: unknown) =>
@@ -134,7 +135,8 @@ test.skipIf(whyNoCertificates() !== undefined)("a key of another certificate is 
   expect(lines[0]).toContain("TLS of clients: the private key does not match the certificate");
 });
 
-test.skipIf(whyNoCertificates() !== undefined)(
+testUnless(
+  whyNoCertificates(),
   "a certificate without the host of gateway.advertise is a warning",
   async () => {
     const { cert_file, key_file, ca_file } = new Authority(folder, "advertised").tls("one");
@@ -152,21 +154,18 @@ test.skipIf(whyNoCertificates() !== undefined)(
   },
 );
 
-test.skipIf(whyNoCertificates() !== undefined)(
-  "a certificate that regions will refuse is a warning",
-  async () => {
-    const own = new Authority(folder, "own");
-    const warnings = async (tls: object): Promise<string[]> => {
-      const gateway = { name: "A", host: "127.0.0.1", tls: { ...tls, ca_file: own.certificate } };
-      return (await check(JSON.stringify({ gateway }))).lines.filter((line) => line.includes("warning:"));
-    };
-    expect(await warnings(own.tls("good"))).toEqual([]);
-    expect(await warnings(own.tls("old", { days: -1 }))).toEqual([expect.stringContaining("expired at 20")]);
-    expect(await warnings(new Authority(folder, "other").tls("foreign"))).toEqual([
-      expect.stringContaining("is not signed by an authority of ca_file"),
-    ]);
-  },
-);
+testUnless(whyNoCertificates(), "a certificate that regions will refuse is a warning", async () => {
+  const own = new Authority(folder, "own");
+  const warnings = async (tls: object): Promise<string[]> => {
+    const gateway = { name: "A", host: "127.0.0.1", tls: { ...tls, ca_file: own.certificate } };
+    return (await check(JSON.stringify({ gateway }))).lines.filter((line) => line.includes("warning:"));
+  };
+  expect(await warnings(own.tls("good"))).toEqual([]);
+  expect(await warnings(own.tls("old", { days: -1 }))).toEqual([expect.stringContaining("expired at 20")]);
+  expect(await warnings(new Authority(folder, "other").tls("foreign"))).toEqual([
+    expect.stringContaining("is not signed by an authority of ca_file"),
+  ]);
+});
 
 describe("credentials", () => {
   const remote = (keys: string): string =>

@@ -8,6 +8,7 @@ import { rootCertificates } from "node:tls";
 import { connect } from "@nats-io/transport-node";
 import { Operator } from "../lab/operator.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { testUnless, whyNoLinux } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(20_000);
@@ -207,7 +208,7 @@ describe("a lame duck", () => {
   });
 });
 
-test.skipIf(process.platform !== "linux")("a reload during the start follows it", async () => {
+testUnless(whyNoLinux(), "a reload during the start follows it", async () => {
   const log = join(dir, "isthmus.log");
   const child = Bun.spawn([process.execPath, MAIN, "-p", "-1", "-l", log], { cwd: dir });
   try {

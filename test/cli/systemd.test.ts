@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { journalLine } from "../../src/appliance/log/journal.ts";
 import { ISTHMUS_COMMAND } from "../lab/member.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { testUnless, whyNo, whyNoLinux } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -42,11 +43,10 @@ receiver.bind(sys.argv[1].replace("@", "\\0"))
 print("bound", flush=True)
 while True: print(receiver.recv(4096).decode(), flush=True)`;
 
-const canReceive = process.platform === "linux" && Bun.which("python3") !== null;
-if (!canReceive) console.error("SKIPPED the notifications to systemd: they need Linux and python3");
+const why = whyNoLinux() ?? whyNo("python3", Bun.which("python3"));
 const startReceiver = (path: string) => start(["python3", "-c", RECEIVER, path], /bound/);
 
-test.skipIf(!canReceive)("a server reports its start once, its state, and that it runs", async () => {
+testUnless(why, "a server reports its start once, its state, and that it runs", async () => {
   const systemd = await startReceiver(`@${dir}`);
   const settings = {
     gateway: { name: "east/1", listen: "127.0.0.1:-1" },
@@ -59,7 +59,7 @@ test.skipIf(!canReceive)("a server reports its start once, its state, and that i
   expect(systemd.log).toMatch(/^STATUS=candidate, (?:not )?ready/m);
 });
 
-test.skipIf(!canReceive)("a server that cannot open its last listener reports no start", async () => {
+testUnless(why, "a server that cannot open its last listener reports no start", async () => {
   const path = join(dir, "notify");
   const systemd = await startReceiver(path);
   using taken = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });

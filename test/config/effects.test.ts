@@ -2,7 +2,7 @@
 // operator might rely on a protection that doesn't exist. A change of each key must change the options of
 // sessions, sockets or listeners; for the other keys this file names the test that shows the effect.
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +14,7 @@ import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { changes, type KeyChange, leafKeys, NAMED_FILES } from "./reload-changes.ts";
 import { allDiagnostics, read } from "./support.ts";
 
@@ -47,9 +48,8 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
 ];
 
 const why = whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED effects of keys: ${why}`);
 
-describe.skipIf(why !== undefined)("a change of a key", () => {
+describeUnless(why, "a change of a key", () => {
   let dir: string;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-effects-"));

@@ -103,7 +103,7 @@ describe("values", () => {
         const users = configuration().accounts.users;
         expect(users).toMatchObject([{ user: password, password }]);
       }),
-      { numRuns: 300, seed: 3 },
+      { numRuns: 300 },
     );
   });
 });

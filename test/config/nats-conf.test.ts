@@ -233,7 +233,7 @@ describe("recursive and expanding input is refused", () => {
           expect(line).toMatch(/^(nats\.conf|b):\d+:\d+: ./);
         }
       }),
-      { numRuns: 3_000, seed: 7 },
+      { numRuns: 3_000 },
     );
   });
 });

@@ -1,13 +1,14 @@
 // `gateway.name: east/*`: two servers read one file, and each finds itself by its certificate.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadText } from "../../src/config/load.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { describeUnless } from "../lab/skip.ts";
 
-describe.skipIf(whyNoCertificates() !== undefined)("a server named east/*", () => {
+describeUnless(whyNoCertificates(), "a server named east/*", () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-own-server-"));
   afterAll(() => rmSync(dir, { recursive: true }));
 

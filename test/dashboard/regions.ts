@@ -5,6 +5,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { Member } from "../lab/member.ts";
 import { leafsLinked } from "../lab/monitoring/leafz.ts";
 import { loopback } from "../lab/ports.ts";
+import { seededId, seededInteger } from "../lab/seed.ts";
 import { startRegions } from "../lab/topology/clusters.ts";
 import type { ClusterSpec } from "../lab/topology/description.ts";
 import type { World } from "../lab/topology/world.ts";
@@ -144,11 +145,11 @@ export function speak(client: NatsConnection, subject: string, bytes: number, pe
 
 /** A payload that can be compressed about as well as real ones. */
 function orderOf(bytes: number): string {
-  const id = crypto.randomUUID();
-  const amount = Math.round(Math.random() * 1e6) / 100;
+  const id = seededId();
+  const amount = seededInteger(1e6) / 100;
   const text = JSON.stringify({
     id,
-    customer: crypto.randomUUID(),
+    customer: seededId(),
     amount,
     currency: "EUR",
     state: "placed",

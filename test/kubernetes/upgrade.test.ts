@@ -1,7 +1,7 @@
 // The chart against a real API server: two regions, each a release beside a nats-server, are installed,
 // upgraded and rolled back under traffic. `bun run test kubernetes` runs it in a private network namespace.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +9,7 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { whyNoCertificates } from "../lab/certificates.ts";
 import { startWithFile } from "../lab/member.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { findHelm } from "../lab/tools/helm.ts";
 import { whyNoKubernetes } from "../lab/tools/kubernetes.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
@@ -35,7 +36,6 @@ const why =
       whyNoCertificates() ??
       whyMissing("2.15") ??
       (findHelm() ? undefined : "no helm"));
-if (why !== undefined) console.error(`SKIPPED the chart against an API server: ${why}`);
 
 const dir = mkdtempSync(join(tmpdir(), "isthmus-kubernetes-"));
 const api = new ControlPlane(dir);
@@ -138,7 +138,7 @@ async function losesNothing(act: () => Promise<unknown>): Promise<boolean[]> {
   return eastPods().map((pod, at) => pod !== before[at]);
 }
 
-describe.skipIf(why !== undefined)("the chart", () => {
+describeUnless(why, "the chart", () => {
   beforeAll(async () => {
     chmodSync(dir, 0o755);
     await Bun.$`ip link set lo up && ip link add ${BRIDGE} address 02:00:00:00:00:01 up type bridge`;

@@ -26,6 +26,11 @@ const STAND_IN: string | undefined = process.env["ISTHMUS_STAND_IN"] || undefine
 /** True if a nats-server runs in place of Isthmus; it lacks Isthmus's additional features. */
 export const HAS_STAND_IN = STAND_IN !== undefined;
 
+/** Why tests of what only Isthmus does are skipped; undefined if they can run. */
+export function whyNoIsthmus(): string | undefined {
+  return HAS_STAND_IN ? "a nats-server runs in place of Isthmus" : undefined;
+}
+
 const EXECUTABLE = process.env["ISTHMUS_TEST_EXECUTABLE"];
 
 /** The command that runs Isthmus: the executable that test/run.ts has compiled, or else the sources. */

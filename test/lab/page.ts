@@ -26,7 +26,7 @@ import { isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
 import { ISTHMUS_COMMAND } from "./member.ts";
 import { freePort } from "./ports.ts";
 import { ServerProcess } from "./process.ts";
-import { findNatsCli } from "./tools/nats-cli.ts";
+import { findNatsCli, whyNoNatsCli } from "./tools/nats-cli.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "./tools/nats-server.ts";
 import { findNsc } from "./tools/nsc.ts";
 import { until } from "./wait.ts";
@@ -52,7 +52,7 @@ export function blocksOf(page: string): Block[] {
 
 /** Why pages can't be followed on this machine; undefined if they can. */
 export function whyNoPages(): string | undefined {
-  return whyMissing("2.15") ?? (findNatsCli() === undefined ? "no nats command line" : undefined);
+  return whyMissing("2.15") ?? whyNoNatsCli();
 }
 
 /** Commands take turns with other processes of a busy machine. */

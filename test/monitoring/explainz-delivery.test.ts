@@ -99,7 +99,7 @@ test.each(["client", "leaf", "gateway"])(
         missed: promises.filter((ids) => !ids.some((id) => reached.includes(id))),
       }).toEqual({ unlisted: [], missed: [] });
     });
-    fc.assert(agrees, { numRuns: 100, seed: 1 });
+    fc.assert(agrees, { numRuns: 100 });
   },
 );
 

@@ -6,7 +6,17 @@ import { join } from "node:path";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import type { Mutation } from "./mutations.ts";
 
-const COPIED = ["src", "test", "bench", "scripts", "packaging", "examples", "package.json", "tsconfig.json"];
+const COPIED = [
+  "src",
+  "test",
+  "bench",
+  "scripts",
+  "packaging",
+  "examples",
+  "package.json",
+  "tsconfig.json",
+  "bunfig.toml",
+];
 
 export async function inCopy<T>(act: (copy: string) => Promise<T>): Promise<T> {
   const copy = mkdtempSync(join(tmpdir(), "mutated-"));

@@ -10,6 +10,7 @@ import { TlsContext } from "../../src/net/tls/context.ts";
 import type { TlsOptions } from "../../src/net/tls/options.ts";
 import type { ListenerTls } from "../../src/net/tls/settings.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 import { type FakeSession, Rig } from "./fake-core.ts";
 import { tlsOf } from "./scripts.ts";
@@ -17,7 +18,6 @@ import { tlsOf } from "./scripts.ts";
 setDefaultTimeout(30_000);
 
 const why = whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED clients of our listener: ${why}`);
 
 /** A client that starts TLS on request. */
 class Dialler {
@@ -86,7 +86,7 @@ class Dialler {
   }
 }
 
-describe.skipIf(why !== undefined)(`clients of our listener ${why ?? ""}`.trim(), () => {
+describeUnless(why, "clients of our listener", () => {
   let dir: string;
   let old: TlsOptions;
   let renewed: TlsOptions;

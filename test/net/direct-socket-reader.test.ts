@@ -8,6 +8,7 @@ import { Driver } from "../../src/net/driver.ts";
 import type { Link } from "../../src/net/link/link.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { freePort } from "../lab/ports.ts";
+import { testUnless, whyNoLinux } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 import { complete, infoOf, start, TestServer } from "../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
@@ -187,7 +188,7 @@ test("a connection that was idle is read again", async () => {
   one.socket.end();
 });
 
-test.if(process.platform === "linux")("of the senders of a repeated burst, Bun reads only one", async () => {
+testUnless(whyNoLinux(), "of the senders of a repeated burst, Bun reads only one", async () => {
   const { driver, port } = listening(true);
   let pongs = 0;
   const count = (chunk: Buffer): void => {

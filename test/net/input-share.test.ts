@@ -18,6 +18,7 @@ import type { TlsSettings } from "../../src/net/tls/settings.ts";
 import type { WebSocketOptions } from "../../src/net/websocket-listener.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 import { connectOf, infoOf, leafInfoOf, TestServer } from "../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
@@ -176,7 +177,6 @@ async function flood(socket: Duplex, kind: Kind, code: Code, isOne = false): Pro
 }
 
 const noCertificates = whyNoCertificates();
-if (noCertificates !== undefined) console.error(`SKIPPED input over TLS: ${noCertificates}`);
 
 describe.each(["client", "leaf", "gateway"] as const)(
   "a %s that sends thousands of messages at once leaves time for others",
@@ -188,7 +188,7 @@ describe.each(["client", "leaf", "gateway"] as const)(
       await flood(socket, kind, plain);
     });
 
-    describe.skipIf(noCertificates !== undefined)("with TLS", () => {
+    describeUnless(noCertificates, "with TLS", () => {
       let dir: string;
       let context: TlsContext;
       beforeAll(async () => {
@@ -209,35 +209,37 @@ describe.each(["client", "leaf", "gateway"] as const)(
       });
     });
 
-    describe.skipIf(kind === "gateway")("over WebSocket", () => {
-      test.each([
-        ["in tiny frames", false, false],
-        ["in tiny compressed frames", true, false],
-        ["in one compressed frame", true, true],
-      ])("%s", async (_, isCompressed, isOne) => {
-        start();
-        const staged = driver.stageWebSocket(OPEN);
-        staged.use();
-        const socket = connect(staged.port, "127.0.0.1");
-        socket.write(upgradeAt(KINDS[kind].path));
-        await hears(socket, "HTTP/1.1 101");
-        await flood(socket, kind, frames(isCompressed), isOne);
+    if (kind !== "gateway")
+      describe("over WebSocket", () => {
+        test.each([
+          ["in tiny frames", false, false],
+          ["in tiny compressed frames", true, false],
+          ["in one compressed frame", true, true],
+        ])("%s", async (_, isCompressed, isOne) => {
+          start();
+          const staged = driver.stageWebSocket(OPEN);
+          staged.use();
+          const socket = connect(staged.port, "127.0.0.1");
+          socket.write(upgradeAt(KINDS[kind].path));
+          await hears(socket, "HTTP/1.1 101");
+          await flood(socket, kind, frames(isCompressed), isOne);
+        });
       });
-    });
 
-    describe.skipIf(kind !== "leaf")("with S2", () => {
-      test.each([
-        ["in tiny blocks", false],
-        ["in one block", true],
-      ])("%s", async (_, isOne) => {
-        start();
-        const socket = connect(driver.listen(kind, "127.0.0.1", 0), "127.0.0.1");
-        await hears(socket, "INFO ");
-        socket.write('INFO {"compression":"s2_fast"}\r\n');
-        await hears(socket, "S2sTwO");
-        await flood(socket, kind, blocks(), isOne);
+    if (kind === "leaf")
+      describe("with S2", () => {
+        test.each([
+          ["in tiny blocks", false],
+          ["in one block", true],
+        ])("%s", async (_, isOne) => {
+          start();
+          const socket = connect(driver.listen(kind, "127.0.0.1", 0), "127.0.0.1");
+          await hears(socket, "INFO ");
+          socket.write('INFO {"compression":"s2_fast"}\r\n');
+          await hears(socket, "S2sTwO");
+          await flood(socket, kind, blocks(), isOne);
+        });
       });
-    });
   },
 );
 

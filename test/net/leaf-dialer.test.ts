@@ -13,6 +13,7 @@ import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
 import { freePort } from "../lab/ports.ts";
 import { guardProcesses } from "../lab/process.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { useWorld } from "../lab/topology/sides.ts";
 import { until } from "../lab/wait.ts";
 import { Rig } from "./fake-core.ts";
@@ -71,9 +72,8 @@ function silence(): { port: number; closed: () => number } {
 }
 
 const noNats = whyNoNats();
-if (noNats !== undefined) console.error(`SKIPPED hubs that we dial: ${noNats}`);
 
-describe.skipIf(noNats !== undefined)(`hubs that we dial in clear ${noNats ?? ""}`.trim(), () => {
+describeUnless(noNats, "hubs that we dial in clear", () => {
   test("a leaf node connects without TLS and proxy", async () => {
     newRig();
     const port = await startHub();
@@ -170,9 +170,8 @@ describe("a failed dial has its reason", () => {
 });
 
 const why = noNats ?? whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED hubs that we dial with TLS: ${why}`);
 
-describe.skipIf(why !== undefined)(`hubs that we dial with TLS ${why ?? ""}`.trim(), () => {
+describeUnless(why, "hubs that we dial with TLS", () => {
   let dir: string;
   let hub: JsonObject;
   let own: TlsOptions;

@@ -13,6 +13,7 @@ import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { RawLink } from "../lab/raw/raw-link.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { useWorld } from "../lab/topology/sides.ts";
 import { until } from "../lab/wait.ts";
 import { type FakeCore, Rig } from "./fake-core.ts";
@@ -31,9 +32,8 @@ afterEach(async () => {
 });
 
 const why = whyNoNats() ?? whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED leafs of our listener: ${why}`);
 
-describe.skipIf(why !== undefined)(`leafs of our listener ${why ?? ""}`.trim(), () => {
+describeUnless(why, "leafs of our listener", () => {
   let dir: string;
   let ours: Authority;
   let theirs: Authority;

@@ -9,11 +9,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Socket, TLSOptions } from "bun";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 import { tlsOf } from "./scripts.ts";
 
 const noCertificates = whyNoCertificates();
-if (noCertificates !== undefined) console.error(`SKIPPED TLS of the runtime: ${noCertificates}`);
 
 type Material = { cert: string; key: string; ca: string };
 
@@ -70,7 +70,7 @@ async function agreed(port: number, tls: TLSOptions): Promise<string> {
   return until("the handshake is over", () => outcome);
 }
 
-describe.skipIf(noCertificates !== undefined)(`TLS of the runtime ${noCertificates ?? ""}`.trim(), () => {
+describeUnless(noCertificates, "TLS of the runtime", () => {
   let dir: string;
   let old: Material;
   let renewed: Material;

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ServerWebSocket, Socket, TLSUpgradeOptions } from "bun";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { describeUnless } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 import { tlsOf } from "./scripts.ts";
 
@@ -133,9 +134,8 @@ describe("TCP sockets", () => {
 });
 
 const noCertificates = whyNoCertificates();
-if (noCertificates !== undefined) console.error(`SKIPPED TLS in mid-stream: ${noCertificates}`);
 
-describe.skipIf(noCertificates !== undefined)(`TLS in mid-stream ${noCertificates ?? ""}`.trim(), () => {
+describeUnless(noCertificates, "TLS in mid-stream", () => {
   let dir: string;
   let tls: { cert: string; key: string; ca: string };
   beforeAll(async () => {

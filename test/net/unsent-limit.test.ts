@@ -6,6 +6,7 @@ import type { Millis } from "../../src/lib/clock.ts";
 import { fdOf } from "../../src/net/link/transport.ts";
 import { UnsentLimit } from "../../src/net/link/unsent-limit.ts";
 import { SocketOptions } from "../../src/net/linux/socket-options.ts";
+import { testUnless, whyNoLinux } from "../lab/skip.ts";
 
 const KIB = 1024;
 
@@ -50,30 +51,27 @@ test("a link that becomes slow gets a short queue again, also if its output neve
   expect(set.at(-1)).toBe(12 * KIB);
 });
 
-test.skipIf(process.platform !== "linux")(
-  "a socket with a limit takes little more than its peer does",
-  async () => {
-    const taken: number[] = [];
-    for (const isLimited of [false, true]) {
-      const listener = Bun.listen({
-        hostname: "127.0.0.1",
-        port: 0,
-        socket: { open: (socket) => void socket.pause(), data: () => {} },
-      });
-      const socket = await Bun.connect({
-        hostname: "127.0.0.1",
-        port: listener.port,
-        socket: { data: () => {} },
-      });
-      if (isLimited) SocketOptions.open()!.limitUnsent(fdOf(socket), 16 * KIB);
-      const chunk = new Uint8Array(16 * KIB);
-      let sum = 0;
-      for (let wrote = chunk.length; wrote === chunk.length; sum += wrote) wrote = socket.write(chunk);
-      taken.push(sum);
-      socket.terminate();
-      listener.stop(true);
-    }
-    const [free, limited] = taken as [number, number];
-    expect(limited).toBeLessThan(free / 2);
-  },
-);
+testUnless(whyNoLinux(), "a socket with a limit takes little more than its peer does", async () => {
+  const taken: number[] = [];
+  for (const isLimited of [false, true]) {
+    const listener = Bun.listen({
+      hostname: "127.0.0.1",
+      port: 0,
+      socket: { open: (socket) => void socket.pause(), data: () => {} },
+    });
+    const socket = await Bun.connect({
+      hostname: "127.0.0.1",
+      port: listener.port,
+      socket: { data: () => {} },
+    });
+    if (isLimited) SocketOptions.open()!.limitUnsent(fdOf(socket), 16 * KIB);
+    const chunk = new Uint8Array(16 * KIB);
+    let sum = 0;
+    for (let wrote = chunk.length; wrote === chunk.length; sum += wrote) wrote = socket.write(chunk);
+    taken.push(sum);
+    socket.terminate();
+    listener.stop(true);
+  }
+  const [free, limited] = taken as [number, number];
+  expect(limited).toBeLessThan(free / 2);
+});

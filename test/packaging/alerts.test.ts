@@ -1,10 +1,11 @@
 // Which alerts each failure fires, as Prometheus evaluates the rules. interop/failover/monitoring.test.ts
 // gives them the metrics of real servers, and monitoring/reports.test.ts decides what is critical.
 
-import { describe, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { regionOf } from "../../src/lib/region-name.ts";
 import { readPage } from "../lab/page.ts";
-import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../lab/tools/promtool.ts";
+import { describeUnless, whyNo } from "../lab/skip.ts";
+import { firedAlerts, PROMTOOL, type Scrapes } from "../lab/tools/promtool.ts";
 
 interface Situation {
   readonly servers?: readonly string[];
@@ -95,9 +96,7 @@ const FAILURES: [string, Situation, string[]][] = [
   ["a slow link", { more: { "west/1": DROPS } }, ["warning IsthmusGatewayDrops east"]],
 ];
 
-if (PROMTOOL === undefined) console.error(`SKIPPED the alerts of each failure: ${NO_PROMTOOL}`);
-
-describe.skipIf(PROMTOOL === undefined)("the alerts, until all is well again", () => {
+describeUnless(whyNo("promtool", PROMTOOL), "the alerts, until all is well again", () => {
   test.each(FAILURES)("of %s", async (_, failure, alerts) => {
     const well = scrapes({ servers: failure.servers ?? SERVERS });
     expect(await firedAlerts(well, scrapes(failure), well)).toEqual(alerts);

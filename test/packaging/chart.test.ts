@@ -1,7 +1,7 @@
 // The Helm chart: Kubernetes knows every field that it writes, `isthmus check` has nothing to say about the
 // configurations, and the servers of two regions connect to each other with them.
 
-import { afterAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +13,7 @@ import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { guardProcesses } from "../lab/process.ts";
+import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findHelm } from "../lab/tools/helm.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
 import { reaches } from "../lab/traffic/messages.ts";
@@ -84,9 +85,7 @@ const find = (manifests: readonly Manifest[], kind: string): Manifest =>
 const configurationsOf = (text: string): Readonly<Record<string, string>> =>
   find(manifestsOf(text), "ConfigMap").data;
 
-if (helm === undefined)
-  console.error("SKIPPED the chart: there is no helm; run: bun test/lab/tools/fetch.ts helm");
-describe.skipIf(helm === undefined)("the chart", () => {
+describeUnless(whyNo("helm", helm), "the chart", () => {
   test("has no error for helm lint, and the version of the product", () => {
     expect(runHelm("lint", "--strict", CHART, "-f", EXAMPLE)).toMatchObject({ code: 0, err: "" });
     expect(runHelm("lint", CHART)).toMatchObject({
@@ -236,35 +235,31 @@ describe.skipIf(helm === undefined)("the chart", () => {
 });
 
 const why = helm === undefined ? "there is no helm" : whyNoDeployment();
-if (why !== undefined) console.error(`SKIPPED the servers of the chart: ${why}`);
-test.skipIf(why !== undefined)(
-  "messages cross between two regions of the chart, also after a server ended",
-  async () => {
-    const regions = ["east", "west"];
-    const servers = regions.flatMap((region) => [0, 1].map((at) => `${region}-${at}`));
-    const hosts = servers.map((name) => `${name},${name.replace(/(\w+)-(\d)/, "gw-$2.$1.example.com")}`);
-    const deployment = new Deployment([...hosts, ...regions.map((region) => `nats-${region}`)]);
-    try {
-      const clients = regions.map(async (region) => {
-        const nats = `nats-${region}`;
-        const users = "accounts { APP { users: [ { user: app, password: app } ] } }";
-        const login = "authorization { user: isthmus, password: secret, account: APP }";
-        const config = `listen: "0.0.0.0:4222"\n${users}\nleafnodes { listen: "0.0.0.0:7422"\n${login} }\n`;
-        await deployment.start(nats, { isNats: true, config });
-        const remotes = [{ urls: [`nats-leaf://isthmus:secret@${nats}:7422`], account: "APP" }];
-        const text = rendered({ config: { gateway: { name: region }, leafnodes: { remotes } } });
-        for (const [at, configuration] of Object.values(configurationsOf(text)).entries())
-          await deployment.start(`${region}-${at}`, { config: configuration });
-        return connect({ servers: `${deployment.addressOf(nats)}:4222`, user: "app", pass: "app" });
-      });
-      const [east, west] = await Promise.all(clients);
-      await reaches(east!, west!, 30_000);
-      await deployment.stop("east-0");
-      await reaches(east!, west!, 30_000);
-      await reaches(west!, east!, 30_000);
-      await Promise.all([east!.close(), west!.close()]);
-    } finally {
-      await deployment.close();
-    }
-  },
-);
+testUnless(why, "messages cross between two regions of the chart, also after a server ended", async () => {
+  const regions = ["east", "west"];
+  const servers = regions.flatMap((region) => [0, 1].map((at) => `${region}-${at}`));
+  const hosts = servers.map((name) => `${name},${name.replace(/(\w+)-(\d)/, "gw-$2.$1.example.com")}`);
+  const deployment = new Deployment([...hosts, ...regions.map((region) => `nats-${region}`)]);
+  try {
+    const clients = regions.map(async (region) => {
+      const nats = `nats-${region}`;
+      const users = "accounts { APP { users: [ { user: app, password: app } ] } }";
+      const login = "authorization { user: isthmus, password: secret, account: APP }";
+      const config = `listen: "0.0.0.0:4222"\n${users}\nleafnodes { listen: "0.0.0.0:7422"\n${login} }\n`;
+      await deployment.start(nats, { isNats: true, config });
+      const remotes = [{ urls: [`nats-leaf://isthmus:secret@${nats}:7422`], account: "APP" }];
+      const text = rendered({ config: { gateway: { name: region }, leafnodes: { remotes } } });
+      for (const [at, configuration] of Object.values(configurationsOf(text)).entries())
+        await deployment.start(`${region}-${at}`, { config: configuration });
+      return connect({ servers: `${deployment.addressOf(nats)}:4222`, user: "app", pass: "app" });
+    });
+    const [east, west] = await Promise.all(clients);
+    await reaches(east!, west!, 30_000);
+    await deployment.stop("east-0");
+    await reaches(east!, west!, 30_000);
+    await reaches(west!, east!, 30_000);
+    await Promise.all([east!.close(), west!.close()]);
+  } finally {
+    await deployment.close();
+  }
+});

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { completionFiles } from "../../scripts/completion.ts";
 import { ROOT } from "../architecture/sources.ts";
+import { testUnless, whyNo } from "../lab/skip.ts";
 
 setDefaultTimeout(20_000);
 
@@ -29,8 +30,7 @@ function completed(...words: string[]): string[] {
 }
 
 const bash = Bun.which("bash");
-if (bash === null) console.error("SKIPPED completion in bash: there is no bash");
-test.skipIf(bash === null)("bash completes commands, flags and files", () => {
+testUnless(whyNo("bash", bash), "bash completes commands, flags and files", () => {
   expect(completed("isthmus", "pl")).toEqual(["plan"]);
   expect(completed("isthmus", "--ser")).toEqual(["--server_name"]);
   expect(completed("isthmus", "-c", "applia")).toEqual(["appliance.yaml"]);
@@ -54,8 +54,7 @@ const OTHERS = [
 ] as const;
 for (const [shell, file] of OTHERS) {
   const found = Bun.which(shell);
-  if (found === null) console.error(`SKIPPED completion in ${shell}: there is no ${shell}`);
-  test.skipIf(found === null)(`${shell} can read its file`, () => {
+  testUnless(whyNo(shell, found), `${shell} can read its file`, () => {
     const run = Bun.spawnSync([found!, "-n", join(ROOT, "packaging/completion", file)], { stderr: "pipe" });
     expect([run.exitCode, `${run.stderr}`]).toEqual([0, ""]);
   });

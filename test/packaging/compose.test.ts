@@ -10,6 +10,7 @@ import { loadConfiguration } from "../../src/config/load.ts";
 import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
+import { testUnless } from "../lab/skip.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
 import { collect, reaches } from "../lab/traffic/messages.ts";
 import { until } from "../lab/wait.ts";
@@ -81,8 +82,7 @@ test("Prometheus collects the metrics of every Isthmus server", () => {
 });
 
 const why = whyNoDeployment();
-if (why !== undefined) console.error(`SKIPPED the servers of compose: ${why}`);
-test.skipIf(why !== undefined)("messages cross between the regions of compose", async () => {
+testUnless(why, "messages cross between the regions of compose", async () => {
   const hosts = [...SERVERS.map((name) => `${name},monitoring.${name}`), "client"];
   const deployment = new Deployment(hosts, ["east", "west"]);
   const client = (name: string, owner = "client"): Promise<NatsConnection> => {

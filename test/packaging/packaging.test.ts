@@ -11,6 +11,7 @@ import { parseArguments } from "../../src/cli/flags.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
+import { testUnless, whyNo } from "../lab/skip.ts";
 
 setDefaultTimeout(20_000);
 
@@ -103,8 +104,7 @@ test("the unit of systemd leaves the JIT alive, has a valid command line, and re
 });
 
 const analyze = Bun.which("systemd-analyze");
-if (analyze === null) console.error("SKIPPED systemd-analyze verify: there is no systemd-analyze");
-test.skipIf(analyze === null)("systemd-analyze finds no error in the unit", () => {
+testUnless(whyNo("systemd-analyze", analyze), "systemd-analyze finds no error in the unit", () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-unit-"));
   try {
     // The executable is not installed on this machine; any existing one is enough for the check.
@@ -122,20 +122,17 @@ test.skipIf(analyze === null)("systemd-analyze finds no error in the unit", () =
   }
 });
 
-test.skipIf(whyNoCertificates() !== undefined)(
-  "certificates.sh tells names from addresses, and reports errors",
-  () => {
-    const folder = mkdtempSync(join(tmpdir(), "isthmus-certificates-"));
-    const run = (names: string) => Bun.spawnSync([join(ROOT, "packaging/certificates.sh"), folder, names]);
-    try {
-      expect(run("a,gw1.a2.b3.c4,192.0.2.1,::1").exitCode).toBe(0);
-      expect(new X509Certificate(readFileSync(join(folder, "a/tls.crt"))).subjectAltName).toEndWith(
-        "DNS:gw1.a2.b3.c4, IP Address:192.0.2.1, IP Address:0:0:0:0:0:0:0:1",
-      );
-      const { exitCode, stderr } = run("b,192.0.2.300");
-      expect([exitCode, `${stderr}`]).toEqual([1, expect.stringContaining("b,192.0.2.300 failed")]);
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
-  },
-);
+testUnless(whyNoCertificates(), "certificates.sh tells names from addresses, and reports errors", () => {
+  const folder = mkdtempSync(join(tmpdir(), "isthmus-certificates-"));
+  const run = (names: string) => Bun.spawnSync([join(ROOT, "packaging/certificates.sh"), folder, names]);
+  try {
+    expect(run("a,gw1.a2.b3.c4,192.0.2.1,::1").exitCode).toBe(0);
+    expect(new X509Certificate(readFileSync(join(folder, "a/tls.crt"))).subjectAltName).toEndWith(
+      "DNS:gw1.a2.b3.c4, IP Address:192.0.2.1, IP Address:0:0:0:0:0:0:0:1",
+    );
+    const { exitCode, stderr } = run("b,192.0.2.300");
+    expect([exitCode, `${stderr}`]).toEqual([1, expect.stringContaining("b,192.0.2.300 failed")]);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+});

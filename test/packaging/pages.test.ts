@@ -1,10 +1,11 @@
 // Follows the pages for operators with real servers, as ../lab/page.ts describes.
 
-import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { blocksOf, readPage, Stage, whyNoPages } from "../lab/page.ts";
 import { guardProcesses } from "../lab/process.ts";
+import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findNsc } from "../lab/tools/nsc.ts";
 
 setDefaultTimeout(180_000);
@@ -56,9 +57,7 @@ accounts { SHOP { users: [ { user: shop, password: shop-secret } ] }, SYS {} }
 system_account: SYS`;
 
 const why = whyNoPages();
-if (findNsc() === undefined) console.error("SKIPPED the guide with an operator: no nsc");
-if (why !== undefined) console.error(`SKIPPED the pages: ${why}`);
-describe.skipIf(why !== undefined)("every command does what the page says:", () => {
+describeUnless(why, "every command does what the page says:", () => {
   let stage: Stage;
   beforeEach(() => {
     stage = new Stage(ENVIRONMENT);
@@ -153,7 +152,7 @@ describe.skipIf(why !== undefined)("every command does what the page says:", () 
     await stage.follow(told);
   });
 
-  test.skipIf(findNsc() === undefined)("the same with an operator, and a new account", async () => {
+  testUnless(whyNo("nsc", findNsc()), "the same with an operator, and a new account", async () => {
     // `nats` would prefer a login in the environment to credentials.
     await stage.close();
     stage = new Stage({});

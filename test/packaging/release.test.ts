@@ -1,7 +1,7 @@
 // The files of a release: executables, chart, components and checksums. The executable runs without
 // Bun, node_modules and a writable file system.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -11,6 +11,7 @@ import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { buildDashboard } from "../../src/monitoring/ui-build.ts";
 import { freePort } from "../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findHelm } from "../lab/tools/helm.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
 import { findTool } from "../lab/tools/promtool.ts";
@@ -55,7 +56,6 @@ function whyNoContainer(): string | undefined {
 }
 
 const mmdebstrap = findTool("mmdebstrap");
-if (mmdebstrap === undefined) console.error("SKIPPED the image: there is no mmdebstrap");
 
 /** Undefined if the release was built. */
 const whyNot = build();
@@ -85,11 +85,8 @@ const rpmOf = (cpu: string): string =>
   `isthmus-${PRODUCT_VERSION}-1.${cpu === "amd64" ? "x86_64" : "aarch64"}.rpm`;
 
 const [hasDeb, hasRpm] = ["dpkg-deb", "rpmbuild"].map((tool) => Bun.which(tool) !== null);
-if (!hasDeb) console.error("SKIPPED the .deb: there is no dpkg-deb");
-if (!hasRpm) console.error("SKIPPED the .rpm: there is no rpmbuild");
 
-if (whyNot !== undefined) console.error(`SKIPPED the release: ${whyNot}`);
-describe.skipIf(whyNot !== undefined)("the release", () => {
+describeUnless(whyNot, "the release", () => {
   test("has an executable for each platform, and the checksums of all files", () => {
     for (const [cpu, machine] of Object.entries(MACHINES)) {
       const name = executableOf(cpu);
@@ -118,7 +115,8 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
     }
   });
 
-  test.skipIf(!hasDeb)(
+  testUnless(
+    whyNo("dpkg-deb", Bun.which("dpkg-deb")),
     "a .deb has its executable, its configuration, and what its documents name",
     async () => {
       const [deb, root] = [join(dir, debOf("arm64")), join(dir, "unpacked")];
@@ -135,17 +133,21 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
     },
   );
 
-  test.skipIf(!hasRpm)("an .rpm keeps an edited configuration, which other users cannot read", async () => {
-    const format =
-      "%{VERSION} %{ARCH}\n[%{FILENAMES} %{FILEMODES:perms} %{FILEGROUPNAME} %{FILEFLAGS:fflags}\n]";
-    const lines = (await $`rpm -qp --queryformat ${format} ${dir}/${rpmOf("arm64")}`.text()).split("\n");
-    expect(lines.slice(0, 4)).toEqual([
-      `${PRODUCT_VERSION} aarch64`,
-      "/etc/isthmus drwxr-x--- isthmus ",
-      "/etc/isthmus/appliance.yaml -rw-r--r-- root cn",
-      "/usr/bin/isthmus -rwxr-xr-x root ",
-    ]);
-  });
+  testUnless(
+    whyNo("rpmbuild", Bun.which("rpmbuild")),
+    "an .rpm keeps an edited configuration, which other users cannot read",
+    async () => {
+      const format =
+        "%{VERSION} %{ARCH}\n[%{FILENAMES} %{FILEMODES:perms} %{FILEGROUPNAME} %{FILEFLAGS:fflags}\n]";
+      const lines = (await $`rpm -qp --queryformat ${format} ${dir}/${rpmOf("arm64")}`.text()).split("\n");
+      expect(lines.slice(0, 4)).toEqual([
+        `${PRODUCT_VERSION} aarch64`,
+        "/etc/isthmus drwxr-x--- isthmus ",
+        "/etc/isthmus/appliance.yaml -rw-r--r-- root cn",
+        "/usr/bin/isthmus -rwxr-xr-x root ",
+      ]);
+    },
+  );
 
   test("lists its components, each with a licence", () => {
     interface Component {
@@ -165,14 +167,13 @@ describe.skipIf(whyNot !== undefined)("the release", () => {
   });
 
   const helm = findHelm();
-  if (helm === undefined) console.error("SKIPPED the packed chart: there is no helm");
-  test.skipIf(helm === undefined)("Helm can read the packed chart", () => {
+  testUnless(whyNo("helm", helm), "Helm can read the packed chart", () => {
     const shown = Bun.spawnSync([helm!, "show", "chart", join(dir, CHART)], { stdout: "pipe" });
     expect(`${shown.stdout}`).toContain(`version: ${PRODUCT_VERSION}\n`);
   });
 });
 
-describe.skipIf(whyNot !== undefined || mmdebstrap === undefined)("the image", () => {
+describeUnless(whyNot ?? whyNo("mmdebstrap", mmdebstrap), "the image", () => {
   const unpack = (cpu: string) => unpackImage(join(dir, IMAGE), cpu, mkdtempSync(join(elsewhere, "image-")));
 
   test("has the executable and the C library of each platform", async () => {
@@ -187,8 +188,7 @@ describe.skipIf(whyNot !== undefined || mmdebstrap === undefined)("the image", (
   });
 
   const why = whyNoContainer();
-  if (why !== undefined) console.error(`SKIPPED running the image: ${why}`);
-  test.skipIf(why !== undefined)("starts as it is, compresses, and answers status and diag", async () => {
+  testUnless(why, "starts as it is, compresses, and answers status and diag", async () => {
     const image = await unpack(process.arch === "x64" ? "amd64" : process.arch);
     const ready = /Server is ready/;
     const server = await ServerProcess.start({ name: "image", command: runCommand(image), cwd: dir, ready });
@@ -239,7 +239,7 @@ const MACHINE_CASES: readonly MachineCase[] = [
   },
 ];
 
-describe.skipIf(whyNot !== undefined)("the executable", () => {
+describeUnless(whyNot, "the executable", () => {
   test("prints its version, checks a configuration, and has the tools", () => {
     const run = (...args: string[]) =>
       Bun.spawnSync([binary, ...args], { cwd: elsewhere, env: {}, stdout: "pipe", stderr: "pipe" });
@@ -256,8 +256,7 @@ describe.skipIf(whyNot !== undefined)("the executable", () => {
   const noServer = whyMissing("2.15");
   for (const machine of MACHINE_CASES) {
     const why = noServer ?? (machine.isContained ? noContainer : undefined);
-    if (why !== undefined) console.error(`SKIPPED the executable ${machine.title}: ${why}`);
-    describe.skipIf(why !== undefined)(`${machine.title}, with a leaf node`, () => leafOfBinary(machine));
+    describeUnless(why, `${machine.title}, with a leaf node`, () => leafOfBinary(machine));
   }
 });
 

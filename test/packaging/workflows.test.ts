@@ -1,16 +1,17 @@
-// The workflows pass actionlint, which also runs shellcheck where that is installed.
+// The workflows pass actionlint, which also runs shellcheck on their commands.
 
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
+import { testUnless, whyNo } from "../lab/skip.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { findTool } from "../lab/tools/promtool.ts";
 
 const actionlint = findTool("actionlint");
-if (actionlint === undefined) console.error("SKIPPED the workflows: there is no actionlint");
+const why = whyNo("actionlint", actionlint) ?? whyNo("shellcheck", Bun.which("shellcheck"));
 
-test.skipIf(actionlint === undefined)("the linter finds nothing in the workflows", async () => {
+testUnless(why, "the linter finds nothing in the workflows", async () => {
   const { stdout, exitCode } = await $`${actionlint} .github/workflows/*`.cwd(REPO_ROOT).nothrow().quiet();
   expect([`${stdout}`, exitCode]).toEqual(["", 0]);
 });

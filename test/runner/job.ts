@@ -1,52 +1,97 @@
 // One process of a test run, and its result.
 
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ALLOWED_SKIPS, reasonIn } from "../lab/skip.ts";
+import { type TestCase, testCasesIn } from "./report.ts";
+
 type Environment = Readonly<Record<string, string>>;
 
 export interface Job {
   readonly title: string;
   readonly command: readonly string[];
   readonly env: Environment;
-  /** False for types and lint. */
+  /** "check": types or lint. "tests": `bun test`. "selection": `bun test` with a pattern for titles, which
+   *  leaves tests out, and may leave out all of a file. */
+  readonly kind: "check" | "tests" | "selection";
+  /** Only such a job may run a second time. */
+  readonly hasRealPeers: boolean;
+  /** The words after `bun run test` that run it again. */
+  readonly words: string;
+}
+
+export interface JobOptions {
+  readonly env: Environment;
+  /** If false, a skipped test fails unless its reason is in ALLOWED_SKIPS. */
+  readonly maySkip: boolean;
+  /** The process is killed after this time. */
+  readonly timeoutMillis: number;
+}
+
+export interface Failure {
+  readonly title: string;
+  readonly error: string;
+  /** False for what is no failed test: a crash, a job without tests, a forbidden skip, types or lint. */
   readonly isTest: boolean;
 }
 
 export interface JobResult {
   readonly job: Job;
   readonly passed: number;
-  readonly failed: number;
-  /** Failures and skipped suites, which the summary repeats. */
-  readonly notes: readonly string[];
+  readonly failures: readonly Failure[];
+  /** The reason of each skipped test. */
+  readonly skipped: readonly string[];
+  /** What failed in its first run, if this is the result of the second. */
+  readonly firstFailures?: readonly Failure[];
+  readonly output: string;
   readonly seconds: number;
   /** Processor time of the process and of the servers that it started. */
   readonly cpuSeconds: number;
 }
 
-/** Prints the output of the process only if it fails. */
-export async function runJob(job: Job, env: Environment): Promise<JobResult> {
+export async function runJob(job: Job, { env, maySkip, timeoutMillis }: JobOptions): Promise<JobResult> {
   const from = performance.now();
-  const child = Bun.spawn([...job.command], {
-    stdout: "pipe",
-    stderr: "pipe",
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-job-"));
+  const [outputFile, reportFile] = [join(dir, "output"), join(dir, "report.xml")];
+  const reporter = job.kind === "check" ? [] : ["--reporter=junit", `--reporter-outfile=${reportFile}`];
+  // A file, because a server that outlives a crashed job would keep a pipe open.
+  const descriptor = openSync(outputFile, "a");
+  const child = Bun.spawn([...job.command, ...reporter], {
+    stdout: descriptor,
+    stderr: descriptor,
     env: { ...process.env, ...env, ...job.env },
+    timeout: timeoutMillis,
+    killSignal: "SIGKILL",
   });
-  const [out, err, code] = await Promise.all([
-    new Response(child.stdout).text(),
-    new Response(child.stderr).text(),
-    child.exited,
-  ]);
-  const count = (what: string): number => Number(new RegExp(`^ *(\\d+) ${what}$`, "m").exec(err)?.[1] ?? 0);
-  const result = {
-    job,
-    passed: count("pass"),
-    failed: count("fail"),
-    notes: [...new Set(err.split("\n").filter((line) => /^(?:\(fail\)|SKIPPED) /.test(line)))],
-    seconds: (performance.now() - from) / 1e3,
-    cpuSeconds: Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6,
-  };
-  if (code === 0 && result.failed === 0) return result;
-  console.log(`\n── ${job.title}\n${out}${err}`);
-  if (result.failed > 0 && result.notes.some((note) => note.startsWith("(fail)"))) return result;
-  // Types, lint, and a test process that failed outside of a test count as one failure.
-  const notes = [...result.notes, `(fail) ${job.title} ended with ${code}`];
-  return { ...result, failed: Math.max(1, result.failed), notes };
+  await child.exited;
+  closeSync(descriptor);
+  const output = readFileSync(outputFile, "utf8");
+  const cases = existsSync(reportFile) ? testCasesIn(readFileSync(reportFile, "utf8")) : [];
+  rmSync(dir, { recursive: true });
+
+  const millis = performance.now() - from;
+  const counts = countsOf(job, cases, maySkip);
+  const fail = (error: string) => counts.failures.push({ title: job.title, error, isTest: false });
+  if (millis >= timeoutMillis) fail(`timed out after ${timeoutMillis / 1e3} s`);
+  else if (child.signalCode !== null) fail(`ended by ${child.signalCode}`);
+  else if (child.exitCode !== 0 && !counts.failures.some(({ isTest }) => isTest))
+    fail(`ended with exit code ${child.exitCode}`);
+  else if (job.kind !== "check" && cases.length === 0) fail("has no test, or ended before its last one");
+  const cpuSeconds = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
+  return { job, ...counts, output, seconds: millis / 1e3, cpuSeconds };
+}
+
+function countsOf(job: Job, cases: readonly TestCase[], maySkip: boolean) {
+  const { passed = [], failed = [], skipped = [] } = Object.groupBy(cases, ({ outcome }) => outcome);
+  const failures: Failure[] = failed.map(({ title, error }) => ({ title, error, isTest: true }));
+  // The report also lists as skipped what a pattern has left out.
+  const reasons = skipped.flatMap(
+    ({ title }) => reasonIn(title) ?? (job.kind === "selection" ? [] : `no reason is given for "${title}"`),
+  );
+  const allowed: readonly string[] = Object.values(ALLOWED_SKIPS);
+  const isForbidden = (why: string): boolean => !maySkip && !allowed.includes(why);
+  for (const why of new Set(reasons.filter(isForbidden)))
+    failures.push({ title: `${job.title} may not skip tests`, error: why, isTest: false });
+  return { passed: passed.length, failures, skipped: reasons.filter((why) => !isForbidden(why)) };
 }

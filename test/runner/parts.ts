@@ -1,14 +1,16 @@
 // The jobs of each part of the tests, in the order in which they start.
 
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { Glob } from "bun";
 import { OLD_MARK } from "../lab/tools/nats-server.ts";
 import type { Job } from "./job.ts";
+import { hasRealPeers } from "./repeat.ts";
 
 export interface Part {
   /** Jobs that only compute. */
   readonly unit: readonly Job[];
-  /** Jobs with real processes or real time. */
+  /** Jobs that may use real processes or real time. */
   readonly real: readonly Job[];
   /** Arguments of lab/tools/fetch.ts; none fetches all tools. */
   readonly tools: readonly string[];
@@ -67,7 +69,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
   quick: () => ({
     unit: unitJobs(),
     real: [
-      testJob("test/interop/delivery/delivery.test.ts", "--test-name-pattern=^(gateway|leaf node):"),
+      selectionJob("test/interop/delivery/delivery.test.ts", "^(gateway|leaf node):"),
       testJob("test/dashboard/live.test.ts"),
     ],
     tools: ["2.15", "chromium"],
@@ -77,21 +79,38 @@ const PARTS: Readonly<Record<string, () => Part>> = {
   old: () => ({ unit: [], real: filesIn("test/interop").map(oldJob), tools: [] }),
   kubernetes: () => ({
     unit: [],
-    real: [inOwnNetwork(testJob("test/kubernetes/"))],
+    real: [{ ...inOwnNetwork(testJob("test/kubernetes/")), words: "kubernetes" }],
     tools: ["2.15", "helm", "kubernetes"],
   }),
-  systemd: () => ({ unit: [], real: [testJob("test/systemd/")], tools: ["2.15", "cli", "mmdebstrap"] }),
-  sim: () => ({ unit: [withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" })], real: [], tools: [] }),
+  systemd: () => ({
+    unit: [],
+    real: [{ ...testJob("test/systemd/"), words: "systemd" }],
+    tools: ["2.15", "cli", "mmdebstrap"],
+  }),
+  sim: () => ({
+    unit: [{ ...withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" }), words: "sim" }],
+    real: [],
+    tools: [],
+  }),
 };
 
-/** `words`: the name of a part, or paths of test files and folders. Throws the usage for anything else. */
+/** `words`: the name of a part, paths of test files and folders, or a name and the titles of some of its
+ *  jobs. Throws the usage for anything else. */
 export function partOf(words: readonly string[]): Part {
-  const named = PARTS[words[0] ?? "quick"];
-  if (named !== undefined) return named();
-  if (!words.every((path) => path.startsWith("test/") && existsSync(path)))
-    throw new Error(`usage: bun run test ${Object.keys(PARTS).join(" | ")} | test/FILE…`);
+  const [name = "quick", ...titles] = words;
+  const named = PARTS[name]?.();
+  const files = named === undefined ? words : titles;
+  if (!files.every((path) => path.startsWith("test/") && existsSync(path)))
+    throw new Error(`usage: bun run test [${Object.keys(PARTS).join(" | ")}] [test/FILE…]`);
+  if (named !== undefined) {
+    const isChosen = ({ title }: Job): boolean => titles.length === 0 || titles.includes(title);
+    return { ...named, unit: named.unit.filter(isChosen), real: named.real.filter(isChosen) };
+  }
+  const paths = words.flatMap((path) =>
+    path.endsWith(".ts") || !REAL.test(join(path, "/")) ? path : filesIn(path),
+  );
   const jobs = (isReal: boolean) =>
-    words.filter((path) => REAL.test(path) === isReal).map((path) => testJob(path));
+    paths.filter((path) => REAL.test(path) === isReal).map((path) => testJob(path));
   return { unit: jobs(false), real: jobs(true), tools: [] };
 }
 
@@ -112,22 +131,36 @@ function slowestFirst(paths: readonly string[]): Job[] {
 
 /** Largest first, as a guess at their time. */
 function filesIn(folder: string): string[] {
-  const files = [...new Glob(`${folder}/**/*.test.ts`).scanSync()];
+  const files = [...new Glob(join(folder, "**/*.test.ts")).scanSync()];
   return files.sort((a, b) => Bun.file(b).size - Bun.file(a).size);
 }
 
 function checkJob(line: string): Job {
-  return { title: line, command: [process.execPath, "run", ...line.split(" ")], env: {}, isTest: false };
+  const command = [process.execPath, "run", ...line.split(" ")];
+  return { title: line, command, env: {}, kind: "check", hasRealPeers: false, words: "unit" };
 }
 
 function testJob(path: string, ...flags: string[]): Job {
   const command = [process.execPath, "test", "--only-failures", `--timeout=${TEST_MILLIS}`, ...flags, path];
-  return { title: path, command, env: REAL.test(path) ? JIT : UNIT_JIT, isTest: true };
+  const isReal = REAL.test(path);
+  const env = isReal ? JIT : UNIT_JIT;
+  return {
+    title: path,
+    command,
+    env,
+    kind: "tests",
+    hasRealPeers: isReal && hasRealPeers(path),
+    words: path,
+  };
+}
+
+function selectionJob(file: string, pattern: string, ...flags: string[]): Job {
+  return { ...testJob(file, `--test-name-pattern=${pattern}`, ...flags), kind: "selection" };
 }
 
 function oldJob(file: string): Job {
-  const job = testJob(file, `--test-name-pattern=${OLD_MARK}`, "--pass-with-no-tests");
-  return withEnv(job, { ISTHMUS_TEST_OLD: "1" });
+  const job = selectionJob(file, OLD_MARK, "--pass-with-no-tests");
+  return { ...withEnv(job, { ISTHMUS_TEST_OLD: "1" }), words: `old ${file}` };
 }
 
 /** Where no network namespace can be made, the job lacks the variable, and skips its tests. */

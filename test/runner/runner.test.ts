@@ -1,45 +1,165 @@
-// The runner decides whether a run is green, so its rules have tests too.
+// The runner decides whether a run is green, so its rules have tests too. They run real `bun test` processes.
 
-import { afterAll, expect, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
+import { afterAll, describe, expect, test } from "bun:test";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Glob } from "bun";
-import type { JobResult } from "./job.ts";
+import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+import { type Job, type JobOptions, type JobResult, runJob } from "./job.ts";
 import { partOf } from "./parts.ts";
-import { afterSecondRun, readPassedAlone } from "./second-run.ts";
-import { summaryLines } from "./summary.ts";
+import { withRepeats } from "./repeat.ts";
+import { summaryLines, totalsOf } from "./summary.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "isthmus-runner-"));
 afterAll(() => rmSync(dir, { recursive: true }));
 
-function result(title: string, failed: number, seconds = 1): JobResult {
-  const job = { title, command: [], env: {}, isTest: true };
-  return { job, passed: 3 - failed, failed, notes: failed > 0 ? ["(fail) x"] : [], seconds, cpuSeconds: 1 };
+const IMPORTS = `import { describe, expect, test } from "bun:test";
+import fc from "${Bun.resolveSync("fast-check", REPO_ROOT)}";
+import { seededId } from "${REPO_ROOT}/test/lab/seed.ts";
+import { ALLOWED_SKIPS, describeUnless, testUnless } from "${REPO_ROOT}/test/lab/skip.ts";`;
+const PASSES = `test("passes", () => {});`;
+
+let files = 0;
+
+/** Runs a test file with this text as a job. */
+function run(text: string, options: Partial<JobOptions> = {}, pattern?: string): Promise<JobResult> {
+  const file = join(dir, `${files++}.test.ts`);
+  writeFileSync(file, `${IMPORTS}\n${text}\n`);
+  const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
+  const job: Job = {
+    ...result("job").job,
+    command: [process.execPath, "test", ...flags, file],
+    kind: pattern === undefined ? "tests" : "selection",
+  };
+  return runJob(job, { env: {}, maySkip: true, timeoutMillis: 50_000, ...options });
 }
 
-test("a file may pass only alone once; the second time it fails, and later runs show the count", () => {
-  const file = join(dir, "new", "alone.json");
-  const passAlone = (title: string) => afterSecondRun(result(title, 1), result(title, 0), file);
-  expect(passAlone("a")).toMatchObject({ passed: 3, failed: 0, notes: ["PASSED ONLY ALONE x"] });
-  expect(passAlone("b").failed).toBe(0);
-  expect(passAlone("a")).toMatchObject({ passed: 2, failed: 1 });
-  const later = summaryLines([result("a", 0)], file);
-  expect(later).toContainEqual(expect.stringContaining(": a, 2 ×"));
-  expect(later.at(-1)).toBe("3 passed, 0 failed");
+/** The result of a job of three tests, of which these have failed. */
+function result(title: string, failed: readonly string[] = [], hasRealPeers = false): JobResult {
+  const job: Job = { title, command: [], env: {}, kind: "tests", hasRealPeers, words: title };
+  const failures = failed.map((name) => ({ title: name, error: `error of ${name}`, isTest: true }));
+  return { job, passed: 3 - failed.length, failures, skipped: [], output: "", seconds: 1, cpuSeconds: 1 };
+}
+
+const errorsOf = ({ failures }: JobResult): string[] => failures.map(({ error }) => error);
+
+describe("a job", () => {
+  test("has the title and the error of each failed test, whatever the tests print", async () => {
+    const { passed, failures } = await run(`${PASSES}
+      console.error(" 9 pass\\n 0 fail");
+      describe("a <b>", () => test("throws", () => { throw new Error("one\\n& two"); }));
+      test("hangs", () => new Promise(() => {}), 10);`);
+    expect(passed).toBe(1);
+    expect(failures).toEqual([
+      { title: "a <b> > throws", error: "one\n& two", isTest: true },
+      { title: "hangs", error: "test timed out", isTest: true },
+    ]);
+  });
+
+  test.each([
+    ["has no test", "", "has no test"],
+    ["exits with 0 in a test", `${PASSES} test("exits", () => process.exit(0));`, "ended before its last"],
+    ["is killed", `${PASSES} test("dies", () => process.kill(process.pid, "SIGKILL"));`, "ended by SIGKILL"],
+    ["throws outside of a test", `${PASSES} throw new Error("early");`, "ended with exit code 1"],
+  ])("fails, and not as a test does, if it %s", async (_, text, error) => {
+    const { failures } = await run(text);
+    expect(failures).toEqual([{ title: "job", error: expect.stringContaining(error), isTest: false }]);
+  });
+
+  test("is killed, and fails, if it never ends", async () => {
+    const ended = await run(`test("loops", () => { for (;;); });`, { timeoutMillis: 500 });
+    expect(errorsOf(ended)).toEqual(["timed out after 0.5 s"]);
+  });
 });
 
-test("a file that also fails alone is a failure, and is not recorded", () => {
-  const file = join(dir, "twice.json");
-  expect(afterSecondRun(result("a", 1), result("a", 2), file).failed).toBe(2);
-  expect(readPassedAlone(file)).toEqual({});
+test("the seed decides the input of properties and all other random input", async () => {
+  const text = `test("property", () => fc.assert(fc.property(fc.noShrink(fc.uuid()), () => false)));
+    test("bytes", () => { throw new Error(seededId()); });`;
+  const errors = async (seed: string) => errorsOf(await run(text, { env: { TEST_SEED: seed } }));
+  const [first, again, other] = await Promise.all([errors("17"), errors("17"), errors("18")]);
+  expect(first).toEqual([expect.stringContaining("seed: 17,"), expect.any(String)]);
+  expect(again).toEqual(first);
+  expect(other.filter((error) => first.includes(error))).toEqual([]);
 });
 
-test("the summary names the ten slowest jobs, and ends with the counts", () => {
-  const results = Array.from({ length: 12 }, (_, i) => result(`job-${i}`, i === 0 ? 2 : 0, i));
-  const lines = summaryLines(results, join(dir, "none.json"));
-  expect(lines.flatMap((line) => /job-(\d+)/.exec(line)?.[1] ?? []).join()).toBe("11,10,9,8,7,6,5,4,3,2");
-  expect(lines.slice(-2)).toEqual(["(fail) x", "34 passed, 2 failed"]);
+describe("a skipped test", () => {
+  const text = `${PASSES}
+    describeUnless("there is no helm", "chart", () => test("renders", () => {}));
+    testUnless(ALLOWED_SKIPS.installedService, "socket", () => {});
+    test.skipIf(true)("silent", () => {});`;
+  const [allowed, silent] = ["this machine has /run/isthmus", 'no reason is given for "silent"'];
+
+  test("is counted with its reason", async () => {
+    expect(await run(text)).toMatchObject({ failures: [], skipped: ["there is no helm", allowed, silent] });
+  });
+
+  test("fails where skips are forbidden, unless its reason is on the list", async () => {
+    const strict = await run(text, { maySkip: false });
+    expect([errorsOf(strict), strict.skipped]).toEqual([["there is no helm", silent], [allowed]]);
+  });
+
+  test("differs from one that a pattern leaves out", async () => {
+    const selected = await run(`${PASSES} test("other", () => {});`, { maySkip: false }, "passes");
+    expect(selected).toMatchObject({ passed: 1, failures: [], skipped: [] });
+  });
+});
+
+describe("a second run", () => {
+  const passes = async ({ job }: JobResult) => result(job.title, [], true);
+
+  test("is for failed tests with real peers, and for nothing else", async () => {
+    const crashed = { ...result("crashed", [], true), failures: [{ title: "", error: "", isTest: false }] };
+    const others = [result("unit", ["x"]), crashed, result("fine", [], true)];
+    const [real, ...rest] = await withRepeats([result("real", ["y"], true), ...others], passes);
+    expect(real).toMatchObject({ failures: [], firstFailures: [{ title: "y" }] });
+    expect(rest).toEqual(others);
+  });
+
+  test("does not happen if more than five files have failed", async () => {
+    const results = Array.from({ length: 6 }, (_, i) => result(`real-${i}`, ["x"], true));
+    expect(await withRepeats(results, passes)).toEqual(results);
+  });
+
+  test("is named in the last lines, with the errors of the first", async () => {
+    const results = await withRepeats([result("real", ["y"], true), result("unit", ["x"])], passes);
+    expect(summaryLines(results, 17).slice(-9)).toEqual([
+      "FAILED unit",
+      "  (fail) x",
+      "    error of x",
+      "  To reproduce: TEST_SEED=17 bun run test unit",
+      "REPEATED real, which passed alone. Its first run had:",
+      "  (fail) y",
+      "    error of y",
+      "  To reproduce: TEST_SEED=17 bun run test real",
+      "5 passed, 1 failed",
+    ]);
+  });
+
+  test("is not for unit tests and properties, also in the folders of tests with real peers", () => {
+    const { unit, real } = partOf(["all"]);
+    const repeatable = [...unit, ...real].filter((job) => job.hasRealPeers).map(({ title }) => title);
+    expect(repeatable).toContain("test/interop/link/tcp.test.ts");
+    expect(repeatable).toContain("test/net/leaf-dialer.test.ts");
+    expect(unit.filter((job) => job.hasRealPeers)).toEqual([]);
+    for (const name of [
+      "cli/flags",
+      "dashboard/model",
+      "net/rate-limit",
+      "net/resumable/resumable-transport",
+    ])
+      expect(repeatable).not.toContain(`test/${name}.test.ts`);
+  });
+});
+
+test("a run in which no test has passed is not green", () => {
+  expect(totalsOf([{ ...result("all skipped"), passed: 0 }])).toEqual({ passed: 0, failed: 1 });
+});
+
+test("the summary names the ten slowest jobs", () => {
+  const results = Array.from({ length: 12 }, (_, i) => ({ ...result(`job-${i}`), seconds: i }));
+  const named = summaryLines(results, 1).flatMap((line) => /job-(\d+)/.exec(line)?.[1] ?? []);
+  expect(named.join()).toBe("11,10,9,8,7,6,5,4,3,2");
 });
 
 test("a whole run and the parts that run by name have each test file in exactly one job", () => {
@@ -49,4 +169,23 @@ test("a whole run and the parts that run by name have each test file in exactly 
   const files = [...new Glob("test/**/*.test.ts").scanSync()];
   expect(files.length).toBeGreaterThan(100);
   expect(files.filter((file) => jobsOf(file).length !== 1)).toEqual([]);
+});
+
+test("the command that reproduces a failure runs the same job", () => {
+  for (const name of ["all", "old", "sim", "systemd"]) {
+    const { unit, real } = partOf([name]);
+    for (const job of [unit.at(0), unit.at(-1), real.at(0)].filter((each) => each !== undefined)) {
+      const again = partOf(job.words.split(" "));
+      expect([...again.unit, ...again.real]).toContainEqual(job);
+    }
+  }
+});
+
+test("CI allows no skip, and a release no second run", () => {
+  const read = (path: string): string => readFileSync(join(REPO_ROOT, path), "utf8");
+  expect(read(".ci/run")).toContain('test/run.ts all --no-skip "$@"');
+  expect(read(".github/workflows/ci.yaml")).toMatch(/OPTION: .*inputs\.option.*\.ci\/run .*\$OPTION/s);
+  expect(Bun.YAML.parse(read(".github/workflows/release.yaml"))).toMatchObject({
+    jobs: { test: { with: { option: "--no-repeat" } } },
+  });
 });

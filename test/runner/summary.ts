@@ -1,32 +1,69 @@
 // What a test run prints: a line for each job, and a summary.
 
-import type { JobResult } from "./job.ts";
-import { readPassedAlone } from "./second-run.ts";
+import type { Failure, JobResult } from "./job.ts";
 
 const SLOWEST_COUNT = 10;
+/** Of each error. The whole output of a failed job is printed when the job ends. */
+const ERROR_LINES = 8;
+const ERROR_COLUMNS = 300;
 
-export function resultLine({ job, passed, failed, seconds, cpuSeconds }: JobResult): string {
-  const counts = failed > 0 ? `${passed} passed, ${failed} FAILED` : passed > 0 ? `${passed} passed` : "ok";
-  return `${job.title}: ${counts} (${seconds.toFixed(0)} s, CPU ${cpuSeconds.toFixed(0)} s)`;
+export function resultLine({ job, passed, failures, skipped, seconds, cpuSeconds }: JobResult): string {
+  const counts = [
+    ...(job.kind === "check" ? [] : [`${passed} passed`]),
+    ...(skipped.length > 0 ? [`${skipped.length} skipped`] : []),
+    ...(failures.length > 0 ? [`${failures.length} FAILED`] : []),
+  ];
+  return `${job.title}: ${counts.join(", ") || "ok"} (${seconds.toFixed(0)} s, CPU ${cpuSeconds.toFixed(0)} s)`;
 }
 
-/** The last line is `N passed, N failed`. */
-export function summaryLines(results: readonly JobResult[], passedAloneFile: string): string[] {
-  const sum = (key: "passed" | "failed" | "cpuSeconds"): string =>
-    results.reduce((total, result) => total + result[key], 0).toFixed(0);
+/** A run in which no test has passed or failed counts as one failure. */
+export function totalsOf(results: readonly JobResult[]): { passed: number; failed: number } {
+  const passed = results.reduce((total, result) => total + result.passed, 0);
+  const failed = results.flatMap(({ failures }) => failures).length;
+  return { passed, failed: passed + failed === 0 ? 1 : failed };
+}
+
+/** The slowest jobs, the skipped tests, the failures, the repeated files, and last `N passed, N failed`. */
+export function summaryLines(results: readonly JobResult[], seed: number): string[] {
+  const { passed, failed } = totalsOf(results);
+  const cpuSeconds = results.reduce((total, result) => total + result.cpuSeconds, 0);
   const column = (seconds: number): string => `${seconds.toFixed(0).padStart(4)} s`;
   const slowest = results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_COUNT);
+  const skipped = Map.groupBy(
+    results.flatMap((result) => result.skipped),
+    (why) => why,
+  );
+  const section = (head: string, { job }: JobResult, failures: readonly Failure[]): string[] => [
+    head,
+    ...failures.flatMap(failureLines),
+    `  To reproduce: TEST_SEED=${seed} bun run test ${job.words}`,
+  ];
   return [
     "",
-    `The run took ${process.uptime().toFixed(0)} s, CPU ${sum("cpuSeconds")} s. The slowest:`,
+    `The run with seed ${seed} took ${process.uptime().toFixed(0)} s, CPU ${cpuSeconds.toFixed(0)} s. The slowest:`,
     ...slowest.map(
       ({ job, seconds, cpuSeconds }) => `${column(seconds)}, CPU${column(cpuSeconds)}  ${job.title}`,
     ),
     "",
-    ...Object.entries(readPassedAlone(passedAloneFile)).map(
-      ([title, days]) => `Passed only alone in this clone: ${title}, ${days.length} × (${days.join(", ")})`,
+    ...[...skipped].map(([why, all]) => `SKIPPED ${all.length}: ${why}`),
+    ...results.flatMap((result) =>
+      result.failures.length === 0 ? [] : section(`FAILED ${result.job.title}`, result, result.failures),
     ),
-    ...results.flatMap(({ notes }) => notes),
-    `${sum("passed")} passed, ${sum("failed")} failed`,
+    ...results.flatMap((result) => {
+      if (result.firstFailures === undefined) return [];
+      const outcome = result.failures.length === 0 ? "passed" : "failed again";
+      const head = `REPEATED ${result.job.title}, which ${outcome} alone. Its first run had:`;
+      return section(head, result, result.firstFailures);
+    }),
+    ...(passed === 0 ? ["No test has passed."] : []),
+    `${passed} passed, ${failed} failed`,
+  ];
+}
+
+function failureLines({ title, error }: Failure): string[] {
+  const lines = error.split("\n").filter((line) => line.trim() !== "");
+  return [
+    `  (fail) ${title}`,
+    ...lines.slice(0, ERROR_LINES).map((line) => `    ${line.slice(0, ERROR_COLUMNS)}`),
   ];
 }

@@ -1,6 +1,7 @@
 // Runs simulations for fixed seeds and for a few new ones, and prints what is needed to reproduce a failure.
 
 import { expect } from "bun:test";
+import { seededInteger } from "../lab/seed.ts";
 import type { Plan, RegionPlan } from "./plan.ts";
 import { PlannedWorld, type Report } from "./planned-world.ts";
 
@@ -40,7 +41,7 @@ export function region(
 
 export function seeds(fixed: readonly number[]): number[] {
   if (ONLY !== undefined) return [Number(ONLY)];
-  const fresh = Array.from({ length: FRESH }, () => Math.floor(Math.random() * SEEDS_MAX));
+  const fresh = Array.from({ length: FRESH }, () => seededInteger(SEEDS_MAX));
   return [...fixed, ...fresh];
 }
 

@@ -1,11 +1,12 @@
 // The packages on Debian machines with a real systemd: `bun run test systemd`. The tests of a group build on
 // each other.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { whyNoPages } from "../lab/page.ts";
+import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { type Machine, Machines, whyNoMachines } from "../lab/systemd/machines.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { until } from "../lab/wait.ts";
@@ -21,9 +22,6 @@ const NEWER_DEB = `newer/isthmus_99_${CPU}.deb`;
 const FILE = "/etc/isthmus/appliance.yaml";
 
 const why = whyNoMachines() ?? whyNoPages();
-if (why !== undefined) console.error(`SKIPPED the packages under systemd: ${why}`);
-const hasRpm = Bun.which("rpmbuild") !== null;
-if (!hasRpm) console.error("SKIPPED the .rpm under systemd: there is no rpmbuild");
 
 let machines: Machines;
 beforeAll(async () => {
@@ -61,7 +59,7 @@ async function startNatsServer(machine: Machine, name: string, configuration: st
   await eventually(machine, `journalctl -u ${name}`, /Server is ready/);
 }
 
-describe.skipIf(why !== undefined)("one machine:", () => {
+describeUnless(why, "one machine:", () => {
   let machine: Machine;
   const run = (command: string) => machine.run(command);
   const journal = (priority: string) => `journalctl -u isthmus -o cat -p ${priority}..${priority}`;
@@ -168,18 +166,22 @@ describe.skipIf(why !== undefined)("one machine:", () => {
     expect(await leftovers()).toBe("");
   });
 
-  test.skipIf(!hasRpm)("the .rpm creates the user, runs, and is removed", async () => {
-    await $`cp *.rpm ${machine.root}/srv/`.cwd(machines.dir);
-    // The database of rpm is empty on Debian.
-    await run("userdel isthmus && rpm --install --nodeps *.rpm && systemctl enable --now isthmus");
-    await crosses();
-    await run("rpm --verify --nodeps isthmus && rpm --erase isthmus");
-    expect(await run("ss -Hltn sport = 7221")).toBe("");
-    expect(await leftovers()).toBe("/var/log/isthmus\n");
-  });
+  testUnless(
+    whyNo("rpmbuild", Bun.which("rpmbuild")),
+    "the .rpm creates the user, runs, and is removed",
+    async () => {
+      await $`cp *.rpm ${machine.root}/srv/`.cwd(machines.dir);
+      // The database of rpm is empty on Debian.
+      await run("userdel isthmus && rpm --install --nodeps *.rpm && systemctl enable --now isthmus");
+      await crosses();
+      await run("rpm --verify --nodeps isthmus && rpm --erase isthmus");
+      expect(await run("ss -Hltn sport = 7221")).toBe("");
+      expect(await leftovers()).toBe("/var/log/isthmus\n");
+    },
+  );
 });
 
-describe.skipIf(why !== undefined)("install.sh, with a pair:", () => {
+describeUnless(why, "install.sh, with a pair:", () => {
   let first: Machine;
   let second: Machine;
   /** Runs a script of the package that `first` has. */

@@ -12,6 +12,7 @@ import type { JsonObject, Kind } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -127,8 +128,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
     expect(await refusal(world!.client("HUB", { more }))).toMatch(VIOLATION);
   });
 
-  test("accounts are requested over https with a client certificate and a private authority", async () => {
-    if (whyNoCertificates() !== undefined) return console.error(`SKIPPED: ${whyNoCertificates()}`);
+  testUnless(whyNoCertificates(), "accounts are requested over https with a private authority", async () => {
     const authority = new Authority(dir, `resolver-${kind}`);
     const [server, caller] = [authority.tls("server"), authority.tls("caller")];
     const file = (block: JsonObject, key: string) => Bun.file(String(block[key]));

@@ -12,7 +12,8 @@ import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { findNatsCli } from "../../lab/tools/nats-cli.ts";
+import { testUnless } from "../../lab/skip.ts";
+import { findNatsCli, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -115,9 +116,8 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
   });
 
   // nats-server doesn't reload listener settings.
-  test.skipIf(kind !== "isthmus")(
-    "a reload without the directory changes nothing, also not the ports",
-    async () => {
+  if (kind === "isthmus")
+    test("a reload without the directory changes nothing, also not the ports", async () => {
       await start();
       const red = await operator.account("RED");
       await push(red.jwt);
@@ -140,8 +140,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
           () => "closed",
         ),
       ).toBe("closed");
-    },
-  );
+    });
 
   test("without allow_delete nothing is deleted; with hard_delete the file is removed", async () => {
     await start();
@@ -176,7 +175,8 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
   });
 
   const cli = findNatsCli();
-  test.skipIf(cli === undefined)(
+  testUnless(
+    whyNoNatsCli(),
     "the nats tool creates an operator, pushes an account and finds it",
     async () => {
       const home = mkdtempSync(join(dir, "home-"));

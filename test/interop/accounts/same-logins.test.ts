@@ -2,7 +2,7 @@
 // connections into the same accounts, and refuse the others with the same errors. LOGIN_SEEDS=500 tries more
 // configurations, LOGIN_SEED=17 only that one.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +13,7 @@ import { SeededRandom } from "../../../src/lib/random.ts";
 import { commandFor, startWithFile } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
 import { type Drawn, draw } from "./login-configurations.ts";
 import { type Answer, login, whoIsIn } from "./logins.ts";
@@ -28,7 +29,6 @@ setDefaultTimeout(60_000 + SEEDS * 2_000);
 guardProcesses();
 
 const why = whyMissing("2.15");
-if (why !== undefined) console.error(`SKIPPED logins beside nats-server: ${why}`);
 
 interface Ports {
   readonly client: number;
@@ -41,7 +41,7 @@ interface Server {
   stop(): Promise<void>;
 }
 
-describe.skipIf(why !== undefined)(`the same configuration ${why ?? ""}`.trim(), () => {
+describeUnless(why, "the same configuration", () => {
   let dir: string;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-logins-"));

@@ -1,12 +1,13 @@
 // Attacks on every limited resource of Isthmus. Each test shows the limit that stops the attack, that
 // another client is not affected, and that everything is released afterwards.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { constants, deflateRawSync } from "node:zlib";
-import { HAS_STAND_IN, type JsonObject } from "../../lab/member.ts";
+import { type JsonObject, whyNoIsthmus } from "../../lab/member.ts";
 import type { Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { until } from "../../lab/wait.ts";
 import { AttackedServer, Pinger } from "./attacked-server.ts";
 
@@ -285,7 +286,8 @@ const ATTACKS: readonly Attack[] = [
   },
 ];
 
-describe.skipIf(HAS_STAND_IN)(
+describeUnless(
+  whyNoIsthmus(),
   "authenticated connections are not affected when unauthenticated peers use up",
   () => {
     let quiet: AttackedServer;

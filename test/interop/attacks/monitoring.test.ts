@@ -1,10 +1,11 @@
 // Attacks on the monitoring port of a server. Messages between two regions continue, none is lost or
 // late, and the memory stays below a limit.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { connect, type Socket } from "node:net";
-import { HAS_STAND_IN, type Member } from "../../lab/member.ts";
+import { type Member, whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { ageMillis } from "../../lab/traffic/delivery.ts";
@@ -24,7 +25,7 @@ const LATE_MILLIS = 1_500;
 /** Maximum additional memory in bytes. */
 const GROWTH_BYTES = 400 * 1024 * 1024;
 
-describe.skipIf(HAS_STAND_IN)("Isthmus between two regions whose monitoring port is", () => {
+describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring port is", () => {
   let world: World;
   let isthmus: Member;
   const sockets = new Set<Socket>();

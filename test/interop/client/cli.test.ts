@@ -2,7 +2,8 @@
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { guardProcesses } from "../../lab/process.ts";
-import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { DIRECTIONS, describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
@@ -12,9 +13,8 @@ setDefaultTimeout(30_000);
 guardProcesses();
 
 const cli = findNatsCli();
-if (cli === undefined) console.error("SKIPPED nats command line: no nats in $NATS_CLI, PATH or .cache");
 
-describe.skipIf(cli === undefined)("the nats command line", () => {
+describeUnless(whyNoNatsCli(), "the nats command line", () => {
   describeWith("between Isthmus and nats-server 2.15", ["isthmus", "2.15"], () => {
     let world: World;
     beforeAll(async () => {

@@ -2,12 +2,13 @@
 // counted, and existing ones are not affected. nats-server has no such limit, so it can't run in place of the
 // appliance.
 
-import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { HAS_STAND_IN } from "../../lab/member.ts";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import { whyNoIsthmus } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -30,7 +31,7 @@ const refusedAt = async (): Promise<Record<string, number>> => {
   );
 };
 
-describe.skipIf(HAS_STAND_IN)("Isthmus with connection_rate", () => {
+describeUnless(whyNoIsthmus(), "Isthmus with connection_rate", () => {
   const start = async (): Promise<void> => {
     world = await World.start({
       clusters: [

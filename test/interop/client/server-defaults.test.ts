@@ -2,18 +2,18 @@
 // /varz. Deliberate differences are listed with their reasons. same-logins.test.ts compares which connections
 // are accepted.
 
-import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, type Kind, whyAbsent } from "../../lab/member.ts";
+import { type JsonObject, type Kind, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
 const why = whyAbsent("2.15") ?? whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED defaults beside nats-server: ${why}`);
 
 /** Fields that are not settings: identity, start time and counters. */
 const FIGURES =
@@ -60,31 +60,28 @@ const BLOCKS: Readonly<Record<string, (tls: JsonObject) => JsonObject>> = {
   }),
 };
 
-describe.skipIf(HAS_STAND_IN || why !== undefined)(
-  `defaults are the same as in nats-server ${why ?? ""}`.trim(),
-  () => {
-    const world = useWorld("each");
-    let tls: JsonObject;
-    beforeAll(() => {
-      tls = new Authority(world.dir, "ours").tls("server");
-    });
+describeUnless(whyNoIsthmus() ?? why, "defaults are the same as in nats-server", () => {
+  const world = useWorld("each");
+  let tls: JsonObject;
+  beforeAll(() => {
+    tls = new Authority(world.dir, "ours").tls("server");
+  });
 
-    for (const [name, blocks] of Object.entries(BLOCKS)) {
-      test(name, async () => {
-        const settingsOf = async (kind: Kind): Promise<Map<string, unknown>> => {
-          const server = await world.run(kind, kind, { server_name: undefined, ...blocks(tls) });
-          return settings(await monitor(server, "varz"), "");
-        };
-        const [ours, theirs] = await Promise.all([settingsOf("isthmus"), settingsOf("2.15")]);
-        const different = [...new Set([...ours.keys(), ...theirs.keys()])]
-          .filter((path) => !DIFFERENCES.some(([allowed]) => allowed.test(path)))
-          .filter((path) => ours.get(path) !== theirs.get(path))
-          .map((path) => `${path}: ${ours.get(path)} here, ${theirs.get(path)} in nats-server`);
-        expect(different).toEqual([]);
-      });
-    }
-  },
-);
+  for (const [name, blocks] of Object.entries(BLOCKS)) {
+    test(name, async () => {
+      const settingsOf = async (kind: Kind): Promise<Map<string, unknown>> => {
+        const server = await world.run(kind, kind, { server_name: undefined, ...blocks(tls) });
+        return settings(await monitor(server, "varz"), "");
+      };
+      const [ours, theirs] = await Promise.all([settingsOf("isthmus"), settingsOf("2.15")]);
+      const different = [...new Set([...ours.keys(), ...theirs.keys()])]
+        .filter((path) => !DIFFERENCES.some(([allowed]) => allowed.test(path)))
+        .filter((path) => ours.get(path) !== theirs.get(path))
+        .map((path) => `${path}: ${ours.get(path)} here, ${theirs.get(path)} in nats-server`);
+      expect(different).toEqual([]);
+    });
+  }
+});
 
 function settings(value: unknown, path: string): Map<string, unknown> {
   if (typeof value !== "object" || value === null) return new Map(FIGURES.test(path) ? [] : [[path, value]]);

@@ -1,15 +1,15 @@
 // The contract of delivery for plain subscriptions: each message arrives once, in order and unchanged.
 
 import { expect, test } from "bun:test";
-import { randomBytes } from "node:crypto";
 import { headers } from "@nats-io/transport-node";
+import { seededBytes } from "../../lab/seed.ts";
 import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import type { Crossing } from "./crossing.ts";
 
 const MANY = 10_000;
 const PAYLOAD_MAX = 1_048_576;
 /** One letter among random bytes, so that compressors find literals and copies. */
-const BYTES = randomBytes(PAYLOAD_MAX).fill("x", 500, 60_000).fill("y", 100_000, 990_000);
+const BYTES = seededBytes(PAYLOAD_MAX).fill("x", 500, 60_000).fill("y", 100_000, 990_000);
 const BODIES = [0, 1, 2, 127, 128, 1_000, 32_767, 65_536, 262_144, 1_000_000, PAYLOAD_MAX].map((size) =>
   BYTES.subarray(0, size),
 );

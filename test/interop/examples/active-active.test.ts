@@ -2,10 +2,10 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { HAS_STAND_IN } from "../../lab/member.ts";
+import { whyNoIsthmus } from "../../lab/member.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { describeWith } from "../../lab/topology/sides.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { allReach, collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { PatternWorld } from "./pattern-world.ts";
@@ -15,8 +15,7 @@ guardProcesses();
 
 const COUNT = 100;
 
-if (HAS_STAND_IN) console.error("SKIPPED active-active: a nats-server does not read Isthmus's YAML");
-else describeWith("the pattern active-active", ["isthmus"], activeActive);
+describeUnless(whyNoIsthmus(), "the pattern active-active", activeActive);
 
 function activeActive(): void {
   const REGIONS = ["region-a", "region-b", "region-c"] as const;

@@ -10,6 +10,7 @@ import { loadText } from "../../../src/config/load.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
+import { ALLOWED_SKIPS, testUnless } from "../../lab/skip.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
 
@@ -62,8 +63,7 @@ test("it is short, has no warnings, and listens on the loopback address beside a
 });
 
 const noServer = whyMissing("2.15");
-if (noServer !== undefined) console.error(`SKIPPED appliance.yaml as a sidecar: ${noServer}`);
-test.skipIf(noServer !== undefined)("it connects a cluster to a region, and its rule holds", async () => {
+testUnless(noServer, "it connects a cluster to a region, and its rule holds", async () => {
   const nats = [findNatsServer("2.15")!.path];
   const needed = /nats-servers need: (.*)/.exec(TEXT)![1];
   await start(nats, "east.conf", `listen: 127.0.0.1:4222\n${needed}`);
@@ -88,9 +88,8 @@ function withRun(...folders: readonly string[]): string[] {
   return ["unshare", "--mount", "sh", "-c", script, "sh"];
 }
 
-const hasService = existsSync("/run/isthmus");
-if (hasService) console.error("SKIPPED the socket in the home folder: this machine has /run/isthmus");
-test.skipIf(hasService)("outside a service, the socket is in the home folder until the stop", async () => {
+const installed = existsSync("/run/isthmus") ? ALLOWED_SKIPS.installedService : undefined;
+testUnless(installed, "outside a service, the socket is in the home folder until the stop", async () => {
   const home = ["env", `HOME=${dir}`];
   const server = await start([...home, ...ISTHMUS_COMMAND], "appliance.yaml", TEXT);
   expect(askSocket(...home)).toContain("info");
@@ -102,8 +101,8 @@ test.skipIf(hasService)("outside a service, the socket is in the home folder unt
 });
 
 const canMount = Bun.which("unshare") !== null && Bun.spawnSync([...withRun(), "true"]).success;
-if (!canMount) console.error("SKIPPED the socket of a service: no mount namespace can be made");
-test.skipIf(!canMount)("in a service or container, the socket is in /run/isthmus", async () => {
+const noMount = canMount ? undefined : "a mount namespace needs root and unshare";
+testUnless(noMount, "in a service or container, the socket is in /run/isthmus", async () => {
   const command = [...withRun("/run/isthmus"), "env", `HOME=${dir}`, ...ISTHMUS_COMMAND];
   const server = await start(command, "appliance.yaml", TEXT);
   expect(server.log).toContain("admin requests on /run/isthmus/admin.sock");

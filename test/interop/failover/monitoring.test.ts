@@ -7,7 +7,8 @@ import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import { isthmus } from "../../lab/admin.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { firedAlerts, NO_PROMTOOL, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
+import { testUnless, whyNo } from "../../lab/skip.ts";
+import { firedAlerts, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
 import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -20,8 +21,6 @@ guardProcesses();
 const REGIONS = ["east", "west"];
 const SERVERS = ["east/1", "east/2", "west/1", "west/2"];
 const account = "APP";
-
-if (PROMTOOL === undefined) console.error(`SKIPPED the alerts of real servers: ${NO_PROMTOOL}`);
 
 describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
   let world: World;
@@ -141,7 +140,8 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down", about: "west" }]);
   });
 
-  test.skipIf(PROMTOOL === undefined)(
+  testUnless(
+    whyNo("promtool", PROMTOOL),
     "the standby was one message by day, and the region pages",
     async () => {
       const [well, noStandby, noRegion] = phases as [Scrapes, Scrapes, Scrapes];

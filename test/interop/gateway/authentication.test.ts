@@ -8,6 +8,7 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { inbound, outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
 import { againstPeers, DIRECTIONS, type PeerSpec } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
@@ -95,9 +96,8 @@ againstPeers((peer) => {
 }, single);
 
 const noCertificates = whyNoCertificates();
-if (noCertificates !== undefined) console.error(`SKIPPED gateways with TLS: ${noCertificates}`);
 
-describe.skipIf(noCertificates !== undefined)(`gateways with TLS ${noCertificates ?? ""}`.trim(), () => {
+describeUnless(noCertificates, "gateways with TLS", () => {
   let dir: string;
   let ours: Authority;
   let theirs: Authority;

@@ -4,7 +4,7 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { headers } from "@nats-io/transport-node";
-import { HAS_STAND_IN } from "../../lab/member.ts";
+import { whyNoIsthmus } from "../../lab/member.ts";
 import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { documentOf, groupsOf, isAbout, messagesOn, replyOf } from "../../lab/raw/gateway-frames.ts";
@@ -17,6 +17,7 @@ import {
   wholeInterest,
 } from "../../lab/raw/raw-gateway.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
@@ -25,9 +26,6 @@ import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(20_000);
 guardProcesses();
-
-const crashes = "a nats-server 2.15 ends when it is told this, so a stand-in cannot be asked";
-if (HAS_STAND_IN) console.error(`SKIPPED two lines from the wrong side: ${crashes}`);
 
 describeWith("a scripted gateway", ["isthmus"], () => {
   let world: World;
@@ -245,22 +243,21 @@ describeWith("a scripted gateway", ["isthmus"], () => {
     expect(world.member("ISTHMUS").running).toBe(true);
   });
 
-  test.skipIf(HAS_STAND_IN).each([
-    ["A- from the dialer", "A- $G\r\n"],
-    ["A+ from the dialer", "A+ NOBODY\r\n"],
-  ])("%s does not stop the server", async (_, line) => {
-    const [good, bad] = [await dial(), await dial()];
-    bad.send(line);
-    bad.send("PING\r\n");
-    await until(
-      "it is answered or closed",
-      () => bad.closed || bad.frames.some(({ verb }) => verb === "PONG"),
-    );
-    await good.barrier();
-    expect(world.member("ISTHMUS").running).toBe(true);
-  });
+  // A nats-server 2.15 ends when it gets these lines.
+  for (const line of ["A- $G\r\n", "A+ NOBODY\r\n"])
+    testUnless(whyNoIsthmus(), `${line.slice(0, 2)} from the dialer does not stop the server`, async () => {
+      const [good, bad] = [await dial(), await dial()];
+      bad.send(line);
+      bad.send("PING\r\n");
+      await until(
+        "it is answered or closed",
+        () => bad.closed || bad.frames.some(({ verb }) => verb === "PONG"),
+      );
+      await good.barrier();
+      expect(world.member("ISTHMUS").running).toBe(true);
+    });
 
-  test.skipIf(HAS_STAND_IN)("a message from the accepting side does not stop the server", async () => {
+  testUnless(whyNoIsthmus(), "a message from the accepting side does not stop the server", async () => {
     const link = await acceptor.dialed();
     link.send("RMSG $G from.the.wrong.side 1\r\nx\r\n");
     link.send("PING\r\n");

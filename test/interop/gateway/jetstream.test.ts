@@ -4,7 +4,8 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { guardProcesses } from "../../lab/process.ts";
-import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
+import { testUnless } from "../../lab/skip.ts";
+import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
@@ -49,7 +50,7 @@ describeWith("Isthmus and a region with JetStream", ["isthmus", "2.15"], () => {
       expect(await stream.pushed("pushed", unique("push"), COUNT)).toEqual(NUMBERS);
     });
 
-    test.skipIf(findNatsCli() === undefined)("the nats tool stores and reads keys and values", async () => {
+    testUnless(whyNoNatsCli(), "the nats tool stores and reads keys and values", async () => {
       const user = account === undefined ? "" : `${account}-user:${account}-pass@`;
       const url = `nats://${user}127.0.0.1:${world.member("E").ports.client}`;
       const run = (...args: string[]) => nats(findNatsCli()!, url, args, 20_000);

@@ -1,10 +1,11 @@
 // A server shuts down in lame duck mode under load, beside unmodified nats-servers. Its clients and leaf
 // nodes move to another server, and no message that it had accepted is lost.
 
-import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { HAS_STAND_IN } from "../../lab/member.ts";
+import { whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
@@ -47,7 +48,7 @@ class Publisher {
   }
 }
 
-describe.skipIf(HAS_STAND_IN)("lame duck mode under load", () => {
+describeUnless(whyNoIsthmus(), "lame duck mode under load", () => {
   let world: World | undefined;
   afterEach(async () => {
     await world?.close();

@@ -1,21 +1,22 @@
 // A server that Isthmus refuses tries again once a second, and is back when the cause is repaired.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { keyDigestOf } from "../../../src/net/tls/certificate.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, type Kind, type Member, whyAbsent } from "../../lab/member.ts";
+import { type JsonObject, type Kind, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { loopback as at } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
-const isSkipped = HAS_STAND_IN || (whyNoCertificates() ?? whyAbsent("2.15")) !== undefined;
+const why = whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15");
 const world = useWorld("all");
 const { dir } = world;
 
@@ -69,7 +70,7 @@ const WAYS = {
 
 const ATTEMPT = /(?:Leafnode|Gateway|Router) connection closed/;
 
-describe.skipIf(isSkipped)("a refused server", () => {
+describeUnless(why, "a refused server", () => {
   afterAll(() => Promise.all(world.members().map((member) => member.kill())));
 
   let good: JsonObject;

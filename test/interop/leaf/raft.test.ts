@@ -4,9 +4,10 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { jetstreamManager } from "@nats-io/jetstream";
-import { HAS_STAND_IN, type Member, whyAbsent } from "../../lab/member.ts";
+import { type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -91,7 +92,8 @@ describeWith(
   },
 );
 
-test.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)(
+testUnless(
+  whyNoIsthmus() ?? whyAbsent("2.15"),
   "a cluster with a leaf node connection in the system account elects its own leader",
   async () => {
     const world = await World.up({

@@ -1,7 +1,7 @@
 // Leaf node connections with TLS: after INFO or before it, with a certificate of the hub only or of both
 // ends.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +9,7 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import type { LeafLink } from "../../lab/topology/description.ts";
 import { acrossLeafs, type LeafPair, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -21,9 +22,8 @@ guardProcesses();
 
 const BODIES = bodiesOf(300);
 const noCertificates = whyNoCertificates();
-if (noCertificates !== undefined) console.error(`SKIPPED leafs with TLS: ${noCertificates}`);
 
-describe.skipIf(noCertificates !== undefined)(`leafs with TLS ${noCertificates ?? ""}`.trim(), () => {
+describeUnless(noCertificates, "leafs with TLS", () => {
   let dir: string;
   let ours: Authority;
   let theirs: Authority;

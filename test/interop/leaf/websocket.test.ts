@@ -1,6 +1,6 @@
 // Leaf node connections over WebSocket, with and without TLS and compression, at either end.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { acrossLeafs, newest, startPair } from "../../lab/topology/leaf-sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
@@ -113,9 +114,8 @@ acrossLeafs((pair) => {
 }, newest);
 
 const noCertificates = whyNoCertificates();
-if (noCertificates !== undefined) console.error(`SKIPPED leafs over wss: ${noCertificates}`);
 
-describe.skipIf(noCertificates !== undefined)(`over wss ${noCertificates ?? ""}`.trim(), () => {
+describeUnless(noCertificates, "over wss", () => {
   let dir: string;
   let ours: Authority;
   let theirs: Authority;

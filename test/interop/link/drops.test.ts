@@ -1,9 +1,9 @@
 // When a resumable link is given up, each message has arrived or is counted once.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { randomBytes } from "node:crypto";
 import { countedAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { seededBytes } from "../../lab/seed.ts";
 import type { Description } from "../../lab/topology/description.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -41,7 +41,7 @@ test.concurrent.each([
   await reaches(near, far);
   const publish = async (count: number): Promise<void> => {
     for (let i = 1; i <= count; i++) {
-      near.publish("orders", randomBytes(1_000));
+      near.publish("orders", seededBytes(1_000));
       if (i % 50 === 0) await near.flush();
     }
   };

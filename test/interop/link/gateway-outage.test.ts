@@ -1,13 +1,14 @@
 // The link between two servers breaks and comes back: clients notice only that messages come later.
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
-import { randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { seededId } from "../../lab/seed.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -48,7 +49,7 @@ test("messages in both directions arrive once and in order although all connecti
   await carriesAll(await linked());
 });
 
-test.skipIf(whyNoCertificates() !== undefined)("the same with TLS and compression", async () => {
+testUnless(whyNoCertificates(), "the same with TLS and compression", async () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-away-"));
   try {
     const authority = new Authority(dir, "authority");
@@ -61,7 +62,7 @@ test.skipIf(whyNoCertificates() !== undefined)("the same with TLS and compressio
 test("almost no interest is sent again after a cut, although the regions have 50,000 subscriptions", async () => {
   const all = await linked();
   const [near, far] = await Promise.all(NAMES.map((name) => all.client(name)));
-  for (let i = 0; i < 50_000; i++) far!.subscribe(randomUUID(), { callback: () => {} });
+  for (let i = 0; i < 50_000; i++) far!.subscribe(seededId(), { callback: () => {} });
   await far!.flush();
   await reaches(near!, far!);
   const told = all.tap("WEST").bytes("back");

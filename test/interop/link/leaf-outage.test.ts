@@ -2,7 +2,6 @@
 // messages come later.
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
-import { randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +11,8 @@ import type { JsonObject } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { seededId } from "../../lab/seed.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { losesNothing } from "../../lab/traffic/outage.ts";
@@ -70,7 +71,7 @@ test("messages in both directions arrive once and in order although the link is 
   expect(await remoteOf(all)).toMatchObject({ state: "connected", resumptions: 1, reconnects: 0 });
 });
 
-test.skipIf(whyNoCertificates() !== undefined)("the same with TLS and compression", async () => {
+testUnless(whyNoCertificates(), "the same with TLS and compression", async () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-leaf-away-"));
   try {
     const authority = new Authority(dir, "authority");
@@ -84,7 +85,7 @@ test.skipIf(whyNoCertificates() !== undefined)("the same with TLS and compressio
 
 test("almost no interest is sent again after a cut, although the hub has 20,000 subscriptions", async () => {
   const { all, hub, edge } = await linked();
-  for (let i = 0; i < 20_000; i++) hub.subscribe(randomUUID(), { callback: () => {} });
+  for (let i = 0; i < 20_000; i++) hub.subscribe(seededId(), { callback: () => {} });
   await hub.flush();
   await reaches(edge, hub);
   const told = all.tap("HUB").bytes("back");

@@ -1,13 +1,14 @@
 // Over a slow link, messages wait for longer than a nats-server waits for PONGs. It must not close the link.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { randomBytes } from "node:crypto";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { Way } from "../../lab/faults/link-tap.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { seededBytes } from "../../lab/seed.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -23,7 +24,7 @@ const MESSAGES = 540;
 const PINGS = { ping_interval: "2s", ping_max: 2 };
 const BODY_BYTES = 60_000;
 /** Random and longer than a compressed block, so that compression does not shorten it. */
-const NOISE = randomBytes(50 * BODY_BYTES);
+const NOISE = seededBytes(50 * BODY_BYTES);
 
 describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
   let world: World | undefined;
@@ -60,7 +61,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
 
   test("a gateway is not stale", () => gateways(() => ({})));
 
-  describe.skipIf(whyNoCertificates() !== undefined)("with TLS", () => {
+  describeUnless(whyNoCertificates(), "with TLS", () => {
     let dir: string;
     beforeAll(() => {
       dir = mkdtempSync(join(tmpdir(), "isthmus-slow-"));

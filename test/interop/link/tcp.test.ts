@@ -1,8 +1,7 @@
 // What TCP does for a link between regions, on a packet network whose default is CUBIC: BBR, the limit of the
 // rate, and the problems of a link that is connected but sends too little.
 
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { randomBytes } from "node:crypto";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import type { Leafz } from "../../../src/monitoring-api/shapes/leafz.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
@@ -10,6 +9,8 @@ import { lose, mtuBlackHole } from "../../lab/faults/packet-faults.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { seededBytes } from "../../lab/seed.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import type { Description } from "../../lab/topology/description.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -20,7 +21,6 @@ setDefaultTimeout(90_000);
 guardProcesses();
 
 const missing = whyNoWan() ?? whyNoCertificates();
-if (missing !== undefined) console.log(`skipped, TCP of links: ${missing}`);
 
 const KIB = 1_024;
 const LANES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
@@ -48,7 +48,7 @@ async function regions(roundTripMillis: number, describeWorld: (sites: Sites, di
     let sentBytes = 0;
     const timer = setInterval(() => {
       const dueBytes = (bytesPerSecond * (performance.now() - from)) / 1_000;
-      for (; sentBytes < dueBytes; sentBytes += 4 * KIB) near.publish("bulk", randomBytes(4 * KIB));
+      for (; sentBytes < dueBytes; sentBytes += 4 * KIB) near.publish("bulk", seededBytes(4 * KIB));
     }, 50);
     open.defer(() => clearInterval(timer));
     return () => clearInterval(timer);
@@ -113,7 +113,7 @@ async function bytesPerSecond(received: { readonly bytes: number }): Promise<num
   return ((received.bytes - before) / (performance.now() - from)) * 1_000;
 }
 
-describe.skipIf(missing !== undefined)("on a packet network", () => {
+describeUnless(missing, "on a packet network", () => {
   test("gateways use BBR in both directions; a sidecar's link to its cluster keeps the default", async () => {
     await using link = await regions(20, ({ east, west }) => ({
       clusters: [

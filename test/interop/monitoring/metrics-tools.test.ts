@@ -1,9 +1,10 @@
 // Tools of Prometheus with Isthmus: promtool checks /metrics, and prometheus-nats-exporter reads the
 // endpoints that it knows from nats-server.
 
-import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { MonitorServer } from "../../../src/monitoring/server.ts";
 import { freePort } from "../../lab/ports.ts";
+import { describeUnless, whyNo } from "../../lab/skip.ts";
 import { findTool } from "../../lab/tools/promtool.ts";
 import { until } from "../../lab/wait.ts";
 import { readPrometheus } from "../../monitoring/prometheus.ts";
@@ -13,8 +14,6 @@ setDefaultTimeout(30_000);
 
 const promtool = findTool("promtool");
 const exporter = findTool("prometheus-nats-exporter");
-if (promtool === undefined) console.error("SKIPPED /metrics by promtool: it is not here");
-if (exporter === undefined) console.error("SKIPPED the exporter; run: bun test/lab/tools/fetch.ts exporter");
 
 let server: MonitorServer | null = null;
 let child: Bun.Subprocess | null = null;
@@ -54,7 +53,7 @@ async function check(text: string): Promise<{ code: number; said: string }> {
 /** The name has the unit of its key in the configuration, `price_per_gb`. */
 const PRICE = "isthmus_gateway_price_per_gb metric names should not contain abbreviated units";
 
-describe.skipIf(promtool === undefined)("promtool", () => {
+describeUnless(whyNo("promtool", promtool), "promtool", () => {
   test("finds no problems in the metrics, except for one name", async () => {
     expect(await check(await read(`${peopled()}/metrics`))).toEqual({
       code: 3,
@@ -82,7 +81,7 @@ const EXPORTED = {
   healthz_status: [0],
 };
 
-describe.skipIf(exporter === undefined)("prometheus-nats-exporter", () => {
+describeUnless(whyNo("prometheus-nats-exporter", exporter), "prometheus-nats-exporter", () => {
   test("makes its metrics from the endpoints of Isthmus", async () => {
     const url = peopled();
     const port = freePort();

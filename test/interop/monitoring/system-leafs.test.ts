@@ -4,7 +4,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { asked, askedAll, idOf, rows, SYSTEM_ACCOUNTS, tool } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { findNatsCli } from "../../lab/tools/nats-cli.ts";
+import { testUnless } from "../../lab/skip.ts";
+import { whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -84,19 +85,16 @@ for (const [hub, spoke] of [
         }
       });
 
-      test.skipIf(findNatsCli() === undefined)(
-        "server report leafnodes has both ends of both links",
-        async () => {
-          const table = rows(await tool(world, at, "SYS", "server", "report", "leafnodes"));
-          const ends = table.filter(([server]) => ["HUB", "SPOKE"].includes(server!));
-          expect(ends.map(([server, name, account]) => `${server} ${name} ${account}`).sort()).toEqual([
-            "HUB SPOKE APP",
-            "HUB SPOKE SYS",
-            "SPOKE HUB APP",
-            "SPOKE HUB SYS",
-          ]);
-        },
-      );
+      testUnless(whyNoNatsCli(), "server report leafnodes has both ends of both links", async () => {
+        const table = rows(await tool(world, at, "SYS", "server", "report", "leafnodes"));
+        const ends = table.filter(([server]) => ["HUB", "SPOKE"].includes(server!));
+        expect(ends.map(([server, name, account]) => `${server} ${name} ${account}`).sort()).toEqual([
+          "HUB SPOKE APP",
+          "HUB SPOKE SYS",
+          "SPOKE HUB APP",
+          "SPOKE HUB SYS",
+        ]);
+      });
     });
   });
 }

@@ -12,7 +12,8 @@ import {
   tool,
 } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { findNatsCli } from "../../lab/tools/nats-cli.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
@@ -22,12 +23,9 @@ import { until } from "../../lab/wait.ts";
 setDefaultTimeout(40_000);
 guardProcesses();
 
-const cli = findNatsCli();
-if (cli === undefined) console.error("SKIPPED nats command line: no nats in $NATS_CLI, PATH or .cache");
-
 const ALL = ["EAST1", "ISTHMUS1", "WEST1"];
 
-describe.skipIf(cli === undefined)("the nats tool over the system account", () => {
+describeUnless(whyNoNatsCli(), "the nats tool over the system account", () => {
   describeWith("of Isthmus alone", ["isthmus"], () => {
     const world = worldOf({ name: "ISTHMUS", kind: "isthmus" });
     alone(world);

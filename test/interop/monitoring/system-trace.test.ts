@@ -5,7 +5,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, te
 import { headers, type NatsConnection } from "@nats-io/transport-node";
 import { type Reply, SYSTEM_ACCOUNTS, shape, tool } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { findNatsCli } from "../../lab/tools/nats-cli.ts";
+import { testUnless } from "../../lab/skip.ts";
+import { whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
@@ -89,9 +90,8 @@ describeWith("traces of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], ()
     });
   });
 
-  test.skipIf(findNatsCli() === undefined).each(["ISTHMUS", "EAST"])(
-    "nats trace at %s shows the path of a message",
-    async (at) => {
+  for (const at of ["ISTHMUS", "EAST"])
+    testUnless(whyNoNatsCli(), `nats trace at ${at} shows the path of a message`, async () => {
       const other = at === "ISTHMUS" ? "EAST" : "ISTHMUS";
       const far = await app(other);
       const subject = unique("cli-trace");
@@ -101,6 +101,5 @@ describeWith("traces of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], ()
       expect(said).toContain(`at-${other}`);
       expect(said).toMatch(/Gateway|gateway/);
       expect(wanted.count).toBe(0);
-    },
-  );
+    });
 });

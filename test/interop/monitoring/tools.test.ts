@@ -1,14 +1,15 @@
 // The command line tools of a server beside unmodified nats-servers with real clients: their output is
 // correct.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { isthmus } from "../../lab/admin.ts";
-import { HAS_STAND_IN, type JsonObject } from "../../lab/member.ts";
+import { type JsonObject, whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { type Collector, collect, reaches } from "../../lab/traffic/messages.ts";
@@ -17,7 +18,7 @@ import { until } from "../../lab/wait.ts";
 setDefaultTimeout(60_000);
 guardProcesses();
 
-describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
+describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
   let world: World;
   let url: string;
   let admin: string;

@@ -2,7 +2,7 @@
 //
 //   EAST ◄── east/1, east/2 ◄══ firewall ══ west ──► WEST1, WEST2
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parse } from "yaml";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { kill } from "../../lab/faults/faults.ts";
@@ -11,6 +11,7 @@ import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { blocksOf, readPage } from "../../lab/page.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import type { ClusterSpec, Description } from "../../lab/topology/description.ts";
 import { withRemotes } from "../../lab/topology/sidecars.ts";
 import { type Sites, WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
@@ -21,7 +22,6 @@ import type { Site } from "../../lab/wan/wan.ts";
 
 guardProcesses();
 const missing = whyNoWanWorld();
-if (missing !== undefined) console.log(`skipped, a region that only dials out: ${missing}`);
 
 const PAIR = ["east/1", "east/2"];
 const account = "APP";
@@ -80,7 +80,7 @@ async function reported(...kinds: string[]): Promise<void> {
   await until(`the problems are [${kinds}]`, isListed, 20_000);
 }
 
-describe.skipIf(missing !== undefined)("a region that only dials out", () => {
+describeUnless(missing, "a region that only dials out", () => {
   beforeAll(async () => {
     regions = await WanWorld.start({ describe: topology, prepare: ({ west }) => dialOutOnly(west) });
     sidecar = regions.world.member("west");

@@ -1,20 +1,20 @@
 // Sidecars beside nats-servers, on a packet network that loses some packets, or all large ones.
 
-import { describe, expect, test } from "bun:test";
-import { randomBytes } from "node:crypto";
+import { expect, test } from "bun:test";
 import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import { lose, mtuBlackHole } from "../../lab/faults/packet-faults.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { seededBytes } from "../../lab/seed.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
 import { until } from "../../lab/wait.ts";
 
 guardProcesses();
 const missing = whyNoWanWorld();
-if (missing !== undefined) console.log(`skipped, lost packets: ${missing}`);
 
 /** Several packets, also after compression. */
-const body = (number: number): string => `${number} ${randomBytes(6_000).toBase64()}`;
+const body = (number: number): string => `${number} ${seededBytes(6_000).toBase64()}`;
 
 /** The remedy of docs/guide/networks.md. */
 function lowerMtu({ west }: WanWorld): void {
@@ -38,7 +38,7 @@ async function largeMessagesPass(regions: WanWorld, count: number, everyMillis: 
   await Promise.all(flows.map((flow) => flow.intact()));
 }
 
-describe.skipIf(missing !== undefined)("at 100 ms", () => {
+describeUnless(missing, "at 100 ms", () => {
   test.concurrent("1 % loss loses no message, and the links use BBR", async () => {
     await using regions = await WanWorld.up();
     lose(regions.west, 0.01);

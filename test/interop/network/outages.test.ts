@@ -1,15 +1,15 @@
 // Sidecars beside nats-servers, while the packet network between their regions fails.
 
-import { describe, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { during } from "../../lab/faults/faults.ts";
 import { blackHole, forget, renumber } from "../../lab/faults/packet-faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
 import type { Site } from "../../lab/wan/wan.ts";
 
 guardProcesses();
 const missing = whyNoWanWorld();
-if (missing !== undefined) console.log(`skipped, outages of a packet network: ${missing}`);
 
 /** Each ends the connections of the resumable links. The black hole outlasts their 10 s of silence. */
 const FAULTS: Readonly<Record<string, (site: Site) => unknown>> = {
@@ -20,7 +20,7 @@ const FAULTS: Readonly<Record<string, (site: Site) => unknown>> = {
   "a new address": renumber,
 };
 
-describe.skipIf(missing !== undefined)("each message arrives once and in order, in both directions", () => {
+describeUnless(missing, "each message arrives once and in order, in both directions", () => {
   test.concurrent.each(Object.keys(FAULTS))(
     "after %s",
     async (name) => {

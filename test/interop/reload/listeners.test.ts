@@ -2,16 +2,17 @@
 // to Isthmus. No connection is closed, no message is lost, and a change that can't be applied has no
 // effect at all.
 
-import { beforeAll, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as dialTcp } from "node:net";
 import { join } from "node:path";
 import { connect as dialTls } from "node:tls";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, type Member, whyAbsent } from "../../lab/member.ts";
+import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort, freePorts, loopback, type Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { until, within } from "../../lab/wait.ts";
@@ -23,13 +24,12 @@ setDefaultTimeout(60_000);
 guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");
-if (why !== undefined) console.error(`SKIPPED listeners that change: ${why}`);
 
 /** 4 MB a second to each receiver. */
 const LOAD = { batch: 20, everyMillis: 10, body: (number: number) => `${number}`.padEnd(2_000) };
 
 // nats-server refuses most of these changes, so it can't run in place of Isthmus.
-describe.skipIf(HAS_STAND_IN || why !== undefined)(`listeners that change ${why ?? ""}`.trim(), () => {
+describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
   const world = useWorld("each");
   const { dir } = world;
   let one: JsonObject;

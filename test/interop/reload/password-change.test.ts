@@ -1,15 +1,16 @@
 // The steps of docs/operate/certificates-and-passwords.md: the password between two regions, of a leaf node
 // and of clients is changed in its files. No connection is closed, and at each step a server can restart.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { HAS_STAND_IN, whyAbsent } from "../../lab/member.ts";
+import { whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { readPage } from "../../lab/page.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -27,7 +28,7 @@ const STEPS = [
 const REGIONS = ["EAST", "WEST"] as const;
 type Region = (typeof REGIONS)[number];
 
-describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("a password is changed in its files", () => {
+describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in its files", () => {
   let world: World;
   const clients: NatsConnection[] = [];
   const leafPort = freePort();

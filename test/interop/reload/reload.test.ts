@@ -1,11 +1,12 @@
 // A running server reloads new regions, rules and users, beside unmodified nats-servers. Connections that
 // the change doesn't concern lose no message under load.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { connect } from "@nats-io/transport-node";
-import { HAS_STAND_IN, type JsonObject, type Member } from "../../lab/member.ts";
+import { type JsonObject, type Member, whyNoIsthmus } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
@@ -38,7 +39,7 @@ const gatewayz = async (member: Member): Promise<Gatewayz> =>
   (await fetch(`${member.monitorUrl}/gatewayz?accs=1`)).json() as Promise<Gatewayz>;
 
 // nats-server reloads no gateway settings, so it can't run in place of Isthmus.
-describe.skipIf(HAS_STAND_IN)("Isthmus between two nats-servers", () => {
+describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
   let world: World;
   let isthmus: Member;
   beforeAll(async () => {

@@ -1,6 +1,6 @@
 // TLS on routes, between Isthmus servers and a nats-server.
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
@@ -18,7 +19,6 @@ setDefaultTimeout(60_000);
 guardProcesses();
 
 const why = whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED TLS on routes: ${why}`);
 
 describeWith("routes with TLS", ["isthmus", "2.15"], () => {
   let dir: string;
@@ -42,7 +42,7 @@ describeWith("routes with TLS", ["isthmus", "2.15"], () => {
     return routes.map(({ tls_version }) => tls_version);
   }
 
-  test.skipIf(why !== undefined)("carry messages, and are shown with their TLS version", async () => {
+  testUnless(why, "carry messages, and are shown with their TLS version", async () => {
     const clients = await Promise.all([0, 1, 2].map((index) => world.client("M", { index })));
     await allReach(...clients);
     const subject = unique("secret");
@@ -53,7 +53,7 @@ describeWith("routes with TLS", ["isthmus", "2.15"], () => {
     expect([...new Set(await versions())]).toEqual(["1.3"]);
   });
 
-  test.skipIf(why !== undefined)("are closed if a reload trusts another authority", async () => {
+  testUnless(why, "are closed if a reload trusts another authority", async () => {
     const other = new Authority(dir, "other");
     const member = world.member("M", 0);
     const from = member.log.length;

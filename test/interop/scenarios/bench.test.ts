@@ -1,16 +1,15 @@
 // The benchmarks run with real servers, and notice lost and changed messages. No figure is judged here.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { measure } from "../../../bench/forward/measure.ts";
 import { failuresOf, type WholeReport } from "../../../bench/lib/report.ts";
 import { natsServer } from "../../../bench/lib/systems.ts";
 import { summaryText } from "../../../bench/report/summary.ts";
 import { whyNoCertificates } from "../../lab/certificates.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 
 const missing = whyMissing("2.15") ?? whyNoCertificates();
-if (missing !== undefined) console.log(`skipped, the benchmarks: ${missing}`);
-const withServers = test.skipIf(missing !== undefined);
 
 const SHORT = ["--variant", "default", "--rounds", "1", "--seconds", "0.1"];
 
@@ -31,7 +30,8 @@ function expectOneScreen({ report, code }: Awaited<ReturnType<typeof bench>>, ro
   ).toEqual([]);
 }
 
-withServers(
+testUnless(
+  missing,
   "the mode transition and one hop have a ratio",
   async () => {
     expectOneScreen(await bench("transition", "--only", "receive 1,000×1"), 1);
@@ -40,7 +40,8 @@ withServers(
   120_000,
 );
 
-withServers(
+testUnless(
+  missing,
   "events and requests cross the sidecar path of both systems",
   async () => {
     expectOneScreen(await bench("sidecar", "--mix", "events-2k,old-requests", ...SHORT), 2);
@@ -48,7 +49,7 @@ withServers(
   120_000,
 );
 
-withServers("a suite without a matching case fails, and names its cases", async () => {
+testUnless(missing, "a suite without a matching case fails, and names its cases", async () => {
   const { report, code } = await bench("forward", "--only", "nothing");
   expect(failuresOf(report)).toEqual([expect.stringMatching(/no case has "nothing".*\n {2}client→gateway/)]);
   expect(code).toBe(1);
@@ -61,7 +62,8 @@ function measureWith(mapping: { destination: string; weight: string }): Promise<
   return measure([natsServer()], spec, method, { mappings: { "bench.orders.10000": [mapping] } });
 }
 
-withServers(
+testUnless(
+  missing,
   "a changed message makes the measurement of one hop fail",
   async () => {
     const measured = measureWith({ destination: "bench.orders.10001", weight: "100%" });
@@ -70,7 +72,8 @@ withServers(
   30_000,
 );
 
-withServers(
+testUnless(
+  missing,
   "a missing message makes it fail",
   async () => {
     const measured = measureWith({ destination: "bench.orders.10000", weight: "50%" });

@@ -1,7 +1,7 @@
 // Failures between real servers: each is shown everywhere with the same reason code, and
 // docs/operate/troubleshooting.md has the log lines.
 
-import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { whyNoCertificates } from "../../lab/certificates.ts";
 import { whyAbsent } from "../../lab/member.ts";
@@ -9,19 +9,20 @@ import { guardProcesses } from "../../lab/process.ts";
 import { FAILURES } from "../../lab/scenarios/failures/failures.ts";
 import { isWhole, type Tour, walk } from "../../lab/scenarios/failures/tour.ts";
 import { PEERS } from "../../lab/scenarios/failures/world.ts";
+import { describeUnless, whyNo } from "../../lab/skip.ts";
+import { findChromium } from "../../lab/tools/browser.ts";
 
 setDefaultTimeout(240_000);
 guardProcesses();
 
-const why = whyNoCertificates() ?? whyAbsent(PEERS) ?? whyAbsent("isthmus");
-if (why !== undefined) console.error(`SKIPPED the failure tour: ${why}`);
+const why =
+  whyNoCertificates() ?? whyAbsent(PEERS) ?? whyAbsent("isthmus") ?? whyNo("Chromium", findChromium());
 const PAGE = readFileSync(`${import.meta.dir}/../../../docs/operate/troubleshooting.md`, "utf8");
 
-describe.skipIf(why !== undefined)(`the failure tour ${why ?? ""}`.trim(), () => {
+describeUnless(why, "the failure tour", () => {
   let tour: Tour;
   beforeAll(async () => {
     tour = await walk();
-    if (tour.without !== "") console.error(`SKIPPED a surface of the failure tour: ${tour.without}`);
   });
 
   for (const [i, { title, code }] of FAILURES.entries()) {
@@ -30,7 +31,7 @@ describe.skipIf(why !== undefined)(`the failure tour ${why ?? ""}`.trim(), () =>
       expect([...stop.seen].map(([surface, seen]) => [surface, seen?.code])).toEqual(
         [...stop.seen.keys()].map((surface) => [surface, code]),
       );
-      expect(stop.seen.size).toBe(tour.without === "" ? 5 : 4);
+      expect(stop.seen.size).toBe(5);
       expect(isWhole(stop)).toBe(true);
     });
   }

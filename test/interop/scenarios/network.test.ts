@@ -4,10 +4,10 @@ import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { delayLine, type Network, proxy } from "../../lab/network.ts";
 import { freePort } from "../../lab/ports.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { whyNoWan } from "../../lab/wan/wan.ts";
 
 const missing = whyNoWan();
-if (missing !== undefined) console.log(`skipped, the delay line: ${missing}`);
 
 const ROUND_TRIP_MILLIS = 100;
 const BYTES = 200_000;
@@ -32,7 +32,8 @@ async function download(network: Network): Promise<{ connectMillis: number; tota
   return await Bun.spawn([...network.enter, process.execPath, "-e", script]).stdout.json();
 }
 
-test.skipIf(missing !== undefined)(
+testUnless(
+  missing,
   "on the delay line TCP's handshake takes a round trip",
   async () => {
     const network = await delayLine(ROUND_TRIP_MILLIS);

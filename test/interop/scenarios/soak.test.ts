@@ -5,12 +5,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { whyNoCertificates } from "../../lab/certificates.ts";
+import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
-import { describeUnless } from "../../lab/topology/sides.ts";
 
 const TIMEOUT_MILLIS = 180_000;
-const whyNot =
-  whyMissing("2.15") ?? whyNoCertificates() ?? (process.platform === "linux" ? undefined : "it needs Linux");
+const whyNot = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoLinux();
 
 describeUnless(whyNot, "the soak", () => {
   test(

@@ -1,14 +1,15 @@
 // `isthmus import --sidecar`: with the files that it writes, a sidecar logs in to each account of a real
 // nats-server, whose clients and leaf nodes log in as before. packaging/pages.test.ts has two regions.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ConnectionOptions, connect } from "@nats-io/transport-node";
-import { commandFor, HAS_STAND_IN, startWithFile, whyAbsent } from "../../lab/member.ts";
+import { commandFor, startWithFile, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { until } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
@@ -42,7 +43,7 @@ async function leafsAt(port: number) {
   return (leafz as { leafs: { account: string; subscriptions_list?: string[] }[] }).leafs;
 }
 
-describe.skipIf(HAS_STAND_IN || whyAbsent("2.15") !== undefined)("isthmus import --sidecar", () => {
+describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", () => {
   const root = mkdtempSync(join(tmpdir(), "isthmus-sidecar-"));
   const servers: ServerProcess[] = [];
   beforeAll(

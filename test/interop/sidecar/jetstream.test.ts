@@ -14,7 +14,8 @@ import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
-import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
+import { testUnless } from "../../lab/skip.ts";
+import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
@@ -149,40 +150,37 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     }
   });
 
-  test.skipIf(findNatsCli() === undefined)(
-    "objects stay in equal buckets, and reach other ones",
-    async () => {
-      const { user, pass } = loginOf("APP");
-      const object = async (region: Region, ...args: string[]): Promise<string> => {
-        const url = `nats://${user}:${pass}@127.0.0.1:${pair().world.member(region).ports.client}`;
-        const { code, out } = await nats(findNatsCli()!, url, ["object", ...args], 20_000);
-        expect([args, code]).toEqual([args, 0]);
-        return out;
-      };
-      const file = (name: string) => `${pair().world.dir}/${name}`;
-      const put = async (region: Region, bucket: string, text: string, ...more: string[]) => {
-        await Bun.write(file("in"), text);
-        await object(region, "put", bucket, file("in"), "--name=doc", "--force", ...more);
-      };
-      const get = async (region: Region, bucket: string, ...more: string[]) => {
-        await object(region, "get", bucket, "doc", `--output=${file("out")}`, "--force", ...more);
-        return Bun.file(file("out")).text();
-      };
-      for (const region of ["EAST", "WEST"] as const) await object(region, "add", "files");
-      await object("WEST", "add", "far");
-      await flushed();
-      await put("WEST", "files", "of west");
-      await put("EAST", "files", "of east");
-      await flushed();
-      expect([await get("WEST", "files"), await get("EAST", "files")]).toEqual(["of west", "of east"]);
-      expect(await get("EAST", "files", "--js-domain=west")).toBe("of west");
-      expect((await problem("files"))?.reason).toContain(`"east" and "west"`);
-      // Large enough for flow control.
-      const large = "x".repeat(8 << 20);
-      await put("EAST", "far", large, "--js-domain=west");
-      expect((await get("EAST", "far", "--js-domain=west")) === large).toBe(true);
-    },
-  );
+  testUnless(whyNoNatsCli(), "objects stay in equal buckets, and reach other ones", async () => {
+    const { user, pass } = loginOf("APP");
+    const object = async (region: Region, ...args: string[]): Promise<string> => {
+      const url = `nats://${user}:${pass}@127.0.0.1:${pair().world.member(region).ports.client}`;
+      const { code, out } = await nats(findNatsCli()!, url, ["object", ...args], 20_000);
+      expect([args, code]).toEqual([args, 0]);
+      return out;
+    };
+    const file = (name: string) => `${pair().world.dir}/${name}`;
+    const put = async (region: Region, bucket: string, text: string, ...more: string[]) => {
+      await Bun.write(file("in"), text);
+      await object(region, "put", bucket, file("in"), "--name=doc", "--force", ...more);
+    };
+    const get = async (region: Region, bucket: string, ...more: string[]) => {
+      await object(region, "get", bucket, "doc", `--output=${file("out")}`, "--force", ...more);
+      return Bun.file(file("out")).text();
+    };
+    for (const region of ["EAST", "WEST"] as const) await object(region, "add", "files");
+    await object("WEST", "add", "far");
+    await flushed();
+    await put("WEST", "files", "of west");
+    await put("EAST", "files", "of east");
+    await flushed();
+    expect([await get("WEST", "files"), await get("EAST", "files")]).toEqual(["of west", "of east"]);
+    expect(await get("EAST", "files", "--js-domain=west")).toBe("of west");
+    expect((await problem("files"))?.reason).toContain(`"east" and "west"`);
+    // Large enough for flow control.
+    const large = "x".repeat(8 << 20);
+    await put("EAST", "far", large, "--js-domain=west");
+    expect((await get("EAST", "far", "--js-domain=west")) === large).toBe(true);
+  });
 
   test("a switchover keeps a deliver group of another region, and equal names apart", async () => {
     const name = "TWINS";

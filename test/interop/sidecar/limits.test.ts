@@ -12,6 +12,7 @@ import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
+import { seededBytes } from "../../lab/seed.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { descriptionOf, type Layout, SMALLEST, socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -111,7 +112,7 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
 
   test("messages of 8 MB arrive in both directions, with and without headers", async () => {
     const [east, west] = await clients("APP");
-    const body = Buffer.from(crypto.getRandomValues(new Uint8Array(8 * MIB)));
+    const body = seededBytes(8 * MIB);
     const head = headers();
     head.set("Name", "value");
     for (const [from, to] of [

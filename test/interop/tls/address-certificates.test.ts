@@ -1,11 +1,12 @@
 // A list of URLs has a host name and an IP address. The server at the address may have a certificate for
 // either of them.
 
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, whyAbsent } from "../../lab/member.ts";
+import { type JsonObject, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { loopback as at, freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -14,7 +15,7 @@ guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");
 
-describe.skipIf(HAS_STAND_IN || why !== undefined)("a server that is dialed by its address", () => {
+describeUnless(whyNoIsthmus() ?? why, "a server that is dialed by its address", () => {
   const world = useWorld("each");
   const { dir } = world;
   const start = (name: string, config: JsonObject) =>

@@ -1,7 +1,7 @@
 // Certificates are replaced on disk during operation. New handshakes use the new ones, and existing
 // connections stay open and lose no message.
 
-import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect as dialTls } from "node:tls";
@@ -10,6 +10,7 @@ import { type JsonObject, whyAbsent } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort, freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 
@@ -17,12 +18,11 @@ setDefaultTimeout(60_000);
 guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");
-if (why !== undefined) console.error(`SKIPPED certificates that are renewed: ${why}`);
 
 /** 4 MB a second to each receiver. */
 const LOAD = { batch: 20, everyMillis: 10, body: (number: number) => `${number}`.padEnd(2_000) };
 
-describe.skipIf(why !== undefined)(`certificates that are renewed ${why ?? ""}`.trim(), () => {
+describeUnless(why, "certificates that are renewed", () => {
   const world = useWorld("each");
   const { dir } = world;
   let authority: Authority;

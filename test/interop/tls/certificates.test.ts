@@ -1,7 +1,7 @@
 // Certificates as identity on gateways: verify_and_map, verify_cert_and_check_known_urls and pinned_certs of
 // Isthmus, tested with an unmodified nats-server that dials it.
 
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, test } from "bun:test";
 import { createHash, X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,16 +10,16 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { inbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
 const why = whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED certificates as identity: ${why}`);
 const TEST_MILLIS = 40_000;
 guardProcesses();
 
-describe.skipIf(why !== undefined)("certificates as identity", () => {
+describeUnless(why, "certificates as identity", () => {
   let dir: string;
   let authority: Authority;
   let world: World | undefined;

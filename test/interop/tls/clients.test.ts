@@ -1,7 +1,7 @@
 // Clients with TLS: common client libraries and tools with Isthmus and, to check the tests themselves,
 // with nats-server.
 
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,8 @@ import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
-import { findNatsCli, nats } from "../../lab/tools/nats-cli.ts";
+import { describeUnless, testUnless } from "../../lab/skip.ts";
+import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until, within } from "../../lab/wait.ts";
 
@@ -23,9 +24,6 @@ guardProcesses();
 
 const cli = findNatsCli();
 const noCertificates = whyNoCertificates();
-if (noCertificates !== undefined) console.error(`SKIPPED clients with TLS: ${noCertificates}`);
-if (cli === undefined)
-  console.error("SKIPPED nats command line with TLS: no nats in $NATS_CLI, PATH or .cache");
 
 const KINDS: Kind[] = ["isthmus", "2.15"];
 
@@ -38,7 +36,7 @@ interface Connection {
   readonly reason?: string;
 }
 
-describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates ?? ""}`.trim(), () => {
+describeUnless(noCertificates, "clients with TLS", () => {
   let dir: string;
   let ours: Authority;
   let theirs: Authority;
@@ -57,8 +55,7 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
 
   for (const kind of KINDS) {
     const absent = whyAbsent(kind);
-    if (absent !== undefined) console.error(`SKIPPED ${kind}: ${absent}`);
-    describe.skipIf(absent !== undefined)(kind, () => {
+    describeUnless(absent, kind, () => {
       let member: Member;
       const world = useWorld("each");
 
@@ -345,7 +342,8 @@ describe.skipIf(noCertificates !== undefined)(`clients with TLS ${noCertificates
         expect(ends).toBe(Date.parse(x509Of(server).validTo));
       });
 
-      test.skipIf(cli === undefined)(
+      testUnless(
+        whyNoNatsCli(),
         "the nats command line connects with TLS after and before INFO",
         async () => {
           const tools = ["--tlsca", ours.certificate, "--tlscert", `${alice["cert_file"]}`];

@@ -12,6 +12,7 @@ import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { leafConnect } from "../../lab/raw/raw-leaf.ts";
 import { acceptsPlainText, acceptsTls } from "../../lab/raw/tls-caller.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
@@ -20,7 +21,6 @@ setDefaultTimeout(40_000);
 guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");
-if (why !== undefined) console.error(`SKIPPED wrong TLS: ${why}`);
 
 interface Listener {
   readonly name: "client" | "leaf" | "gateway" | "websocket" | "https";
@@ -49,7 +49,7 @@ const LISTENERS: readonly Listener[] = [
   },
 ];
 
-describe.skipIf(why !== undefined)(`wrong TLS ${why ?? ""}`.trim(), () => {
+describeUnless(why, "wrong TLS", () => {
   let dir: string;
   let ours: Authority;
   let theirs: Authority;

@@ -1,10 +1,11 @@
 // A reload closes the connection to a hub whose certificate the new settings would refuse.
 
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
-import { HAS_STAND_IN, type JsonObject, whyAbsent } from "../../lab/member.ts";
+import { type JsonObject, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -13,7 +14,7 @@ guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");
 
-describe.skipIf(HAS_STAND_IN || why !== undefined)("a connection to a hub", () => {
+describeUnless(whyNoIsthmus() ?? why, "a connection to a hub", () => {
   const world = useWorld("each");
 
   test("is closed when the hub's certificate is no longer pinned", async () => {

@@ -1,13 +1,14 @@
 // Certificates without a subject, as issued by cert-manager and SPIFFE: their names are only in the subject
 // alternative names. Every kind of connection accepts them at both ends, and the monitoring shows them.
 
-import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { inbound } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { acrossLeafs, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
@@ -17,11 +18,10 @@ setDefaultTimeout(40_000);
 guardProcesses();
 
 const why = whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED certificates without a subject: ${why}`);
 
 const SPIFFE = "spiffe://example.org/ns/apps/sa/orders";
 
-describe.skipIf(why !== undefined)("a certificate without a subject", () => {
+describeUnless(why, "a certificate without a subject", () => {
   const single = useWorld("each");
   let authority: Authority;
   let server: JsonObject;

@@ -1,9 +1,9 @@
 // Chromium for the dashboard tests: finds the browser, and opens pages that record their errors.
 
-import { describe } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import { describeUnless, whyNo } from "../skip.ts";
 import { CACHE_DIR } from "./nats-server.ts";
 
 /** A package that contains the browser, so that the package registry is the only source of downloads. */
@@ -24,14 +24,9 @@ export function findChromium(): string | undefined {
   return candidates.find((path) => path !== undefined && existsSync(path));
 }
 
-/** A describe block that needs a browser. Without one its tests fail in CI, and are skipped with a message
- *  elsewhere. */
+/** A describe block that needs a browser. */
 export function describeInBrowser(title: string, cases: () => void): void {
-  if (findChromium() !== undefined) return void describe(title, cases);
-  const why = "no Chromium in $CHROMIUM, .cache or PATH; run: bun test/lab/tools/fetch.ts";
-  if (process.env["CI"] === "true") throw new Error(`${title}: ${why}`);
-  console.error(`SKIPPED ${title}: ${why}`);
-  describe.skip(`${title} (${why})`, cases);
+  describeUnless(whyNo("Chromium", findChromium()), title, cases);
 }
 
 export async function launchBrowser(): Promise<Browser> {

@@ -13,6 +13,10 @@ export function findNatsCli(): string | undefined {
   return candidates.find((path) => path !== undefined && existsSync(path));
 }
 
+export function whyNoNatsCli(): string | undefined {
+  return findNatsCli() === undefined ? "there is no nats command line" : undefined;
+}
+
 /** Runs the tool until it exits. It doesn't use the caller's contexts and doesn't wait for terminal input. */
 export async function nats(
   cli: string,

@@ -17,8 +17,6 @@ export function cachedTool(name: string): string {
 }
 
 export const PROMTOOL = findTool("promtool");
-export const NO_PROMTOOL =
-  "no promtool in $PROMTOOL, PATH or .cache; run: bun test/lab/tools/fetch.ts promtool";
 
 /** The text of /metrics by server; "" if the server does not answer. */
 export type Scrapes = Readonly<Record<string, string>>;

@@ -2,6 +2,7 @@
 // appliance is L, R or both, as hub of the outer cluster or as its spoke (sidecar).
 
 import { HAS_STAND_IN, type Kind } from "../member.ts";
+import { describeUnless } from "../skip.ts";
 import type { ClusterSpec, LeafLink } from "./description.ts";
 import { describeWith } from "./sides.ts";
 import { World } from "./world.ts";
@@ -74,16 +75,13 @@ export const SIDECAR_PATHS: readonly Path[] = [
 const NO_SIDECAR =
   "a nats-server as spoke does not keep its hub told of the interest behind its gateways, Isthmus does";
 
-/** Runs `cases` with each of these paths. Paths with a sidecar are left out if a nats-server runs in place of
+/** Runs `cases` with each of these paths. Paths with a sidecar are skipped if a nats-server runs in place of
  *  Isthmus. */
 export function alongPaths(paths: readonly Path[], cases: (path: Path) => void): void {
   for (const path of paths) {
     const needsIsthmus = path.left.sidecar === true || path.right.sidecar === true;
-    if (needsIsthmus && HAS_STAND_IN) {
-      console.error(`SKIPPED ${path.title}: ${NO_SIDECAR}`);
-      continue;
-    }
-    describeWith(path.title, kindsOnPath(path), () => cases(path));
+    if (needsIsthmus && HAS_STAND_IN) describeUnless(NO_SIDECAR, path.title, () => cases(path));
+    else describeWith(path.title, kindsOnPath(path), () => cases(path));
   }
 }
 

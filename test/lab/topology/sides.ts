@@ -1,7 +1,8 @@
 // The peers with which every interop test runs, and the messages for peers that are not installed.
 
-import { afterAll, afterEach, describe } from "bun:test";
+import { afterAll, afterEach } from "bun:test";
 import { describeKind, type Kind, whyAbsent } from "../member.ts";
+import { ALLOWED_SKIPS, describeUnless, testUnless } from "../skip.ts";
 import { OLD_LINES, OLD_MARK } from "../tools/nats-server.ts";
 import { World } from "./world.ts";
 
@@ -43,11 +44,13 @@ export function againstPeers(
   }
 }
 
-/** A describe block that needs servers of these kinds. If one is an old nats-server, the block exists only in
+/** A describe block that needs servers of these kinds. If one is an old nats-server, the block runs only in
  *  `bun run test old`. */
 export function describeWith(title: string, kinds: readonly Kind[], cases: () => void): void {
   if (!OLD_LINES.some((line) => kinds.includes(line))) describeIfInstalled(title, kinds, cases);
   else if (process.env["ISTHMUS_TEST_OLD"]) describeIfInstalled(`${title} ${OLD_MARK}`, kinds, cases);
+  // One skipped test stands for the block, whose setup must not run.
+  else testUnless(ALLOWED_SKIPS.oldRelease, title, () => {});
 }
 
 /** A describe block that is skipped with a message if a server is not installed. */
@@ -57,13 +60,6 @@ export function describeIfInstalled(title: string, kinds: readonly Kind[], cases
     title,
     cases,
   );
-}
-
-/** A describe block that is skipped with a message if there is a reason. */
-export function describeUnless(why: string | undefined, title: string, cases: () => void): void {
-  if (why === undefined) return void describe(title, cases);
-  console.error(`SKIPPED ${title}: ${why}`);
-  describe.skip(`${title} (${why})`, cases);
 }
 
 export function peer(kind: Kind, servers: 1 | 3): PeerSpec {

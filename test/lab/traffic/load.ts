@@ -1,7 +1,8 @@
 // Load for a slow link: flows from one region to the other, each at its own rate and for its own time.
 
-import { randomBytes } from "node:crypto";
 import type { NatsConnection } from "@nats-io/transport-node";
+import { below, SeededRandom } from "../../../src/lib/random.ts";
+import { seededBytes, TEST_SEED } from "../seed.ts";
 import type { LinkWorld } from "../topology/link-world.ts";
 import { ageMillis, type Delivery, deliveryOf } from "./delivery.ts";
 import { Flow } from "./flow.ts";
@@ -93,7 +94,7 @@ export class Load {
 /** Both kinds begin with the number and the time. */
 function bodyOf({ body }: Offer, number: number, at: number): Uint8Array {
   if (body === "event") return Buffer.from(JSON.stringify(eventOf(number, at)));
-  const data = randomBytes(body);
+  const data = seededBytes(body);
   data.write(`${number} ${at.toFixed(4)} `, "latin1");
   return data;
 }
@@ -101,7 +102,8 @@ function bodyOf({ body }: Offer, number: number, at: number): Uint8Array {
 const CITIES = ["Berlin", "Lisbon", "Oslo", "Vienna", "Dublin", "Madrid"] as const;
 
 function eventOf(number: number, at: number): object {
-  const some = (most: number): number => Math.floor(Math.random() * most);
+  const random = new SeededRandom(TEST_SEED + number);
+  const some = (most: number): number => below(random, most);
   return {
     number,
     at: Number(at.toFixed(4)),

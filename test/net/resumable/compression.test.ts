@@ -2,11 +2,11 @@
 // it.
 
 import { expect, test } from "bun:test";
-import { randomBytes } from "node:crypto";
 import { constants, createZstdCompress } from "node:zlib";
 import { Compression } from "../../../src/net/resumable/compression.ts";
 import { Frame } from "../../../src/net/resumable/frame.ts";
 import { PLAIN_BYTES_MAX, ZstdDecoder, ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
+import { seededBytes } from "../../lab/seed.ts";
 
 function messageOf(number: number): Buffer {
   const body = JSON.stringify({ device: `d${number % 40}`, temperature: Math.sin(number), state: "running" });
@@ -31,7 +31,7 @@ test("single messages become several times smaller, since those before are known
 test("random data is sent as it is, apart from an attempt now and then", () => {
   const compression = new Compression();
   compression.encode(messageOf(0), 1);
-  const frames = Array.from({ length: 100 }, () => compression.encode(randomBytes(5_000), 1)[0]);
+  const frames = Array.from({ length: 100 }, () => compression.encode(seededBytes(5_000), 1)[0]);
   expect(frames.filter((frame) => frame !== Frame.Plain).length).toBeLessThan(6);
 });
 

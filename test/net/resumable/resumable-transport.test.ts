@@ -1,7 +1,6 @@
 // A resumable link and its connections: a refused login, a thin link, and a peer that breaks the protocol.
 
 import { expect, spyOn, test } from "bun:test";
-import { randomBytes } from "node:crypto";
 import fc from "fast-check";
 import {
   acknowledgeFrame,
@@ -11,6 +10,7 @@ import {
   openFrame,
 } from "../../../src/net/resumable/frame.ts";
 import { ZstdEncoder } from "../../../src/net/resumable/zstd.ts";
+import { seededBytes } from "../../lab/seed.ts";
 import { Connection, End, pass, Time } from "./wire.ts";
 
 const REFUSAL = "-ERR 'Authorization Violation'\r\n";
@@ -56,7 +56,7 @@ test("a login that is refused leaves the connection that works", () => {
 
 test("what arrives while the peer is asked to go on elsewhere is acknowledged when it has come again", () => {
   const { time, dialer, acceptor, first, move } = connected();
-  const content = randomBytes(1_000_000);
+  const content = seededBytes(1_000_000);
   let left = acceptor.write(content);
   const next = new Connection(time, acceptor.transport);
   dialer.transport.ask(next.near);
@@ -114,7 +114,7 @@ test("a large chunk takes longer than ten seconds over a thin link, and arrives"
   const [dialer, acceptor] = [new End(time, ""), new End(time, "peer")];
   const thin = new Connection(time, acceptor.transport, null, 4_000);
   dialer.transport.begin(thin.near);
-  const content = randomBytes(200_000);
+  const content = seededBytes(200_000);
   let left = content;
   pass(time, 60_000, [dialer, acceptor], () => {
     left = dialer.write(left) as typeof left;
@@ -134,7 +134,7 @@ test.each([
   const [dialer, acceptor] = [new End(time, "", { compression: "auto" }), new End(time, "peer")];
   const connection = new Connection(time, acceptor.transport, null, bytesPerSecond);
   dialer.transport.begin(connection.near);
-  const content = Buffer.from(randomBytes(100_000).toString("hex"));
+  const content = Buffer.from(seededBytes(100_000).toString("hex"));
   let left = content;
   pass(time, 10_000, [dialer, acceptor], () => {
     left = dialer.write(left) as typeof left;
@@ -233,6 +233,7 @@ test("whatever a peer sends, in whatever chunks, is read or ends the link", () =
       expect(dialer.received.length).toBeLessThanOrEqual(sent.length * 32);
       endings.add(dialer.events[0]?.split(":", 2).join(":") ?? "goes on");
     }),
+    // The seed is fixed, because the runs must reach each ending below.
     { seed: 1, numRuns: 2_000 },
   );
   expect([...endings].toSorted()).toEqual([

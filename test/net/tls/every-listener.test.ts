@@ -1,7 +1,7 @@
 // The same TLS settings have the same effect at every listener, and whenever its TLS begins. A new kind of
 // listener, or a new way to begin TLS, belongs in this table.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,13 +14,13 @@ import type { ListenerKind, ListenerTls } from "../../../src/net/tls/settings.ts
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { acceptsPlainText, acceptsTls, type Call } from "../../lab/raw/tls-caller.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { type FakeSession, Rig } from "../fake-core.ts";
 import { tlsOf } from "../scripts.ts";
 
 setDefaultTimeout(60_000);
 
 const why = whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED TLS of every listener: ${why}`);
 
 /** Where and when TLS begins. */
 interface Way extends Omit<ListenerTls, "context"> {
@@ -70,7 +70,7 @@ function script(session: FakeSession, isOptional: boolean): void {
   session.onLine = (line) => line === "PING" && session.says("PONG");
 }
 
-describe.skipIf(why !== undefined)(`TLS of every listener ${why ?? ""}`.trim(), () => {
+describeUnless(why, "TLS of every listener", () => {
   let dir: string;
   let own: TlsOptions;
   let ours: JsonObject;

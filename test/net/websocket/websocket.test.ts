@@ -12,6 +12,7 @@ import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 import { Rig } from "../fake-core.ts";
@@ -68,9 +69,8 @@ async function expectTraffic(tls: string | null = null): Promise<void> {
 
 const noNats = whyNoNats();
 const why = noNats ?? whyNoCertificates();
-if (why !== undefined) console.error(`SKIPPED leafs over WebSocket: ${why}`);
 
-describe.skipIf(why !== undefined)(`leafs over WebSocket ${why ?? ""}`.trim(), () => {
+describeUnless(why, "leafs over WebSocket", () => {
   let dir: string;
   let ours: Authority;
   let hub: JsonObject;

@@ -2,6 +2,7 @@
 
 import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
+import { seededId } from "../../../lab/seed.ts";
 import { until } from "../../../lab/wait.ts";
 import { accountsOf, type Regions } from "./regions.ts";
 import { COUNT, type Shape } from "./shapes.ts";
@@ -84,7 +85,7 @@ export async function interestIsKnown(regions: Regions): Promise<void> {
   const importsAll = (account: string): boolean =>
     shapes[Number(account.slice(1))]!.imports.some(({ by, subject }) => by === account[0] && subject === ">");
   const accounts = accountsOf(shapes, { crossing: layout.sidecars > 0 }).filter((each) => !importsAll(each));
-  const subject = `probe.${crypto.randomUUID()}`;
+  const subject = `probe.${seededId()}`;
   const probe = async (account: string): Promise<void> => {
     const clients = await Promise.all(layout.regions.map((region) => regions.client(region, account)));
     const heard = new Set<string>();

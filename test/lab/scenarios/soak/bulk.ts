@@ -1,6 +1,7 @@
 // Messages that a link cannot carry: what is lost of them, and what the servers say that they have dropped.
 
 import { countedAt } from "../../monitoring/endpoints.ts";
+import { seededBytes } from "../../seed.ts";
 import { type Delivery, deliveryOf } from "../../traffic/delivery.ts";
 import { Flow } from "../../traffic/flow.ts";
 import { reaches } from "../../traffic/messages.ts";
@@ -59,5 +60,5 @@ export async function withBulk(
 
 /** A payload that compression does not make much shorter. */
 function noise(): string {
-  return crypto.getRandomValues(new Uint8Array((MESSAGE_BYTES * 3) / 4)).toBase64();
+  return seededBytes((MESSAGE_BYTES * 3) / 4).toBase64();
 }

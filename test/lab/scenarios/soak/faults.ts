@@ -16,6 +16,7 @@ import {
 } from "../../faults/faults.ts";
 import type { LinkTap } from "../../faults/link-tap.ts";
 import { commandFor, type Member } from "../../member.ts";
+import { seededId } from "../../seed.ts";
 import { whyNoLastRelease } from "../../tools/last-release.ts";
 import { withGateways } from "../../topology/sidecars.ts";
 import { until } from "../../wait.ts";
@@ -264,7 +265,7 @@ const yielded: Act = (server, { topology }) => topology.east.yield(server);
 
 /** The three steps of certificates-and-passwords.md. */
 async function changePassword({ topology }: Scene): Promise<void> {
-  const [old, next] = [topology.password, crypto.randomUUID()];
+  const [old, next] = [topology.password, seededId()];
   topology.password = next;
   for (const [password, other] of [
     [old, next],
