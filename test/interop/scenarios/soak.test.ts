@@ -21,7 +21,8 @@ describeUnless(whyNot, "the soak", () => {
       const child = Bun.spawn(command, { cwd: REPO_ROOT, timeout: TIMEOUT_MILLIS - 5_000 });
       const [text, code] = await Promise.all([child.stdout.text(), child.exited]);
       rmSync(out, { recursive: true });
-      expect(text).toContain("All promises held.");
+      const lost = /: (\d+) lost, gap/.exec(text)?.[1];
+      expect(text).toContain(`No promise was broken. Excused: the loss of ${lost} of `);
       expect(text).toMatch(/^\| kill: the active server \| 0 \| 1 \|/m);
       expect(code).toBe(0);
     },

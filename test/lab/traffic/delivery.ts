@@ -67,7 +67,7 @@ export function totalOf(deliveries: readonly Delivery[]): Delivery {
   };
 }
 
-function sum(values: readonly number[]): number {
+export function sum(values: readonly number[]): number {
   return values.reduce((a, b) => a + b, 0);
 }
 

@@ -75,12 +75,12 @@ type Delay = readonly [from: number, to: number, millis: number];
 /** The servers of a pair, and the nats-servers beside it. */
 const ELECTORS = /^((east|west) (active|standby)|EAST\d)$/;
 
-/** `broken` has a sentence for each broken promise. */
+/** `broken` has a sentence for each broken promise. `excused` counts the lost messages that break none. */
 export function judge(
   path: Path,
   fates: readonly Fate[],
   round: Circumstances,
-): [Delivery, broken: string[]] {
+): [Delivery, broken: string[], excused: number] {
   const { machineMillis, begunAt } = round;
   const { delays, losses } = exceptionsOf(path, round);
   const isSwitchedOver = round.changed.some((part) => path.parts.includes(part));
@@ -88,12 +88,14 @@ export function judge(
   const note = (what: string, fate: Fate): void => void found.getOrInsert(what, []).push(fate);
   const isOrdered = path.kind === "messages";
   const lags = lagsOf(fates);
+  let excused = 0;
   for (const [i, fate] of fates.entries()) {
     const { since, sentAt, arrivedAt, copies } = fate;
     const undelayedAt = sentAt + TRAVEL_MILLIS + machineMillis;
     const dueAt = delays.reduce(delayed, undelayedAt);
     const gaps = losses.filter(([from]) => from <= dueAt);
     const mayBeLost = gaps.some(([, to]) => since <= to);
+    if (copies === 0 && mayBeLost) excused++;
     if (copies === 0 && !mayBeLost)
       note(gaps.length > 0 ? "were lost after the promised time" : "were lost", fate);
     if (copies > 0 && !mayBeLost && arrivedAt > dueAt + LATE_MILLIS) note("arrived late", fate);
@@ -115,7 +117,7 @@ export function judge(
   const waits = reachedTimes(fates).map((at, i) => at - fates[i]!.sentAt);
   const longestGapMillis = Math.round(longest(waits.filter(Number.isFinite)));
   const unordered = isOrdered ? {} : { reordered: 0, reorderedByMillis: 0 };
-  return [{ ...deliveryOf(fates), ...unordered, longestGapMillis }, broken];
+  return [{ ...deliveryOf(fates), ...unordered, longestGapMillis }, broken, excused];
 }
 
 function delayed(at: number, [from, to, millis]: Delay): number {

@@ -1,7 +1,7 @@
 // Rounds and runs as text: a line for each round, and tables in Markdown for the terminal and the documents.
 
 import { grouped } from "../../../../bench/lib/table.ts";
-import { totalOf } from "../../traffic/delivery.ts";
+import { sum, totalOf } from "../../traffic/delivery.ts";
 import { timeText } from "../pair/outcome.ts";
 import { FAULTS } from "./faults.ts";
 import type { Holding } from "./holdings.ts";
@@ -31,24 +31,38 @@ export function brokenIn({ seed, rounds, broken }: Run): string[] {
 
 export function reportOf(runs: readonly Run[]): string {
   const rounds = runs.flatMap((run) => run.rounds);
-  const sum = (of: "lost" | "counted"): string =>
-    grouped(rounds.reduce((all, { bulk }) => all + bulk[of], 0));
+  const bulk = (of: "lost" | "counted"): string => grouped(sum(rounds.map((round) => round.bulk[of])));
   const broken = runs.flatMap(brokenIn);
   return [
     runsTable(runs),
     faultsTable(rounds),
-    `Full links, and links that were disconnected for too long, lost ${sum("lost")} bulk messages, and the servers counted ${sum("counted")}.`,
+    `Full links, and links that were disconnected for too long, lost ${bulk("lost")} bulk messages, and the servers counted ${bulk("counted")}.`,
     holdingsTable(runs.reduce((longest, run) => (run.seconds > longest.seconds ? run : longest))),
     broken.length === 0
-      ? "All promises held."
-      : `Broken promises:\n\n${broken.map((text) => `- ${text}`).join("\n")}`,
+      ? `No promise was broken. ${excusedText(rounds)}`
+      : `${excusedText(rounds)} Broken promises:\n\n${broken.map((text) => `- ${text}`).join("\n")}`,
   ].join("\n\n");
+}
+
+/** What the verdict leaves out. */
+function excusedText(rounds: readonly Round[]): string {
+  const count = (of: keyof Round["excused"], some = rounds): number =>
+    sum(some.map(({ excused }) => excused[of]));
+  const together = rounds.filter(({ faults }) => faults.length > 1);
+  const [lost, { sent }] = [count("byFaults") + count("byMachine"), totalOf(rounds)];
+  return [
+    `Excused: the loss of ${grouped(lost)} of ${grouped(sent)} messages (${((100 * lost) / sent).toFixed(1)} %).`,
+    `Faults on their path excuse ${grouped(count("byFaults"))}, of which ${grouped(count("byFaults", together))} in rounds with several faults,`,
+    `and delays of the machine ${grouped(count("byMachine"))}.`,
+    `Links with a second fault also lost ${grouped(count("bulk"))} bulk messages, whose count was not checked.`,
+  ].join(" ");
 }
 
 function runsTable(runs: readonly Run[]): string {
   const head = [
     "seed",
     "minutes",
+    "under traffic",
     "rounds",
     "faults",
     "messages",
@@ -56,9 +70,10 @@ function runsTable(runs: readonly Run[]): string {
     "longest delay of the machine",
     "rounds that it explains",
   ];
-  const rows = runs.map(({ seed, seconds, rounds, mirrored }) => [
+  const rows = runs.map(({ seed, seconds, trafficSeconds, rounds, mirrored }) => [
     `${seed}, ${hasTls(seed) ? "TLS" : "in clear"}`,
     seconds / 60,
+    `${Math.round((100 * trafficSeconds) / seconds)} %`,
     rounds.length,
     rounds.flatMap(({ faults }) => faults).length,
     totalOf(rounds).sent,

@@ -4,7 +4,7 @@ import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/failover/times
 import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
 import type { Delivery } from "../../traffic/delivery.ts";
-import { totalOf } from "../../traffic/delivery.ts";
+import { sum, totalOf } from "../../traffic/delivery.ts";
 import { until } from "../../wait.ts";
 import { LOOP } from "../pair/pair.ts";
 import { BulkOutcome } from "./bulk.ts";
@@ -20,6 +20,9 @@ export interface Round extends Delivery {
   readonly machineMillis: number;
   /** Messages of bulk.ts that were lost, and that the servers counted as dropped. */
   readonly bulk: { readonly lost: number; readonly counted: number };
+  /** Lost messages that break no promise: those that a fault on their path excuses, those that the delay of
+   *  the machine explains, and bulk messages on a link with a second fault, whose count is not checked. */
+  readonly excused: { readonly byFaults: number; readonly byMachine: number; readonly bulk: number };
   /** A sentence for each broken promise, and for each that the delay of the machine explains. */
   readonly broken: readonly string[];
   readonly explained: readonly string[];
@@ -61,11 +64,11 @@ export async function runRound(
   const isBusy = machineMillis >= DOUBT_MILLIS;
   const verdicts = traffic.flows.map(([path, flow]) => {
     const { fates, strays } = flow.take();
-    const [delivery, broken] = judge(path, fates, { begunAt, events, changed, machineMillis });
+    const [delivery, broken, excused] = judge(path, fates, { begunAt, events, changed, machineMillis });
     if (strays > 0) broken.push(`${path.name}: ${strays} arrived changed, or from an earlier round`);
     // A pause of this length is one more fault for an election, and a new subscription is no older.
     const isAffected = path.kind === "new subscriptions" || shaken.some((part) => path.parts.includes(part));
-    return { delivery, broken, isExplained: isBusy && isAffected && delivery.duplicated === 0 };
+    return { delivery, broken, excused, isExplained: isBusy && isAffected && delivery.duplicated === 0 };
   });
   const alone = events.filter((event) => event.effect === "nothing" || !isEntangled(event, events));
   const { lost = 0, reordered = 0 } = bulkOf(alone)?.delivery ?? {};
@@ -97,6 +100,11 @@ export async function runRound(
     recoveryMillis,
     machineMillis,
     bulk: { lost, counted },
+    excused: {
+      byFaults: sum(verdicts.map(({ excused }) => excused)),
+      byMachine: sum(verdicts.map((one) => (one.isExplained ? one.delivery.lost - one.excused : 0))),
+      bulk: (bulkOf(events)?.delivery.lost ?? 0) - lost,
+    },
     broken,
     explained,
     isStuck: stuck.length > 0,
@@ -130,11 +138,11 @@ function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[
   return Promise.all(planned.map(act));
 }
 
-/** Waits until all has recovered and all flows deliver, and stops the traffic. `stuck`: why it has given
- *  up. */
+/** Waits under traffic until all has recovered, all flows deliver, and the damping of switchovers has ended.
+ *  Then stops the traffic, so that each message can be judged. `stuck`: why it has given up. */
 export async function recover(
-  topology: Topology,
-  traffic: Traffic,
+  topology: Pick<Topology, "whole">,
+  traffic: Pick<Traffic, "flows" | "stop">,
   overAt = performance.now(),
 ): Promise<[recoveryMillis: number, stuck: string[]]> {
   const flows = traffic.flows.map(([, flow]) => flow);
@@ -144,6 +152,8 @@ export async function recover(
   const recoveredAt = performance.now();
   const areFlowing = (): boolean => flows.every((flow) => flow.hasFlowedSince(recoveredAt));
   await until("all flows deliver", areFlowing, GIVE_UP_MILLIS).catch(giveUp);
+  // The next round needs to know which servers are active, and its promises hold only outside a pause.
+  await topology.whole(GIVE_UP_MILLIS + DAMPING_MILLIS_MAX, true).catch(giveUp);
   await Bun.sleep(AFTER_MILLIS);
   traffic.stop();
   // A last message that never arrives counts as lost.
@@ -151,7 +161,5 @@ export async function recover(
     () => {},
   );
   await Bun.sleep(COPIES_MILLIS);
-  // The next round needs to know which servers are active, and its promises hold only outside a pause.
-  await topology.whole(GIVE_UP_MILLIS + DAMPING_MILLIS_MAX, true).catch(giveUp);
   return [Math.round(recoveredAt - overAt), stuck];
 }

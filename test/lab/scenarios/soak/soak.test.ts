@@ -5,6 +5,7 @@ import type { Fate } from "../../traffic/delivery.ts";
 import { FAULTS } from "./faults.ts";
 import { hasTls, planOf } from "./plan.ts";
 import { type Circumstances, type Effect, type Event, judge } from "./promises.ts";
+import { recover } from "./round.ts";
 
 const LOST = { arrivedAt: Number.POSITIVE_INFINITY, copies: 0 };
 
@@ -34,6 +35,22 @@ test("a message may be lost only in the gap of a fault on its own path", () => {
   expect(broken(6, LOST, { events: [fault(3_000)] })).toBe("were lost after the promised time");
   expect(broken(4, LOST, { events: [fault(3_000, "west")] })).toBe("were lost");
   expect(broken(4, LOST, { events: [fault("wait")] })).toBe("were lost");
+});
+
+test("a lost message counts as excused only if it breaks no promise", () => {
+  const fates = [1_000, 3_000, 4_000, 6_000].map((at): Fate => ({ since: at, sentAt: at, ...LOST }));
+  const path = { name: "flow", kind: "messages", parts: ["east", "SOUTH"] } as const;
+  const round = { begunAt: 0, events: [fault(3_000)], changed: [], machineMillis: 0 };
+  const [{ lost }, , excused] = judge(path, fates, round);
+  expect([lost, excused]).toEqual([4, 2]);
+});
+
+test("the traffic goes on until the damping of switchovers has ended", async () => {
+  const steps: string[] = [];
+  const whole = async (_: number, isUndamped = false) =>
+    void steps.push(isUndamped ? "undamped" : "recovered");
+  await recover({ whole }, { flows: [], stop: () => void steps.push("stop") });
+  expect(steps).toEqual(["recovered", "undamped", "stop"]);
 });
 
 test("the machine makes a gap longer by its delay, and opens none", () => {

@@ -24,6 +24,8 @@ export interface SoakOptions {
 export interface Run {
   readonly seed: number;
   seconds: number;
+  /** The part of `seconds` in which messages were sent. */
+  trafficSeconds: number;
   readonly rounds: (Round & { readonly seed: number })[];
   /** Broken promises that belong to no single round. */
   readonly broken: string[];
@@ -39,7 +41,7 @@ const ROUNDS_A_LOOK = 10;
 export async function soak(options: SoakOptions, print: (line: string) => void): Promise<Run> {
   const { hours, only, out } = options;
   let { seed } = options;
-  const run: Run = { seed, seconds: 0, rounds: [], broken: [], mirrored: 0, holdings: {} };
+  const run: Run = { seed, seconds: 0, trafficSeconds: 0, rounds: [], broken: [], mirrored: 0, holdings: {} };
   const first = planOf(seed, only).planned.map(({ fault }) => fault.name);
   print(`To replay a round: bun run lab soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`);
   print(`Building and starting the servers. The first round has: ${first.join(" + ")}`);
@@ -70,7 +72,7 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
   if (stuck.length > 0) throw new Error(stuck.join("\n"));
   for (const [, flow] of traffic.flows) flow.take();
   await look();
-  const begunAt = performance.now();
+  const [begunAt, secondsBefore] = [performance.now(), traffic.seconds];
   for (let isOver = false; !isOver; ) {
     const { planned, next } = planOf(seed, only);
     const [round, story] = await runRound(topology, traffic, planned);
@@ -79,6 +81,7 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
     if (round.broken.length + round.explained.length > 0 || hours === 0)
       writeFileSync(join(out, `${seed}.log`), story);
     run.seconds = Math.round((performance.now() - begunAt) / 1_000);
+    run.trafficSeconds = Math.round(traffic.seconds - secondsBefore);
     isOver = round.isStuck || run.seconds >= hours * 3_600;
     if (!round.isStuck && (isOver || run.rounds.length % ROUNDS_A_LOOK === 0)) await look();
     writeFileSync(join(out, `${run.seed}.json`), JSON.stringify(run));

@@ -81,6 +81,11 @@ export class Traffic {
     this.#timer = setInterval(() => this.#tick(), TICK_MILLIS);
   }
 
+  /** For how long messages have been sent so far. A tick that a busy machine leaves out does not count. */
+  get seconds(): number {
+    return (this.#ticks * TICK_MILLIS) / 1_000;
+  }
+
   stop(): void {
     clearInterval(this.#timer);
   }
