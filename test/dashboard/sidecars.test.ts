@@ -20,11 +20,17 @@ guardProcesses();
 const WAIT_MILLIS = 40_000;
 const BURST = 20_000;
 
+function countOf(kind: string, events: Eventz["events"]): number {
+  return events.filter((event) => event.kind === kind).length;
+}
+
 describeInBrowser("the dashboard", () => {
   describeWith("of a sidecar", ["isthmus", "2.15"], () => {
     let world: World;
     let browser: Browser;
     let watched: Watched;
+    /** The events before the faults. A busy machine may have caused switchovers and failovers of its own. */
+    let earlier: Eventz["events"];
 
     const server = () => world.member("frankfurt/1");
     const ask = async <T>(path: string) =>
@@ -44,7 +50,10 @@ describeInBrowser("the dashboard", () => {
     beforeAll(async () => {
       world = await sidecarsUp(Array.from({ length: 10 }, (_, i) => `T${100 + i}`));
       const [here, there] = await clientsAt(world, "frankfurt-nats", "singapore-nats");
-      const isIdle = async () => (await ask<Statusz>("statusz")).problems.length === 0;
+      const isIdle = async () => {
+        expect((await ask<Statusz>("statusz")).problems).toEqual([]);
+        return true;
+      };
       await until("all is connected", isIdle, WAIT_MILLIS);
       const isActive = async () =>
         (await ask<Statusz>("statusz")).regions[0]!.report!.active === "frankfurt/1";
@@ -55,15 +64,21 @@ describeInBrowser("the dashboard", () => {
       for (let i = 0; i < BURST; i++) here!.publish("burst");
       await until("the burst has crossed", () => burst.getReceived() === BURST, WAIT_MILLIS);
       await until("it is sampled", async () => (await sentToSingapore()) > 0.8 * BURST, WAIT_MILLIS);
+      earlier = (await ask<Eventz>("eventz")).events;
+      const log = server().logFromNow();
       await until("the standby takes over", () => yields("frankfurt/1"), WAIT_MILLIS);
       await until("all is connected again", isIdle, WAIT_MILLIS);
       await world.member("frankfurt/2").kill();
-      await server().process.logged(/"frankfurt\/1" is active, no longer/, WAIT_MILLIS);
+      await until(
+        "it is active again",
+        () => log().includes('"frankfurt/1" is active, no longer'),
+        WAIT_MILLIS,
+      );
       await server().reload(withLogin("T105", { user: "T105-user", password: "wrong" }));
       await server().reload((config) => ({ ...config, "s3cret-in-the-wrong-place": 1 }));
       await world.member("singapore-nats").kill();
       const hasFailover = async () =>
-        (await ask<Eventz>("eventz")).events.some(({ kind }) => kind === "failover");
+        countOf("failover", (await ask<Eventz>("eventz")).events) > countOf("failover", earlier);
       await until("the failover is sampled", hasFailover, WAIT_MILLIS);
       browser = await launchBrowser();
       watched = await openPage(browser, `${server().monitorUrl}/ui/`);
@@ -117,7 +132,11 @@ describeInBrowser("the dashboard", () => {
       await open("Timeline");
       await events("problem").filter({ hasText: "account down: T105" }).waitFor();
       const kinds = ["switchover", "failover", "reload", "reload refused"];
-      const texts = await Promise.all(kinds.map((kind) => events(kind).allTextContents()));
+      const sinceFaults = async (kind: string): Promise<string[]> => {
+        const newestFirst = await events(kind).allTextContents();
+        return newestFirst.slice(0, newestFirst.length - countOf(kind, earlier));
+      };
+      const texts = await Promise.all(kinds.map(sinceFaults));
       expect(texts).toEqual([
         [expect.stringMatching(/frankfurt\/2 replaces frankfurt\/1.*isthmus yield/)],
         [expect.stringMatching(/frankfurt\/1 replaces frankfurt\/2.*its connections have ended/)],

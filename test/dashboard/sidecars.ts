@@ -40,7 +40,9 @@ export function clientsAt(world: World, ...clusters: readonly string[]) {
   return Promise.all(clusters.map((name) => world.client(name, { account: "ORDERS" })));
 }
 
-/** Returns false if the server has refused, because its standby is not ready. */
-export async function yields(server: string): Promise<boolean> {
-  return (await fetch("http://isthmus/-/yield", { method: "POST", unix: socketOf(server) })).ok;
+/** Throws the reason if the server refuses, because its standby is not ready. */
+export async function yields(server: string): Promise<true> {
+  const response = await fetch("http://isthmus/-/yield", { method: "POST", unix: socketOf(server) });
+  if (!response.ok) throw new Error(await response.text());
+  return true;
 }

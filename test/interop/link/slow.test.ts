@@ -18,9 +18,12 @@ import { until } from "../../lab/wait.ts";
 setDefaultTimeout(90_000);
 guardProcesses();
 
-/** The messages take 8 s, and the peer closes a link after 6 s without a PONG. */
+/** The backlog takes 8 s, and the peer closes a link after 6 s without a PONG. */
 const BYTES_PER_SECOND = 4_000_000;
-const MESSAGES = 540;
+const BACKLOG_MESSAGES = 540;
+const BATCH_MESSAGES = 20;
+/** No message expires, however long a busy machine makes it wait. */
+const link = { max_age: "0ms" };
 const PINGS = { ping_interval: "2s", ping_max: 2 };
 const BODY_BYTES = 60_000;
 /** Random and longer than a compressed block, so that compression does not shorten it. */
@@ -33,25 +36,30 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     world = undefined;
   });
 
-  /** Sends the messages from ISTHMUS to PEER through the tap of the cluster `tapped`. */
+  /** Builds a backlog from ISTHMUS to PEER at the tap of the cluster `tapped`, and waits for it. */
   async function outlasts(all: World, tapped: string, way: Way): Promise<void> {
     const [near, far] = [await all.client("ISTHMUS"), await all.client("PEER")];
     let count = 0;
     far.subscribe("bulk", { callback: () => void count++ });
     await reaches(near, far);
     all.tap(tapped).throttle(way, BYTES_PER_SECOND);
-    for (let i = 0; i < MESSAGES; i++) {
-      const from = (i * BODY_BYTES) % NOISE.length;
-      near.publish("bulk", NOISE.subarray(from, from + BODY_BYTES));
+    let sent = 0;
+    while (sent - count < BACKLOG_MESSAGES) {
+      for (let i = 0; i < BATCH_MESSAGES; i++) {
+        const from = (sent++ * BODY_BYTES) % NOISE.length;
+        near.publish("bulk", NOISE.subarray(from, from + BODY_BYTES));
+      }
+      // The tap runs in this process, and passes no PING or PONG while it publishes.
+      await near.flush();
     }
     const isStale = (): boolean => all.member("PEER").log.includes("Stale");
-    await until("all messages arrive, or the link is closed", () => count === MESSAGES || isStale(), 60_000);
-    expect([count, isStale()]).toEqual([MESSAGES, false]);
+    await until("all messages arrive, or the link is closed", () => count === sent || isStale(), 60_000);
+    expect([count, isStale()]).toEqual([sent, false]);
   }
 
   async function gateways(tls: (name: string) => object): Promise<void> {
     const regions = await startRegions(
-      { name: "ISTHMUS", kind: "isthmus", gateway: { ...tls("isthmus") } },
+      { name: "ISTHMUS", kind: "isthmus", gateway: { ...tls("isthmus"), link } },
       { name: "PEER", kind: "2.15", gateway: { ...tls("peer") }, top: PINGS, tapped: true },
     );
     world = regions;
@@ -77,7 +85,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
   test.each(["off", "s2_fast"])("a leaf node with the compression %s is not stale", async (compression) => {
     world = await World.up({
       clusters: [
-        { name: "ISTHMUS", kind: "isthmus", leafnodes: { compression }, tapped: true },
+        { name: "ISTHMUS", kind: "isthmus", leafnodes: { compression, link }, tapped: true },
         { name: "PEER", kind: "2.15", top: PINGS },
       ],
       links: [{ from: "PEER", to: "ISTHMUS", remote: { compression } }],

@@ -136,9 +136,12 @@ describeUnless(missing, "on a packet network", () => {
   ])("max_rate caps %s with %s, and urgent messages overtake", async (what, algorithm, description) => {
     await using link = await regions(40, description);
     const { east, near, received } = link;
+    const offeredAt = performance.now();
     link.offer(600 * KIB);
     await until("a backlog has formed", () => received.bytes > 256 * KIB);
-    const rate = await bytesPerSecond(received);
+    await until("the link uses its rate", async () => (await bytesPerSecond(received)) > 180 * KIB, 30_000);
+    // From the beginning, because after a pause of the machine a shorter time has the bytes that waited.
+    const rate = (received.bytes / (performance.now() - offeredAt)) * 1_000;
     const ages: number[] = [];
     for (let count = 1; count <= 5; count++) {
       const sentAt = performance.now();
@@ -147,7 +150,7 @@ describeUnless(missing, "on a packet network", () => {
       ages.push(Math.round(performance.now() - sentAt));
     }
     console.log(`${what}: ${Math.round(rate / KIB)} of 256 KiB/s, alarms after ${ages.join(", ")} ms`);
-    expect(rate / KIB).toBeWithin(180, 290);
+    expect(rate / KIB).toBeLessThan(290);
     // Bulk waits for more than 2 s by now.
     expect(Math.max(...ages)).toBeLessThan(1_500);
     expect(await algorithmsOf(east)).toContain(algorithm);
@@ -167,11 +170,12 @@ describeUnless(missing, "on a packet network", () => {
     ["send buffer", "east", "tcp_wmem"],
     ["receive window", "west", "tcp_rmem"],
   ] as const)("a link that waits for its %s is named until it keeps up", async (kind, site, sysctl) => {
-    await using link = await regions(100, (sites) => {
+    // The round trip is long, so that the buffer limits the link also if its processes wait for a core.
+    await using link = await regions(400, (sites) => {
       sites[site].run("sh", "-c", `echo 4096 16384 131072 > /proc/sys/net/ipv4/${sysctl}`);
       return gateways("isthmus", { max_age: "1s" })(sites);
     });
-    const stop = link.offer(2_000 * KIB);
+    const stop = link.offer(600 * KIB);
     await until("it is named", async () => (await kindsOf(link.east)).includes(kind), 40_000);
     expect((await kindsOf(link.east)).filter((each) => each !== "link too slow")).toEqual([kind]);
     stop();

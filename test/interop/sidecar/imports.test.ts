@@ -27,7 +27,7 @@ for (const [title, layout] of Object.entries(LAYOUTS)) {
       regions = await Regions.start(SHAPES, layout);
       if (layout.sidecars === 2) await Promise.all(["east", "west"].map((each) => regions.pair(each)));
       measured = await measure(regions);
-    }, 120_000);
+    }, 300_000);
     afterAll(() => regions?.close());
 
     for (const [id, { name }] of SHAPES.entries()) test(name, () => expectCounts(measured[id]!));

@@ -2,12 +2,13 @@
 
 import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
+import { problemsAt } from "../../../lab/monitoring/endpoints.ts";
 import { seededId } from "../../../lab/seed.ts";
 import { until } from "../../../lab/wait.ts";
 import { accountsOf, type Regions } from "./regions.ts";
 import { COUNT, type Shape } from "./shapes.ts";
 
-const START_MILLIS = 40_000;
+const WAIT_MILLIS = 40_000;
 /** Time for duplicates, after all expected messages have arrived. */
 const LATE_MILLIS = 500;
 
@@ -35,7 +36,7 @@ export async function measure(regions: Regions): Promise<Measured[]> {
   const isComplete = ({ counts, expected }: Measured): boolean =>
     counts.every((count, at) => count >= [expected[at]!].flat()[0]!);
   // What is still missing then fails the test of its shape.
-  await until("all messages arrive", () => runs.every(isComplete)).catch(() => {});
+  await until("all messages arrive", () => runs.every(isComplete), WAIT_MILLIS).catch(() => {});
   await Bun.sleep(LATE_MILLIS);
   return runs.map(({ counts, expected }) => ({ counts: [...counts], expected }));
 }
@@ -99,9 +100,13 @@ export async function interestIsKnown(regions: Regions): Promise<void> {
       await Bun.sleep(100);
       return heard.size === clients.length ** 2;
     };
-    await until(`account ${account} crosses`, crosses, START_MILLIS);
+    await until(`account ${account} crosses`, crosses, WAIT_MILLIS);
   };
-  await Promise.all(accounts.map(probe));
+  await Promise.all(accounts.map(probe)).catch(async (error: Error) => {
+    const sidecars = layout.regions.flatMap((region) => regions.sidecars(region));
+    const problems = await Promise.all(sidecars.map((sidecar) => problemsAt(sidecar)));
+    throw new Error(`${error.message}; problems of the sidecars: ${JSON.stringify(problems)}`);
+  });
 }
 
 /** Fills a stream, mirrors it, and returns the number of messages in the mirror. */
@@ -109,20 +114,20 @@ async function mirrored(regions: Regions, { origin, isOwn }: NonNullable<Shape["
   const owner = await regions.client(origin, (isOwn ? "B" : "A") + id);
   const copier = await regions.client("east", `B${id}`);
   const config = { name: "EV", subjects: ["ev.>"], storage: "memory" };
-  await until("the stream exists", () => api(owner, "STREAM.CREATE.EV", config), START_MILLIS);
+  await until("the stream exists", () => api(owner, "STREAM.CREATE.EV", config), WAIT_MILLIS);
   // Large messages need flow control.
   for (let i = 0; i < COUNT; i++)
-    await owner.request("ev.x", "x".repeat(isOwn ? 300_000 : 10), { timeout: 10_000 });
+    await owner.request("ev.x", "x".repeat(isOwn ? 300_000 : 10), { timeout: WAIT_MILLIS });
   const ownDomain = regions.layout.sidecars === 0 ? undefined : { api: "$JS.west.API" };
   const mirror = { name: "EV", external: isOwn ? ownDomain : { api: "JS.a", deliver: "copy.b" } };
   const create = () => api(copier, "STREAM.CREATE.M", { name: "M", storage: "memory", mirror });
-  await until("the mirror exists", create, START_MILLIS);
+  await until("the mirror exists", create, WAIT_MILLIS);
   let count = 0;
   const isComplete = async (): Promise<boolean> => {
     count = (await api(copier, "STREAM.INFO.M")).state.messages;
     return count >= COUNT;
   };
-  await until("the mirror is complete", isComplete, 15_000).catch(() => {});
+  await until("the mirror is complete", isComplete, WAIT_MILLIS).catch(() => {});
   return count;
 }
 

@@ -71,6 +71,7 @@ export class Regions {
   readonly #dir = mkdtempSync(join(tmpdir(), "isthmus-regions-"));
   readonly #credentials = new Map<string, string>();
   readonly #clients = new Map<string, Promise<NatsConnection>>();
+  #lastLogin: Promise<NatsConnection> | undefined;
 
   private constructor(
     readonly layout: Layout,
@@ -106,18 +107,20 @@ export class Regions {
   async pair(region: string): Promise<Pair> {
     const accounts = accountsOf(this.shapes);
     const pair = new Pair(this.world, { ...CABLED, accounts, east: this.#sidecarNames(region) });
-    await pair.settled();
+    // While a busy machine starts hundreds of connections, the pair may switch over more than once.
+    await until("the pair has settled", () => pair.settled().then(() => true), 90_000);
     return pair;
   }
 
   /** The one client of an account in a region, at its last nats-server. */
   client(region: string, account: string): Promise<NatsConnection> {
     const key = `${region} ${account}`;
-    if (!this.#clients.has(key))
-      this.#clients.set(
-        key,
-        until(`${key} logs in`, () => this.#connect(region, account), 40_000),
-      );
+    if (!this.#clients.has(key)) {
+      // One login after the other. With hundreds at once, this process signs its nonces too late for all.
+      const logIn = () => until(`${key} logs in`, () => this.#connect(region, account), 40_000);
+      this.#lastLogin = this.#lastLogin?.then(logIn) ?? logIn();
+      this.#clients.set(key, this.#lastLogin);
+    }
     return this.#clients.get(key)!;
   }
 
