@@ -38,7 +38,7 @@ testUnless(whyNo("bash", bash), "bash completes commands, flags and files", () =
   expect(completed("isthmus", "check", "--j")).toEqual(["--json"]);
 });
 
-test.skipIf(bash === null)("bash offers the name of a file as it is", () => {
+testUnless(whyNo("bash", bash), "bash offers the name of a file as it is", () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-completion-"));
   try {
     writeFileSync(join(dir, "a *.yaml"), "");

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
+import { testUnless } from "../lab/skip.ts";
 
 setDefaultTimeout(30_000);
 
@@ -83,12 +84,9 @@ describe("install.sh", () => {
   });
 });
 
-test.skipIf(whyNoCertificates() !== undefined)(
-  "certificates.sh takes only hosts and regions for names",
-  () => {
-    for (const name of ["a\nbasicConstraints=CA:TRUE", "../a", "a/O=b", "-a", "a b", "$(>ran)"]) {
-      expect(run("certificates.sh", "made", name).stderr).toContain("is no list of host names");
-      expect(run("certificates.sh", "--region", name, "made").stderr).toContain("a region has only letters");
-    }
-  },
-);
+testUnless(whyNoCertificates(), "certificates.sh takes only hosts and regions for names", () => {
+  for (const name of ["a\nbasicConstraints=CA:TRUE", "../a", "a/O=b", "-a", "a b", "$(>ran)"]) {
+    expect(run("certificates.sh", "made", name).stderr).toContain("is no list of host names");
+    expect(run("certificates.sh", "--region", name, "made").stderr).toContain("a region has only letters");
+  }
+});

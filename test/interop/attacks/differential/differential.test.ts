@@ -7,6 +7,7 @@ import { SeededRandom } from "../../../../src/lib/random.ts";
 import { describeKind, type Kind } from "../../../lab/member.ts";
 import { guardProcesses } from "../../../lab/process.ts";
 import type { RawLink } from "../../../lab/raw/raw-link.ts";
+import { TEST_SEED } from "../../../lab/seed.ts";
 import { describeIfInstalled, useWorld } from "../../../lab/topology/sides.ts";
 import type { World } from "../../../lab/topology/world.ts";
 import { until } from "../../../lab/wait.ts";
@@ -57,7 +58,7 @@ async function compare(world: World, kind: Kind, path: Path, hasFraming: boolean
   };
   expect([await arrives("message"), await arrives("interest")]).toEqual([true, true]);
   const [usual, logOfNats] = [atNats.seen, nats.logFromNow()];
-  const all = [...lines.inNames(), ...lines.random(new SeededRandom(1), RANDOM_LINES)];
+  const all = [...lines.inNames(), ...lines.random(new SeededRandom(TEST_SEED), RANDOM_LINES)];
   if (hasFraming) all.push(...lines.inFraming());
 
   for (const [what, ofTopic] of Map.groupBy(all, topicOf)) {
