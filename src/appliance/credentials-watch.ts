@@ -8,7 +8,7 @@ import type { Core } from "../server/core.ts";
 import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import type { LeafDialRequest, LeafRemote } from "../sessions/leaf/remotes.ts";
 import { type ReloadingServer, switchOverBeforeReload } from "./before-reload.ts";
-import { type CredentialsSet, readCredentials } from "./credentials.ts";
+import { type CredentialsSet, readCredentials, type TenantCheck } from "./credentials.ts";
 import { CHECK_MILLIS, stateOf } from "./watched-files.ts";
 
 /** A connection that forwards messages keeps its old credentials until this long before they expire. It
@@ -38,7 +38,7 @@ export class CredentialsWatch {
 
   /** For a start or reload; changes nothing. Throws an Error that names an unusable file. */
   read(configuration: Configuration): CredentialsSet {
-    return runAtOnce(readCredentials(configuration, this.#newest));
+    return runAtOnce(readCredentials(configuration, this.#newest, false, this.#mayChange));
   }
 
   /** Watches the files of this reading instead of earlier ones. */
@@ -62,12 +62,23 @@ export class CredentialsWatch {
     return request;
   }
 
+  /** A file may change its tenant only to correct a mistake: the cluster has never accepted it, or another
+   *  server has the new tenant under this name. */
+  readonly #mayChange: TenantCheck = (account, clusterAccount) => {
+    const { gateways, leafs } = this.server.core!;
+    if (gateways?.identities.isExpected(account, clusterAccount) === true) return true;
+    const hasForwarded = leafs?.remotes.all.some(
+      (each) => each.options.account === account && each.everConnected,
+    );
+    return hasForwarded !== true && (gateways?.identities.keyOf(account) ?? null) === null;
+  };
+
   /** Ends at once if a reload or stop has replaced the reading meanwhile. */
   async #check(before: CredentialsSet): Promise<void> {
     const now = { at: performance.now(), folders: [...before.listings.keys()].map(stateOf).join() };
     const isRecent = now.at - this.#read.at < before.contents.size * PAUSE_MILLIS_PER_FILE;
     const isQuiet = isRecent && now.folders === this.#read.folders && faultsOf(before) === "";
-    const next = isQuiet ? before : await readInSlices(before);
+    const next = isQuiet ? before : await readInSlices(before, this.#mayChange);
     if (this.#newest !== before) return;
     const { pair } = this.server.core!;
     // A switchover is made for a fixed list of connections.
@@ -112,8 +123,8 @@ export class CredentialsWatch {
   }
 }
 
-async function readInSlices(before: CredentialsSet): Promise<CredentialsSet> {
-  const reading = readCredentials(before.configuration, before, true);
+async function readInSlices(before: CredentialsSet, mayChange: TenantCheck): Promise<CredentialsSet> {
+  const reading = readCredentials(before.configuration, before, true, mayChange);
   for (; ; await Bun.sleep(SLICE_MILLIS)) {
     const read = runSlice(reading, SLICE_MILLIS, () => performance.now());
     if (read !== null) return read.value;

@@ -25,6 +25,8 @@ export interface CredentialsSet {
   readonly listings: ReadonlyMap<string, readonly string[]>;
 }
 
+export type TenantCheck = (account: string, clusterAccount: string) => boolean;
+
 /** A remote while its credentials are chosen. */
 interface Candidate {
   readonly remote: Omit<LeafRemoteOptions, "credentials">;
@@ -37,12 +39,14 @@ interface Candidate {
 /**
  * Reads the files that have changed since `before`. Throws an Error that names the single file of an
  * account that is unusable and has no previous credentials. `isPatient`: an account whose file is missing for
- * the first time stays, because some tools remove a file before they write it again.
+ * the first time stays, because some tools remove a file before they write it again. `mayChange` says
+ * whether the file of an account may now be for that other account of the cluster.
  */
 export function* readCredentials(
   configuration: CredentialsSet["configuration"],
   before: CredentialsSet | null = null,
   isPatient = false,
+  mayChange: TenantCheck = () => false,
 ): Sliced<CredentialsSet> {
   const entries = (configuration.leaf?.remotes ?? []).map(({ tls: _, proxyTls: _proxy, ...entry }) => entry);
   const [contents, listings] = [new Map<string, FileContent>(), new Map<string, readonly string[]>()];
@@ -53,7 +57,7 @@ export function* readCredentials(
     if (file !== null) contents.set(file, readCredentialsFile(file, before?.contents.get(file)));
     const previous = file === null ? null : (before?.logins.get(file) ?? null);
     const content = file === null ? null : contents.get(file)!.content;
-    candidates.push({ remote, isOfFolder, previous, ...choose(file, content, previous) });
+    candidates.push({ remote, isOfFolder, previous, ...choose(remote, content, previous, mayChange) });
     yield;
   }
   // An account with an entry of its own keeps it, and so can have other options than the folder.
@@ -110,13 +114,23 @@ function accountsIn(folder: string, statuses: CredentialsStatus[]): string[] | n
   }
 }
 
-/** A replacement that is unusable or has expired does not displace credentials that work. */
+/** A replacement that is unusable, has expired or is another tenant's does not displace credentials that
+ *  work. The remote that inspects forwards nothing, so it has no tenant. */
 function choose(
-  file: string | null,
+  { credentialsFile: file, account, inspect }: Candidate["remote"],
   content: FileContent["content"] | null,
   previous: LeafCredentials | null,
+  mayChange: TenantCheck,
 ): Pick<Candidate, "credentials" | "fault"> {
   if (typeof content === "string") return { credentials: previous, fault: content };
+  const [from, to] = [previous?.clusterAccount, content?.clusterAccount];
+  if (from !== undefined && to !== undefined && from !== to && inspect !== true && !mayChange(account, to)) {
+    const how = "restart the server, or in a folder remove the file until the account is disconnected";
+    return {
+      credentials: previous,
+      fault: `${file} now belongs to another account, ${to} (if that is intended, ${how})`,
+    };
+  }
   if (content === null || !hasExpired(content) || previous === null || hasExpired(previous))
     return { credentials: content, fault: null };
   return { credentials: previous, fault: `${file}: the new credentials have expired` };

@@ -10,6 +10,7 @@ import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import { credentialsProblems } from "../server/auth/credentials-problems.ts";
+import { wrongAccount } from "../sidecar/cluster-account.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 
@@ -70,8 +71,13 @@ function tlsWarnings(configuration: Configuration): string[] {
 }
 
 function credentialsWarnings(configuration: Configuration): string[] {
-  const { statuses } = runAtOnce(readCredentials(configuration));
-  return [...credentialsProblems(statuses, Date.now())].map(({ reason }) => reason);
+  const { statuses, remotes } = runAtOnce(readCredentials(configuration));
+  // Only a warning: with auth callout, the cluster may choose another account than the one in the file.
+  const mismatches = remotes.flatMap(
+    (each) =>
+      wrongAccount(each, each.credentials?.clusterAccount ?? "", configuration.gateway !== null) ?? [],
+  );
+  return [...[...credentialsProblems(statuses, Date.now())].map(({ reason }) => reason), ...mismatches];
 }
 
 function report(file: string, { digest, diagnostics }: Checked): string {

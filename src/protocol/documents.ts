@@ -2,6 +2,7 @@
 // are ignored, and names match in any case. Sources: gateway.md §1.3, §1.4; client-and-auth.md §1.2, §1.3.
 
 import { textOf } from "../lib/bytes.ts";
+import { IDENTITIES_FIELD } from "./account-identity.ts";
 import { REPORTS_FIELD } from "./report.ts";
 import { resumableVersion } from "./resumable-field.ts";
 
@@ -83,6 +84,8 @@ export interface GatewayInfo {
   resumableVersion: number;
   /** The peer sends and reads reports. */
   hasReports: boolean;
+  /** The peer, a dialer, sends the identities of its accounts. */
+  hasIdentities: boolean;
   /** 0 none, 1 gossip, 2 start, 3 complete. */
   command: number;
   /** Base64 of an account name, or "". */
@@ -102,6 +105,7 @@ export function gatewayInfo(fields: Fields): GatewayInfo {
     interestOnly: flag(fields, "gateway_iom"),
     resumableVersion: resumableVersion(fields),
     hasReports: flag(fields, REPORTS_FIELD),
+    hasIdentities: flag(fields, IDENTITIES_FIELD),
     command: number(fields, "gateway_cmd"),
     commandPayload: text(fields, "gateway_cmd_payload"),
   };

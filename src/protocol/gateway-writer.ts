@@ -3,6 +3,7 @@
 
 import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
+import { IDENTITIES_FIELD } from "./account-identity.ts";
 import { REPORTS_FIELD } from "./report.ts";
 import { resumableField } from "./resumable-field.ts";
 
@@ -28,11 +29,13 @@ const line = (word: string, document: object): string => `${word} ${JSON.stringi
 
 /** Returns the first INFO, which both sides send. `urls` are those of all servers of this cluster.
  *  `gateway_iom` announces that this server switches every account to interest-only mode on its own. With
- *  `offersResumable`, the acceptor can carry the connection in a resumable link. */
+ *  `offersResumable`, the acceptor can carry the connection in a resumable link. With `sendsIdentities`, the
+ *  dialer sends those of its accounts next. */
 export function infoLine(
   self: GatewayIdentity,
   offersResumable = false,
   urls: readonly string[] = [self.url],
+  sendsIdentities = false,
 ): string {
   return line("INFO", {
     server_id: self.serverId,
@@ -52,6 +55,7 @@ export function infoLine(
     gateway_nrp: true,
     gateway_iom: true,
     [REPORTS_FIELD]: true,
+    ...(sendsIdentities ? { [IDENTITIES_FIELD]: true } : {}),
     ...resumableField(offersResumable),
   });
 }

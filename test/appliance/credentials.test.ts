@@ -58,6 +58,24 @@ test("each .creds file is an account, and hidden and other files are ignored", a
   expect(coreOptions(configured(), "ID").accounts.names).toEqual(["$G", "$SYS", "A", "B"]);
 });
 
+test("a file that changes its tenant is not used, unless the caller knows it for a correction", async () => {
+  await write("A.creds", a);
+  const before = read();
+  await write("A.creds", b);
+  const tenantOf = ({ remotes }: CredentialsSet) => remotes[0]!.credentials!.clusterAccount;
+  const refused = read(before);
+  expect([tenantOf(refused), problemsOf(refused)]).toEqual([
+    a.id,
+    [
+      expect.stringContaining(
+        `A: A.creds now belongs to another account, ${b.id} (if that is intended, restart`,
+      ),
+    ],
+  ]);
+  const corrected = runAtOnce(readCredentials(configured(), refused, false, (_, key) => key === b.id));
+  expect([tenantOf(corrected), problemsOf(corrected)]).toEqual([b.id, []]);
+});
+
 test("a Secret volume of Kubernetes is followed when its link changes", async () => {
   for (const version of ["..1", "..2"]) {
     mkdirSync(dir + version);

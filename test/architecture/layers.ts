@@ -14,6 +14,7 @@ export const LAYERS: string[][] = [
   ["net"],
   ["server"],
   ["failover"],
+  ["sidecar"],
   ["routing"],
   ["sessions/client", "sessions/gateway", "sessions/leaf", "sessions/route"],
   ["sessions/common"],

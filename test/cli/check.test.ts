@@ -183,6 +183,17 @@ describe("credentials", () => {
     expect([exitCode, lines[0]]).toEqual([0, expect.stringContaining(text)]);
   });
 
+  test("beside gateways, a file of another account than the public key in its name is a warning", async () => {
+    const operator = await Operator.create(folder);
+    const { id } = await operator.account("SHOP");
+    const file = await operator.credentialsFile(operator.system, "leaf");
+    const gateway = 'gateway: {name: east/1, listen: "127.0.0.1:7222"}\n';
+    const { lines } = await check(gateway + remote(`credentials: ${file}, account: ${id}`));
+    expect(lines.join()).toContain(
+      `warning: ${file} belongs to account ${operator.system.id} of the cluster`,
+    );
+  });
+
   test("an unusable file is a warning in a folder, and an error as the file of an entry", async () => {
     const creds = join(folder, "creds/");
     mkdirSync(creds);

@@ -197,6 +197,10 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
     within("leafnodes", { authorization: { nkey: KEYS[0]!, account: "ONE" } }),
   ],
   ["leafnodes.compression", within("leafnodes", { compression: { mode: "s2_auto" } })],
+  [
+    "gateway.gateways.*.other_operator",
+    within("leafnodes", { remotes: [{ urls: ["nats://127.0.0.1:9"], credentials: "./" }] }),
+  ],
   ["leafnodes.remotes.*.url", remote({})],
   ["leafnodes.remotes.*.inspect", within("leafnodes", { remotes: [{ urls: ["nats://127.0.0.1:9"] }] })],
   ["leafnodes.remotes.*.user", remote({ user: "leaf", password: "l" })],
@@ -310,6 +314,7 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["allow", ["c"]],
   ["deny", ["c"]],
   ["account", "TWO"],
+  ["remote_account", "TWO"],
   ["credentials", "leaf.creds"],
   ["compression.mode", "off"],
   ["rtt_thresholds", ["1ms", "2ms", "3ms"]],

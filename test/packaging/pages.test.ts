@@ -201,6 +201,16 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(check!);
   });
 
+  test.skipIf(findNsc() === undefined)("regions with different operators", async () => {
+    await stage.close();
+    stage = new Stage({});
+    const page = readPage("docs/guide/different-operators.md");
+    const [steps, check] = [sectionOf(page, "An example"), sectionOf(page, "Check it")];
+    // "One side is enough."
+    await stage.follow(steps + exchanged(steps).replace(/^ *other_operator.*\n/m, ""));
+    await stage.follow(check + exchanged(check));
+  });
+
   test("install.sh adds the new lines to each nats-server's own file, and only once", async () => {
     const [once, steps] = partsOf(readPage("docs/guide/sidecar.md"));
     await stage.follow(once! + steps!.split("## 3.")[0]);

@@ -27,6 +27,7 @@ test("all fields of nats-server's INFO are parsed", () => {
     interestOnly: true,
     resumableVersion: 0,
     hasReports: false,
+    hasIdentities: false,
     command: 0,
     commandPayload: "",
   });

@@ -57,6 +57,7 @@ test("the first INFO contains our identity", () => {
     interestOnly: true,
     resumableVersion: 0,
     hasReports: true,
+    hasIdentities: false,
     command: 0,
     commandPayload: "",
   });

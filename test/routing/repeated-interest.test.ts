@@ -24,7 +24,7 @@ function world(by: "hub" | "route") {
     const peer = by === "hub" ? server.rawHub() : server.rawRoute();
     if (by === "hub") peer.send(leafInfoOf("h"));
     peer.readableBytes = readableBytes;
-    if (by === "hub") peer.send(leafInfoOf("h", { connect_info: true, remote_account: "HUB" }));
+    if (by === "hub") peer.send(leafInfoOf("h", { connect_info: true, remote_account: "ACC" }));
     else peer.send('CONNECT {"name":"NX","cluster":"A"}', routeInfoOf("X"));
     return peer;
   };

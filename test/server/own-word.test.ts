@@ -68,6 +68,7 @@ const GATEWAY_INFO: Table = {
   gateway_iom: ["whether it is told all interest at once", false],
   isthmus_resumable: ["nothing: only its CONNECT begins a resumable link", 2],
   isthmus_reports: ["whether it gets our report, within its rules", true],
+  isthmus_identities: ["whether its accounts wait for a comparison, within its rules", true],
   gateway_cmd: ["nothing before the link is up", 1, 2, 3],
   gateway_cmd_payload: ["nothing before the link is up", "QUND"],
 };

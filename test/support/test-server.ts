@@ -382,9 +382,10 @@ export class TestServer {
   /** A hub after the handshake, which has read all interest sent to it. */
   hub(name: string, info: object = {}, second: object = {}): Peer<LeafSession> {
     const peer = this.rawHub();
+    const remote_account = this.core.accounts.text(peer.session.account);
     peer.send(leafInfoOf(name, info));
     peer.received();
-    peer.send(leafInfoOf(name, { ...info, connect_info: true, remote_account: "HUB", ...second }));
+    peer.send(leafInfoOf(name, { ...info, connect_info: true, remote_account, ...second }));
     peer.received();
     return peer;
   }

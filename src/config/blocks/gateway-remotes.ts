@@ -5,7 +5,7 @@ import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts
 import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { name } from "../schema/kinds.ts";
+import { flag, name } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
 import type { GatewaySettings } from "./gateway.ts";
@@ -46,6 +46,11 @@ export const REMOTE = block({
     CHECKS_AGAIN,
   ),
   link: key(GATEWAY_LINK, "Keys that differ from gateway.link for this remote cluster."),
+  other_operator: key(
+    flag(),
+    "The region has another operator, so accounts cross by name and their public keys are not compared.",
+    { touches: "reconnects the region" },
+  ),
   ...RULES,
 });
 
@@ -153,6 +158,13 @@ export function byRemote<T>(
   const own = entries.filter(({ name, link }) => name !== ALL_OTHERS && link !== undefined);
   const remotes = own.map(({ name = "", link }) => [name, build({ ...general, ...link })] as const);
   return { others: build(general), remotes: new Map(remotes) };
+}
+
+/** An entry without `other_operator` has that of the entry for all others. */
+export function sameOperatorOf(entries: readonly RemoteSettings[]): ByRemote<boolean> {
+  const given = entries.filter(({ other_operator }) => other_operator !== undefined);
+  const remotes = new Map(given.map(({ name = "", other_operator }) => [name, !other_operator]));
+  return { others: remotes.get(ALL_OTHERS) ?? true, remotes };
 }
 
 export function buildRemote(gateway: GatewaySettings, remote: RemoteSettings) {

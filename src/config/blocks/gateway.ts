@@ -18,6 +18,7 @@ import {
   knownHosts,
   loginsOf,
   REMOTE,
+  sameOperatorOf,
   urlsOf,
 } from "./gateway-remotes.ts";
 import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
@@ -196,6 +197,7 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   // The last entry of a name counts.
   const entries = [...new Map(gateway.gateways?.map((remote) => [remote.name, remote])).values()];
   const remotes = entries.filter((remote) => remote.name !== name && remote.name !== ALL_OTHERS);
+  const hasCredentials = settings.leafnodes?.remotes?.some(({ credentials }) => credentials !== undefined);
   return {
     name,
     listen: listenAddress(gateway),
@@ -210,6 +212,7 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
     tls: tls === undefined ? null : buildTls(tls),
     rejectUnknown: gateway.reject_unknown,
     rules: buildRules(entries),
+    ...(hasCredentials ? { sameOperator: sameOperatorOf(entries) } : {}),
     connectRetries: gateway.connect_retries,
     connectBackoff: gateway.connect_backoff,
     writeDeadlineMillis: gateway.write_deadline ?? settings.write_deadline,

@@ -86,6 +86,10 @@ const HUB = {
     "Local account that is connected to the hub (default: $G).",
     { aliases: ["local"] },
   ),
+  remote_account: key(
+    name("an account name or public key", "ORDERS"),
+    "The hub's account that the login must belong to. With gateways, the default is the name in account.",
+  ),
   user: key(text("a user name", "leaf"), "User name for the login at the hub, for URLs without a login.", {
     aliases: ["username"],
     needs: "password",
@@ -281,7 +285,7 @@ function checkLogin(
 }
 
 function checkFolder(
-  { credentials, account, inspect }: LeafRemoteSettings,
+  { credentials, account, remote_account, inspect }: LeafRemoteSettings,
   path: Path,
   locations: Locations,
 ): void {
@@ -289,6 +293,7 @@ function checkFolder(
   const refuse = (key: string, remedy: string): void =>
     locations.onKey([...path, key], `cannot be combined with a folder of credentials; ${remedy}`);
   if (account !== undefined) refuse("account", "remove it: each file in the folder names its account");
+  if (remote_account !== undefined) refuse("remote_account", "write a remote of its own for that account");
   if (inspect) refuse("inspect", "write a remote of its own, with a file outside the folder");
 }
 
@@ -327,6 +332,7 @@ export function buildRemote(leaf: LeafSettings, remote: LeafRemoteSettings, inde
     index,
     urls,
     account: remote.inspect ? "" : (remote.account ?? GLOBAL_ACCOUNT),
+    remoteAccount: remote.remote_account ?? null,
     credentialsFile: remote.credentials ?? null,
     nkeySeed: remote.nkey ?? null,
     denyImports: listOf(remote.deny_imports),

@@ -8,7 +8,13 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import { isStandby, lacksAccount, type ServerReport } from "../problems/all-regions.ts";
 
 interface ReportedCause {
-  readonly reason: "cluster-down" | "login-refused" | "unknown-account" | "refused-there" | "cause-unknown";
+  readonly reason:
+    | "cluster-down"
+    | "login-refused"
+    | "unknown-account"
+    | "account-differs"
+    | "refused-there"
+    | "cause-unknown";
   /** The close reason of the region's connection to its cluster; else "". */
   readonly code: string;
 }
@@ -17,6 +23,7 @@ const LOGIN_CODES: ReadonlySet<string> = new Set<CloseReason>([
   "Authentication Failure",
   "Authentication Expired",
   "Credentials Revoked",
+  "Account Mismatch",
 ]);
 
 /** Returns null if the region just has no subscriber. The report of a standby says nothing about that. */
@@ -32,7 +39,9 @@ export function reportedCause(
   const outages = report.problems.filter(({ kind }) => kind === "account down");
   const named = outages.find(({ accounts }) => accounts.includes(name));
   if (named !== undefined) return outageCause(named);
-  if (lacksAccount(author, account, name)) return { reason: "unknown-account", code: "" };
+  if (core.gateways!.identities.differsAt(author.gateway, name))
+    return { reason: "account-differs", code: "" };
+  if (lacksAccount(core, author, account)) return { reason: "unknown-account", code: "" };
   // A report names only the first accounts of a problem.
   const unnamed = outages.filter(({ accounts, count }) => count > accounts.length);
   if (unnamed.length === 1 && report.accountsUp === 0) return outageCause(unnamed[0]!);

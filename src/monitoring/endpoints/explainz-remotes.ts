@@ -35,6 +35,7 @@ const REASONS = {
   "no-interest": "no interest",
   "cluster-down": "that region has lost its cluster in this account",
   "login-refused": "the cluster of that region refuses the login of this account",
+  "account-differs": "in that region this name stands for another account of the cluster",
   "unknown-account": "that region does not have this account, or does not share it with us",
   "refused-there": "a rule of that region denies it",
   "cause-unknown": "no interest, or a problem or rule of that region; run isthmus explain there",

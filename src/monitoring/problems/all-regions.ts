@@ -49,8 +49,11 @@ export function isStandby({ gateway, report: { active } }: ServerReport): boolea
   return active !== "" && active !== gateway;
 }
 
-/** An Isthmus server begins a snapshot for each account that it has and shares. Not for our own report. */
-export function lacksAccount({ session, report }: ServerReport, account: number, name: string): boolean {
+/** An Isthmus server begins a snapshot for each account that it has and shares, unless it waits for their
+ *  identities to agree. Not for our own report. */
+export function lacksAccount(core: Core, { session, report }: ServerReport, account: number): boolean {
+  const name = core.accounts.text(account);
+  if (core.gateways!.identities.isAt(session!.gateway, name)) return false;
   const mode = session!.accounts.get(account)?.mode ?? "Unknown";
   return mode === "Unknown" || mode === "NoInterest" || report.removed.includes(name);
 }

@@ -20,6 +20,9 @@ export const REMEDIES = {
     "check that the nats-servers run and respond, and their certificate and this account's login",
   "account unmatched":
     "spell it as the other regions do, add it there, or keep it at home: leave it out of accounts in gateway.gateways",
+  "account differs":
+    "replace the wrong login (nsc list accounts shows the keys); for a region with another operator, write " +
+    "other_operator: true in its entry",
   "rules differ":
     "give both servers the same rules in gateway.gateways, and reload; a rollout shows this until it ends",
   "credentials unusable":
@@ -67,6 +70,7 @@ export const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "no active server",
   "region down",
   "account down",
+  "account differs",
   "hubs not joined",
   "no progress",
 ]);

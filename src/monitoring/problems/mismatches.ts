@@ -2,15 +2,27 @@
 // while the messages of a whole account stay in their region.
 
 import { arePeers, regionOf } from "../../lib/region-name.ts";
+import { isAccountKey } from "../../protocol/account-identity.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import { configuredRules } from "../../sessions/gateway/rules.ts";
 import { isStandby, lacksAccount, receivedReports, type ServerReport } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
 
-export const MISMATCH_CHECKS = [rulesDiffer, accountsUnmatched];
+export const MISMATCH_CHECKS = [accountsDiffer, rulesDiffer, accountsUnmatched];
 
-const ACCOUNT_KEY = /^A[A-Z2-7]{55}$/;
+/** A login that is refused for its account is listed as `account down`, with the same reason. */
+function* accountsDiffer({ gateways, leafs, inspector }: Core): Iterable<Found> {
+  const mismatches = [...(gateways?.identities.mismatches() ?? [])];
+  if (mismatches.length === 0) return;
+  const hubs = new Map(leafs!.remotes.ofAccounts.map(({ options, session }) => [options.account, session]));
+  for (const { account, about, reason } of mismatches) {
+    const hub = hubs.get(account);
+    const name = (hub && inspector.detailsOf(hub)?.jwtName) || account;
+    const hint = name === account ? "" : `; the cluster calls the account of this file "${name}"`;
+    yield { kind: "account differs", account, about, reason: reason + hint };
+  }
+}
 
 function* rulesDiffer(core: Core): Iterable<Found> {
   if (core.gateways === null) return;
@@ -40,7 +52,7 @@ function* accountsUnmatched(core: Core): Iterable<Found> {
     const shared = regions.filter(({ lists }) => lists.some((list) => list?.has(account) ?? true));
     const isMissing = ({ isKnown, authors, lists }: (typeof regions)[number]): boolean =>
       isKnown &&
-      authors.every((author) => surelyLacks(author, id, account)) &&
+      authors.every((author) => surelyLacks(core, author, id, account)) &&
       // A region may keep its own account of this name at home. That is a fault only if our rules name it.
       (lists.some(Boolean) || authors.every(({ report }) => !report.listsAccounts));
     if (shared.length > 0 && !core.isSystem(id) && shared.every(isMissing))
@@ -49,7 +61,7 @@ function* accountsUnmatched(core: Core): Iterable<Found> {
 }
 
 /** In optimistic mode the snapshots come later. A box with an operator loads an account at its first use. */
-function surelyLacks(author: ServerReport, id: number, account: string): boolean {
-  if (!lacksAccount(author, id, account) || !author.session!.peerInterestOnly) return false;
-  return author.report.accounts > 0 || !ACCOUNT_KEY.test(account);
+function surelyLacks(core: Core, author: ServerReport, id: number, account: string): boolean {
+  if (!lacksAccount(core, author, id) || !author.session!.peerInterestOnly) return false;
+  return author.report.accounts > 0 || !isAccountKey(account);
 }

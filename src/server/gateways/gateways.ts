@@ -24,8 +24,10 @@ import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
 import type { RegionQuota } from "../../sessions/gateway/remote-rows.ts";
 import { type DialRequest, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import { mayGossip } from "../../sessions/gateway/trust.ts";
+import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import { AccountIdentities, type IdentitiesContext } from "../../sidecar/account-identities.ts";
 import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
 import { BRIDGE_WAITS } from "../routes/bridge.ts";
@@ -48,10 +50,11 @@ const OVER_LIMIT: GatewayRefusal = {
   why: "",
 };
 
-interface GatewaysContext extends PeerContext {
+interface GatewaysContext extends PeerContext, IdentitiesContext {
   readonly forwarder: Forwarder;
   readonly routes: Pick<Routes, "ready" | "servers" | "bridge">;
   readonly leafs: {
+    readonly remotes: LeafRemotes;
     readonly all: ReadonlySet<LeafSession>;
     accountsInUse(): number[];
     gatewayJoined(cluster: string): void;
@@ -66,6 +69,7 @@ export class Gateways implements GatewayHost {
   /** Outbound connections whose handshake is done, nearest first. */
   readonly outbounds: GatewayOutbound[] = [];
   readonly regions: ReachedRegions;
+  readonly identities: AccountIdentities;
   readonly #stateLog: RegionStateLog;
   readonly #limits: RegionLimits;
   readonly startWriter: CommandWriter;
@@ -87,6 +91,7 @@ export class Gateways implements GatewayHost {
     const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
     this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
     this.regions = new ReachedRegions(core, this);
+    this.identities = new AccountIdentities(core, this);
     this.#stateLog = new RegionStateLog(core.world.log, () =>
       regionStates({ gateways: this, routes: core.routes }),
     );
@@ -125,6 +130,7 @@ export class Gateways implements GatewayHost {
     const before = this.options;
     this.options = options;
     reviewGateways(this.core, this, before, now);
+    this.identities.reconfigure();
     this.core.regionsChanged();
   }
 
@@ -147,6 +153,7 @@ export class Gateways implements GatewayHost {
   /** Called for a new local account: sends all of its interest to remotes that received "no interest" for
    *  it, and that of the regions to the cluster beside a bridge. */
   accountAdded(account: number): void {
+    this.identities.accountAdded(this.core.accounts.text(account));
     if (this.core.routes.bridge !== null) {
       for (const session of this.outbounds) session.askForInterest(account);
       for (const route of this.core.routes.ready) route.accountAdded(account);
@@ -188,13 +195,9 @@ export class Gateways implements GatewayHost {
     if (this.#info?.options !== options || this.#info.routes !== routes) {
       const all = [options.identity.url, ...routes.map(({ addresses }) => addresses.gateway)];
       const urls = [...new Set(all)].filter((url) => url !== "");
-      const line = (offers: boolean) => bytesOf(infoLine(options.identity, offers, urls));
-      this.#info = {
-        options,
-        routes,
-        greeting: line(offersResumable(options.resumable)),
-        plain: line(false),
-      };
+      const line = (offers: boolean, ids = false) => bytesOf(infoLine(options.identity, offers, urls, ids));
+      const greeting = line(offersResumable(options.resumable));
+      this.#info = { options, routes, greeting, plain: line(false), withIdentities: line(false, true) };
     }
     return this.#info;
   }

@@ -7,7 +7,13 @@ import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import { refusalOf } from "../../sessions/gateway/admission.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { type GatewayOptions, isRemoved, optionsOf, urlKey } from "../../sessions/gateway/options.ts";
+import {
+  comparesAccounts,
+  type GatewayOptions,
+  isRemoved,
+  optionsOf,
+  urlKey,
+} from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { rulesFor } from "../../sessions/gateway/rules.ts";
@@ -65,7 +71,8 @@ function reviewLogin(
   });
 }
 
-/** Whether the connection's region stays, with other rules for this direction. */
+/** Whether the connection's region stays, with other rules for this direction, or another answer to whether
+ *  the identities of accounts are compared. */
 export function reconnects(
   session: GatewayInbound | GatewayOutbound,
   { before, after }: OptionsChange,
@@ -74,6 +81,7 @@ export function reconnects(
   if (isRemoved(before, after, gateway)) return false;
   // A connection that has not sent its name yet could belong to any region.
   if (gateway === "") return !isDeepStrictEqual(before.rules, after.rules);
+  if (comparesAccounts(before, gateway) !== comparesAccounts(after, gateway)) return true;
   // No messages cross between the servers of one region.
   if (isOwnRegion(after.identity.gateway, gateway)) return false;
   const way = session instanceof GatewayInbound ? "in" : "out";

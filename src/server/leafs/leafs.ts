@@ -14,6 +14,7 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import { isPlain, type ResumableOptions } from "../../sessions/common/resumable.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../../sessions/leaf/host.ts";
+import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { InspectSession } from "../../sessions/leaf/inspect-session.ts";
 import type {
   LeafLimits,
@@ -25,6 +26,7 @@ import { RefusedSizes } from "../../sessions/leaf/payload-bound.ts";
 import { type LeafDialRequest, LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import { wrongAccount } from "../../sidecar/cluster-account.ts";
 import type { AccountsOptions } from "../auth/options.ts";
 import { boundsOf } from "../auth/options.ts";
 import type { OpenSocket, PeerContext } from "../common/context.ts";
@@ -44,7 +46,7 @@ const RESUMABLE_LEAFS_MAX = 500;
 interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
   readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
   readonly routes: Pick<Routes, "ready">;
-  readonly gateways: Pick<Gateways, "regions" | "outbounds" | "leafJoined"> | null;
+  readonly gateways: Pick<Gateways, "regions" | "identities" | "outbounds" | "leafJoined"> | null;
   readonly failover: Failover;
   readonly inspector: Inspector;
   readonly pair: Pick<Pair, "admit"> | null;
@@ -227,6 +229,12 @@ export class Leafs implements LeafHost {
   replaceDuplicate(session: LeafAccepted): void {
     const namesakes = this.#ready.get(session.account)?.named(session.remoteName) ?? [];
     closeOlderLeafs(session, namesakes, this.core.world.log);
+  }
+
+  checkAccount({ options, remoteAccount }: HubSession): string | null {
+    const { gateways } = this.core;
+    const wrong = wrongAccount(options, remoteAccount, gateways !== null);
+    return wrong ?? gateways?.identities.loggedIn(options, remoteAccount) ?? null;
   }
 
   leafReady(session: LeafSession, now: Millis): void {

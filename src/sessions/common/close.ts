@@ -24,6 +24,7 @@ export type CloseReason =
   | "Duplicate Remote Gateway"
   | "Wrong Gateway"
   | "Missing Account"
+  | "Account Mismatch"
   | "Incorrect Port"
   | "TLS Handshake Failure"
   | "Missing Gateway INFO"

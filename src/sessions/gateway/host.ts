@@ -1,28 +1,45 @@
 // What gateway sessions use of the server besides its core, and what they report to it.
 
 import type { Millis } from "../../lib/clock.ts";
+import type { AccountIdentity } from "../../protocol/account-identity.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { ResumableOptions } from "../common/resumable.ts";
 import type { GatewayLogin, GatewayRefusal } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
+import type { GatewayOptions } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionQuota } from "./remote-rows.ts";
 import type { GatewayRemotes } from "./remotes.ts";
+import type { SubjectRules } from "./rules.ts";
 
 /** This server's INFO lines. They name the gateway listeners of all servers of this cluster. */
 export interface OwnInfo {
   /** The first line of an accepted connection, which may offer a resumable link. */
   readonly greeting: Uint8Array;
   readonly plain: Uint8Array;
+  /** The first INFO of a dialer that sends the identities of its accounts. */
+  readonly withIdentities: Uint8Array;
+}
+
+/** Decides whether an account's name means the same account at both ends of a connection. */
+export interface IdentityEvents {
+  /** Sends the identities of our accounts, if the connection has announced them. */
+  sendAll(session: GatewayOutbound): void;
+  received(session: GatewayInbound, account: string, identity: AccountIdentity): void;
+  /** Returns the first rules of an account: the session's, or closed ones until the identities agree. */
+  rulesOf(session: GatewayInbound, account: number): SubjectRules;
 }
 
 export interface GatewayHost {
+  /** The current ones. A session keeps those with which it began. */
+  readonly options: GatewayOptions;
   /** Writers of the commands around an interest snapshot, shared by all connections. */
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   readonly info: OwnInfo;
+  readonly identities: IdentityEvents;
   /** The system account's name, which is the same in all regions. */
   readonly systemAccount: string;
   /** How the resumable link to this cluster is used now. */

@@ -19,8 +19,8 @@ export interface InboundAccount {
   wireBytes: number;
   /** Messages that had no receiver here. */
   undelivered: number;
-  /** Rules for messages from the remote. */
-  readonly in: SubjectRules;
+  /** Rules for messages from the remote. They change once if the account waits for its identity. */
+  in: SubjectRules;
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
   readonly transitions: Transitions;

@@ -3,6 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
+import { IDENTITY_FIELD, readIdentity } from "../../protocol/account-identity.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
@@ -17,7 +18,7 @@ import { rulesOf } from "./rules.ts";
 type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
 
 /** A later CONNECT must be a valid login too, but the first one stays that of the connection. Later INFOs
- *  carry nothing new but heartbeats (gateway.md §1.1). */
+ *  carry nothing new but heartbeats and identities (gateway.md §1.1). */
 const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
   AwaitsConnect: {
     ...BEFORE_LOGIN,
@@ -29,7 +30,7 @@ const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>>
     INFO: ["Done", "identify"],
     Late: ["Closed", "timeOut"],
   },
-  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readHeartbeat"] },
+  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readInfo"] },
 };
 
 export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Admitted"> {
@@ -74,10 +75,13 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     session.requestResumable({ side: "acceptor", owner: ownerOf(login), login: entry, options });
   }
 
-  readHeartbeat(now: Millis): void {
+  readInfo(now: Millis): void {
     const { session } = this;
-    if (!isOwnRegion(session.options.identity.gateway, session.gateway)) return;
-    const heartbeat = session.readDocument()?.get(HEARTBEAT_FIELD);
+    const isPeer = isOwnRegion(session.options.identity.gateway, session.gateway);
+    const fields = isPeer || session.sendsIdentities ? session.readDocument() : null;
+    const identity = readIdentity(fields?.get(IDENTITY_FIELD));
+    if (identity !== null) session.host.identities.received(session, ...identity);
+    const heartbeat = isPeer ? fields?.get(HEARTBEAT_FIELD) : undefined;
     if (heartbeat !== undefined) session.host.heartbeatReceived(session, heartbeat, now);
   }
 
@@ -103,6 +107,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     session.version = info.version;
     session.peerInterestOnly = info.interestOnly;
     session.readsReports = info.hasReports;
+    session.sendsIdentities = info.hasIdentities;
     session.ready = true;
     session.reader.messageFault = null;
     session.useServerLimits();

@@ -49,6 +49,8 @@ export class GatewayInbound extends ProtocolSession {
   peerInterestOnly = false;
   /** The peer is an Isthmus server. No other one may get a report. */
   readsReports = false;
+  /** The peer sends the identities of its accounts. */
+  sendsIdentities = false;
   ready = false;
   readonly accounts: InboundAccounts;
   readonly modes = new ModeHistory();
@@ -73,7 +75,7 @@ export class GatewayInbound extends ProtocolSession {
     this.#now = connection.now;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.rules = rulesOf(options, "", core);
-    this.accounts = new InboundAccounts(core.accounts, (account) => newAccount(this.rules.in(account)));
+    this.accounts = new InboundAccounts(core.accounts, (id) => newAccount(host.identities.rulesOf(this, id)));
     const finished = (account: number, what: SnapshotContent) => this.#snapshotSent(account, what);
     this.#interestSender = new GatewayInterestSender(core, egress, finished, (account) =>
       this.rules.in(account),

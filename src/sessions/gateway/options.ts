@@ -1,7 +1,7 @@
 // Options of gateway connections, as plain values.
 
 import type { Millis } from "../../lib/clock.ts";
-import { configuredFor, regionOf } from "../../lib/region-name.ts";
+import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
 import type { LinkOptions } from "../common/lanes/options.ts";
@@ -31,6 +31,9 @@ export interface GatewayOptions {
   readonly rejectUnknown: boolean;
   /** Which subjects may cross to and from each remote. */
   readonly rules: GatewayRuleOptions;
+  /** Whether a region has our operator, so that the identities of accounts are compared. Absent on a server
+   *  that does not log in at a cluster with credentials. */
+  readonly sameOperator?: ByRemote<boolean>;
   /** Time within which CONNECT and INFO must arrive. */
   readonly authTimeoutMillis: Millis;
   /** Number of no-interest subjects after which an account becomes interest-only, for peers without
@@ -56,6 +59,12 @@ export interface ByRemote<T> {
 
 export function optionsOf<T>({ others, remotes }: ByRemote<T>, remote: string): T {
   return configuredFor(remotes, remote) ?? others;
+}
+
+/** Whether the identities of accounts are compared with that gateway. The peer has our operator. */
+export function comparesAccounts({ sameOperator, identity }: GatewayOptions, gateway: string): boolean {
+  if (sameOperator === undefined) return false;
+  return isOwnRegion(identity.gateway, gateway) || optionsOf(sameOperator, gateway);
 }
 
 /** Returns the entry of `gateway.gateways` that lists this gateway or its region. */

@@ -11,7 +11,7 @@ import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { REPORT_FIELD, readReport } from "../../protocol/report.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
-import { urlKey } from "./options.ts";
+import { comparesAccounts, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 
 type OutboundStep = "AwaitsInfo" | "Connecting" | "AwaitsAnswer" | "Done";
@@ -121,7 +121,10 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     const { session } = this;
     // Only now may messages be routed to it: one behind CONNECT would be read as the link's first frame.
     if (!session.host.outboundReady(session, this.#info!)) return session.close("Duplicate Remote Gateway");
-    session.egress.bytes(session.host.info.plain);
+    const { info, identities, options } = session.host;
+    session.sendsIdentities = session.sendsReports && comparesAccounts(options, session.gateway);
+    session.egress.bytes(session.sendsIdentities ? info.withIdentities : info.plain);
+    identities.sendAll(session);
     session.ready = true;
     for (const account of session.host.accountsToAskFor()) session.askForInterest(account);
     session.startPings(now);

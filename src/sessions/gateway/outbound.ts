@@ -40,6 +40,8 @@ export class GatewayOutbound extends ProtocolSession {
   peerInterestOnly = false;
   newReplyPrefix = false;
   sendsReports = false;
+  /** We send the identities of our accounts. */
+  sendsIdentities = false;
   /** The last report of the peer; null before the first one. Only monitoring may read it. */
   report: Report | null = null;
   ready = false;

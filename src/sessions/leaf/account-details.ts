@@ -3,6 +3,7 @@
 
 import { SubjectList } from "../../accounts/permissions/subject-list.ts";
 import { bytesOf } from "../../lib/bytes.ts";
+import { printable } from "../../lib/printable.ts";
 import { type Fields, flag, membersOf, number, readObject, text } from "../../protocol/documents.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 
@@ -23,6 +24,8 @@ export interface ClusterImport {
 }
 
 export interface AccountDetails {
+  /** The name in the account's JWT; "" without one. */
+  readonly jwtName: string;
   /** The valid ones, sorted. Those from the system account are left out: each server has its own. */
   readonly imports: readonly ClusterImport[];
   /** The source of a mapping whose destination matches a source again; null if there is none. */
@@ -56,8 +59,10 @@ export function readAccountDetails(
     .flatMap(importOf)
     .filter(({ exporter }) => exporter !== system);
   const tracked = objectsIn(detail.get("exports")).filter((each) => each.has("service_latency"));
-  const claims = membersOf(membersOf(detail.get("decoded_jwt"))?.get("nats"));
+  const jwt = membersOf(detail.get("decoded_jwt")) ?? new Map();
+  const claims = membersOf(jwt.get("nats"));
   return {
+    jwtName: printable(text(jwt, "name").slice(0, ERROR_CHARACTERS_MAX)),
     payloadMax: number(membersOf(claims?.get("limits")) ?? new Map(), "payload"),
     imports: imports.sort((a, b) => (a.subject < b.subject ? -1 : Number(a.subject > b.subject))),
     repeatedMapping: repeatedMapping(detail.get("mappings")),

@@ -37,6 +37,9 @@ export interface LeafHost {
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer;
   /** Closes an older connection of the same leaf node with an error. */
   replaceDuplicate(session: LeafAccepted): void;
+  /** The hub has accepted the login, and named its account. Returns a sentence that says why that is the
+   *  wrong account; null if the connection may go on. */
+  checkAccount(session: HubSession): string | null;
   /** The handshake is done: the connection now sends and receives messages. */
   leafReady(session: LeafSession, now: Millis): void;
   /** The peer closes the connection because a message was larger than it accepts. */

@@ -102,6 +102,8 @@ export interface LeafRemoteOptions {
   readonly urls: readonly LeafUrl[];
   /** The local account of the connection; "" with `inspect`. */
   readonly account: string;
+  /** The hub's name for the account of the login; absent or null: not configured. */
+  readonly remoteAccount?: string | null;
   readonly credentials: LeafCredentials | null;
   /** The file of the credentials; absent or null: none. */
   readonly credentialsFile?: string | null;

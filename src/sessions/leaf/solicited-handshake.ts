@@ -219,6 +219,8 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     }
     session.remoteAccount = this.#info!.remoteAccount;
     if (session.fence !== null) return session.close("Client Closed");
+    const mismatch = session.host.checkAccount(session);
+    if (mismatch !== null) return session.fail("Account Mismatch", mismatch);
     session.joined(now);
   }
 

@@ -1,0 +1,28 @@
+// The line in which a sidecar tells another Isthmus server which account of its cluster a name stands for.
+// Specification: docs/develop/protocol/reports.md.
+
+/** The field of the dialer's first INFO by which it says that such lines follow. */
+export const IDENTITIES_FIELD = "isthmus_identities";
+export const IDENTITY_FIELD = "isthmus_identity";
+
+/** The public key of an account, or one of three words. `none`: the account has no key here, so there is
+ *  nothing to compare. `unknown`: the cluster has not accepted the login yet. `removed`: it is gone. */
+export type AccountIdentity = AccountKey | "none" | "unknown" | "removed";
+
+export type AccountKey = `A${string}`;
+
+export function isAccountKey(text: string): text is AccountKey {
+  return /^A[A-Z2-7]{55}$/.test(text);
+}
+
+export function identityLine(account: string, identity: AccountIdentity): string {
+  return `INFO ${JSON.stringify({ [IDENTITY_FIELD]: [account, identity] })}\r\n`;
+}
+
+/** Returns the account and its identity in a value of IDENTITY_FIELD; null if it has another shape. */
+export function readIdentity(value: unknown): [account: string, identity: AccountIdentity] | null {
+  const [account, identity] = Array.isArray(value) ? value : [];
+  if (typeof account !== "string" || typeof identity !== "string") return null;
+  const isWord = identity === "none" || identity === "unknown" || identity === "removed";
+  return isWord || isAccountKey(identity) ? [account, identity] : null;
+}

@@ -1,0 +1,301 @@
+// On gateways an account is only a name, such as that of a credentials file. Its *identity* is the public key
+// that the cluster gives at the login. Sidecars send each other their identities, and compare them:
+//
+//   - An inbound connection from a region keeps an account closed until both identities are known and agree.
+//     It sends no interest and accepts no message. The other server does the same, so nothing crosses.
+//   - If the peer has another identity, the account stays out of the cluster, unless a region confirms ours.
+//     That also protects the regions that compare nothing.
+//
+// The reasons are in docs/develop/decisions/0053-account-identities.md.
+
+import { NEVER } from "../lib/clock.ts";
+import { arePeers, isOwnRegion, regionOf } from "../lib/region-name.ts";
+import {
+  type AccountIdentity,
+  type AccountKey,
+  identityLine,
+  isAccountKey,
+} from "../protocol/account-identity.ts";
+import type { SessionCore } from "../sessions/common/core.ts";
+import type { IdentityEvents } from "../sessions/gateway/host.ts";
+import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
+import { comparesAccounts, type GatewayOptions } from "../sessions/gateway/options.ts";
+import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
+import { configuredRules, SubjectRules } from "../sessions/gateway/rules.ts";
+import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
+import type { LeafRemote } from "../sessions/leaf/remotes.ts";
+import { forwardsAsSpoke, loginOf } from "./cluster-account.ts";
+
+const UNCONFIRMED = new SubjectRules([], "account identity");
+
+export interface IdentitiesContext extends Pick<SessionCore, "accounts" | "ownAccounts" | "hasAccount"> {
+  readonly options: { readonly leaf: { readonly remotes: readonly LeafRemoteOptions[] } | null };
+  readonly leafs: { readonly remotes: { readonly all: readonly LeafRemote[] } } | null;
+}
+
+interface GatewayConnections {
+  readonly options: GatewayOptions;
+  readonly inbounds: ReadonlySet<GatewayInbound>;
+  readonly outbounds: readonly GatewayOutbound[];
+}
+
+/** The identity that another server has sent for an account. */
+interface Statement {
+  readonly gateway: string;
+  readonly identity: AccountIdentity;
+  /** It is a region under an allow list, whose word must not decide between two other servers. */
+  readonly isUntrusted?: boolean;
+}
+
+/** All maps are by account name. */
+export class AccountIdentities implements IdentityEvents {
+  /** The remote whose login gives an account its identity: its first one with credentials. */
+  #remotes = new Map<string, LeafRemoteOptions>();
+  readonly #own = new Map<string, AccountIdentity>();
+  /** The last identity with which an account could cross. It outlasts the account, as its state on gateway
+   *  connections does. */
+  readonly #last = new Map<string, AccountIdentity>();
+  /** Only for accounts that we have and share, so a region cannot make it grow. */
+  readonly #ofRegions = new WeakMap<GatewayInbound, Map<string, AccountIdentity>>();
+  /** It outlasts the peer: a failover must not let an account in that was kept out. */
+  readonly #ofPeer = new Map<string, Statement>();
+
+  constructor(
+    private readonly core: IdentitiesContext,
+    private readonly gateways: GatewayConnections,
+  ) {
+    this.reconfigure();
+  }
+
+  // ---- our accounts ----
+
+  /** Call it when the accounts or remotes of the core's options have changed. */
+  reconfigure(): void {
+    const { accounts, ownAccounts, options } = this.core;
+    const all = options.leaf?.remotes ?? [];
+    const keyed = all.filter((each) => each.credentials !== null && !each.disabled && forwardsAsSpoke(each));
+    this.#remotes = new Map(keyed.toReversed().map((each) => [each.account, each]));
+    for (const name of this.#own.keys()) if (!this.#has(name)) this.#set(name, "removed");
+    for (const account of ownAccounts) this.accountAdded(accounts.text(account));
+  }
+
+  accountAdded(name: string): void {
+    if (!this.#remotes.has(name)) this.#set(name, "none");
+    else if (this.keyOf(name) === null) this.#set(name, "unknown");
+  }
+
+  /** The cluster has accepted the login of a remote, in the account `actual`. Returns a sentence that says
+   *  why the connection must be closed; null if it may go on. */
+  loggedIn(remote: LeafRemoteOptions, actual: string): string | null {
+    const { account, credentials, credentialsFile } = remote;
+    const first = this.#remotes.get(account);
+    if (first === undefined || credentials === null || !forwardsAsSpoke(remote)) return null;
+    // A login uses the newest content of its file, which the options may not have yet.
+    const isSameFile = credentialsFile === first.credentialsFile;
+    if (!isSameFile && credentials.clusterAccount !== first.credentials!.clusterAccount) return null;
+    this.#set(account, isAccountKey(actual) ? actual : "none");
+    return this.#disputeWithPeer(account);
+  }
+
+  keyOf(name: string): AccountKey | null {
+    const identity = this.#own.get(name) ?? "";
+    return isAccountKey(identity) ? identity : null;
+  }
+
+  #has(name: string): boolean {
+    return this.core.hasAccount(this.core.accounts.idOf(name));
+  }
+
+  #set(name: string, identity: AccountIdentity): void {
+    if (this.#own.get(name) === identity) return;
+    if (identity === "removed") this.#own.delete(name);
+    else this.#own.set(name, identity);
+    const isChanged = isAccountKey(identity) && (this.#last.get(name) ?? identity) !== identity;
+    if (isKnown(identity)) this.#last.set(name, identity);
+    for (const session of [...this.gateways.outbounds]) {
+      if (isChanged && this.#hasForeignInterest(session, name)) closeForChange(session, name);
+      else this.#send(session, name);
+    }
+    for (const session of [...this.gateways.inbounds]) this.#review(session, name, isChanged);
+  }
+
+  /** Whether the region has sent interest for our previous identity, which must not reach the new one. On a
+   *  link that is cut, it may be on its way. */
+  #hasForeignInterest(session: GatewayOutbound, name: string): boolean {
+    if (session.isRegionPeer || !this.#sends(session, name)) return false;
+    const inbound = this.gateways.inbounds.values().find(({ gateway }) => gateway === session.gateway);
+    if (inbound?.ready === true && this.#admits(inbound, name)) return false;
+    const { plainRows = 0, queueRows = 0 } = session.accounts.get(this.core.accounts.idOf(name)) ?? {};
+    return plainRows + queueRows > 0 || session.disconnectedAt !== NEVER;
+  }
+
+  // ---- outbound connections ----
+
+  sendAll(session: GatewayOutbound): void {
+    for (const name of this.#own.keys()) this.#send(session, name);
+  }
+
+  #send(session: GatewayOutbound, name: string): void {
+    if (session.closing !== null || !this.#sends(session, name)) return;
+    session.egress.text(identityLine(name, this.#own.get(name) ?? "removed"));
+  }
+
+  #sends({ sendsIdentities, gateway }: GatewayOutbound, name: string): boolean {
+    return sendsIdentities && this.#shares(gateway, name);
+  }
+
+  #shares(gateway: string, name: string): boolean {
+    const { identity, rules } = this.gateways.options;
+    return (
+      isOwnRegion(identity.gateway, gateway) || configuredRules(rules, gateway)?.accounts?.has(name) !== false
+    );
+  }
+
+  // ---- inbound connections ----
+
+  rulesOf(session: GatewayInbound, account: number): SubjectRules {
+    const rules = session.rules.in(account);
+    return rules.isClosed || this.#admits(session, this.core.accounts.text(account)) ? rules : UNCONFIRMED;
+  }
+
+  #admits(session: GatewayInbound, name: string): boolean {
+    if (!this.#compares(session)) return true;
+    const [own, theirs] = [this.#own.get(name), this.#ofRegions.get(session)?.get(name)];
+    return isKnown(own) && isKnown(theirs) && !differ(own, theirs);
+  }
+
+  received(session: GatewayInbound, name: string, identity: AccountIdentity): void {
+    const { gateway } = session;
+    if (!this.#compares(session)) return;
+    if (arePeers(this.gateways.options.identity.gateway, gateway)) {
+      if (identity === "removed") this.#ofPeer.delete(name);
+      else if (identity !== "unknown") this.#ofPeer.set(name, { gateway, identity });
+    } else this.#receivedFromRegion(session, name, identity);
+    const dispute = this.#disputeWithPeer(name);
+    if (dispute === null) return;
+    for (const { options, session: hub } of this.core.leafs?.remotes.all ?? [])
+      if (options.account === name && hub?.closing === null) hub.fail("Account Mismatch", dispute);
+  }
+
+  #receivedFromRegion(session: GatewayInbound, name: string, identity: AccountIdentity): void {
+    const known = this.#ofRegions.get(session) ?? new Map<string, AccountIdentity>();
+    this.#ofRegions.set(session, known);
+    if (identity === "removed") return void known.delete(name);
+    const isNew = !known.has(name);
+    if (isNew && !(this.#own.has(name) && this.#shares(session.gateway, name))) return;
+    known.set(name, identity);
+    // That server has ignored our identity if it did not have the account then.
+    const back = isNew
+      ? this.gateways.outbounds.find(({ gateway }) => gateway === session.gateway)
+      : undefined;
+    if (back !== undefined) this.#send(back, name);
+    back?.enforcePendingMax();
+    this.#review(session, name);
+  }
+
+  #compares({ sendsIdentities, gateway }: GatewayInbound): boolean {
+    return sendsIdentities && comparesAccounts(this.gateways.options, gateway);
+  }
+
+  /** Gateways cannot take an account's interest and messages back, so only a new connection closes it.
+   *  `isChanged`: our identity is another one than before, so an open account needs a new agreement. */
+  #review(session: GatewayInbound, name: string, isChanged = false): void {
+    if (session.closing !== null || !this.#compares(session) || !this.#own.has(name)) return;
+    const theirs = this.#ofRegions.get(session)?.get(name);
+    const account = this.core.accounts.idOf(name);
+    const state = session.accounts.state(account);
+    const mustClose = isChanged ? !this.#admits(session, name) : differ(this.#own.get(name), theirs);
+    if (mustClose && !state.in.isClosed) return closeForChange(session, name);
+    if (state.in === UNCONFIRMED) state.in = this.rulesOf(session, account);
+    // Does nothing if the account is closed, or has sent its snapshot.
+    session.switchAccount(account, "account-added");
+  }
+
+  // ---- what the other servers say ----
+
+  /** Whether that server of another region has the account, although it may not have sent its interest. */
+  isAt(gateway: string, name: string): boolean {
+    return this.#regionsOn(name).some((each) => each.gateway === gateway);
+  }
+
+  /** Whether that server of another region has another identity for the account. */
+  differsAt(gateway: string, name: string): boolean {
+    return this.#regionsOn(name).some(
+      (each) => each.gateway === gateway && differ(this.#own.get(name), each.identity),
+    );
+  }
+
+  /** Whether the peer or a region has this identity for the account, and no region has our present one. */
+  isExpected(name: string, key: string): boolean {
+    const stated = this.#regionsOn(name).map(({ identity }) => identity);
+    const isUsed = stated.some((identity) => identity === this.keyOf(name));
+    return !isUsed && [this.#ofPeer.get(name)?.identity, ...stated].some((identity) => identity === key);
+  }
+
+  /** For each account, the first region in which no server has our identity and one has another. */
+  *mismatches(): Iterable<{ readonly account: string; readonly about: string; readonly reason: string }> {
+    for (const [account, own] of this.#own) {
+      if (!isAccountKey(own)) continue;
+      const all = this.#regionsOn(account);
+      const agreeing = all.filter(({ identity }) => identity === own).map(({ gateway }) => regionOf(gateway));
+      const other = all.find(
+        (each) => differ(own, each.identity) && !agreeing.includes(regionOf(each.gateway)),
+      );
+      if (other !== undefined)
+        yield { account, about: regionOf(other.gateway), reason: this.#describe(account, other) };
+    }
+  }
+
+  #disputeWithPeer(name: string): string | null {
+    const [own, peer] = [this.#own.get(name), this.#ofPeer.get(name)];
+    if (peer === undefined || !differ(own, peer.identity)) return null;
+    const stated = this.#witnessesOn(name).map(({ identity }) => identity);
+    return stated.includes(own!) && !stated.includes(peer.identity) ? null : this.#describe(name, peer);
+  }
+
+  /** A third party decides which file is wrong. The peer is none: it usually has a copy of our files. */
+  #describe(name: string, other: Statement): string {
+    const own = this.#own.get(name);
+    const file = loginOf(this.#remotes.get(name)!);
+    const thirds = this.#witnessesOn(name).filter(
+      ({ gateway }) => regionOf(gateway) !== regionOf(other.gateway),
+    );
+    const [withUs, withOther] = [own, other.identity].map((key) =>
+      thirds.find((each) => each.identity === key),
+    );
+    const facts = `${file} belongs to account ${own}, but ${name} is ${other.identity} at ${other.gateway}`;
+    if (withOther !== undefined && withUs === undefined)
+      return `${facts} and ${withOther.gateway}, so this file is wrong`;
+    return withUs !== undefined && withOther === undefined
+      ? `${facts}; ${withUs.gateway} agrees with this server, so the file of ${other.gateway} is wrong`
+      : facts;
+  }
+
+  #witnessesOn(name: string): Statement[] {
+    return this.#regionsOn(name).filter(({ isUntrusted }) => !isUntrusted);
+  }
+
+  #regionsOn(name: string): Statement[] {
+    const found: Statement[] = [];
+    for (const session of this.gateways.inbounds) {
+      const identity = this.#ofRegions.get(session)?.get(name);
+      if (identity === undefined) continue;
+      const { tag } = session.rules.in(this.core.accounts.idOf(name));
+      found.push({ gateway: session.gateway, identity, isUntrusted: tag !== null });
+    }
+    return found;
+  }
+}
+
+function isKnown(identity: AccountIdentity | undefined): boolean {
+  return identity !== undefined && identity !== "unknown" && identity !== "removed";
+}
+
+function differ(one: AccountIdentity | undefined, other: AccountIdentity | undefined): boolean {
+  return one !== other && isAccountKey(one ?? "") && isAccountKey(other ?? "");
+}
+
+function closeForChange(session: GatewayInbound | GatewayOutbound, name: string): void {
+  const why = `Reconnecting "${session.gateway}": account "${name}" has crossed with another identity`;
+  session.refuse("Account Mismatch", why, null);
+}
