@@ -225,11 +225,13 @@ export class AccountIdentities implements IdentityEvents {
     );
   }
 
-  /** Whether the peer or a region has this identity for the account, and no region has our present one. */
+  /** Whether the peer or a region has this identity for the account, and no region has our present one. An
+   *  untrusted region cannot overrule the others. */
   isExpected(name: string, key: string): boolean {
-    const stated = this.#regionsOn(name).map(({ identity }) => identity);
-    const isUsed = stated.some((identity) => identity === this.keyOf(name));
-    return !isUsed && [this.#ofPeer.get(name)?.identity, ...stated].some((identity) => identity === key);
+    return [this.#witnessesOn(name), this.#regionsOn(name)].some((regions) => {
+      const isUsed = regions.some(({ identity }) => identity === this.keyOf(name));
+      return !isUsed && [this.#ofPeer.get(name), ...regions].some((each) => each?.identity === key);
+    });
   }
 
   /** For each account, the first region in which no server has our identity and one has another. */

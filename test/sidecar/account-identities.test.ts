@@ -166,6 +166,19 @@ test("a new tenant sends no interest on a connection that was opened for the old
   expect(inbound.session.closing).toBe("Account Mismatch");
 });
 
+test.each([
+  ["B", "us", true],
+  ["us", "foreign", true],
+  ["us", "B", false],
+  ["B", "C", false],
+])("if %s has the new key and %s the old one, a file may change its tenant: %p", (withNew, withOld, may) => {
+  const { server, logIn, connect } = sidecar();
+  logIn(WRONG);
+  connect(withNew).inbound.send(says("ACC", RIGHT));
+  connect(withOld).inbound.send(says("ACC", WRONG));
+  expect(server.core.gateways!.identities.isExpected("ACC", RIGHT)).toBe(may);
+});
+
 test("a login with a corrected file counts before the options have its new content", () => {
   const { server, logIn } = sidecar(["ACC"]);
   const { remote } = server.leafDials[0]!;
