@@ -31,6 +31,7 @@ Changes apply at once, except for the keys below. Connections stay open unless t
 allow them. These changes reconnect a link, which loses messages for up to about a second:
 
 - A region's [rules](regions.md#rules) reconnect the direction that they apply to; with \`allow\`, both.
+- A larger [budget](capacity.md#the-budget-of-a-region) reconnects a region whose interest was refused.
 - An entry of \`leafnodes.remotes\` reconnects to its hub.
 - \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
 

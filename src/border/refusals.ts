@@ -11,7 +11,8 @@ const REFUSALS_MAX = 1_000;
 
 /** Equal fields are the same refusal. No field contains text that a peer has chosen. */
 export interface BudgetRefusal {
-  /** The region, as `gateway.gateways` names it; "" if the limit is that of an account. */
+  /** The region, as `gateway.gateways` names it; "*" for those that it does not list; "" if the limit is
+   *  that of an account. */
   readonly region: string;
   /** An account of this server; "" if the limit is that of a whole region. */
   readonly account: string;

@@ -3,9 +3,9 @@
 
 import { SP } from "../lib/ascii.ts";
 import { copyBytes } from "../lib/bytes.ts";
-import type { NameTable } from "../lib/intern.ts";
 import type { InterestMemory } from "./wasm/interest.ts";
 import {
+  BATCH_COST,
   BATCH_TEXT,
   BATCH_TEXT_BYTES,
   COMMAND,
@@ -13,12 +13,13 @@ import {
   NAME,
   NAME_BYTES,
   NAME_LENGTH,
-  ROWS,
   TEMPLATES,
 } from "./wasm/interest-layout.ts";
 
 /** Bytes copied at first, because only a few may be interest lines. Later copies use all available room. */
 const FIRST_BYTES = 512;
+/** More than any batch costs, and a signed integer of 32 bits. */
+const ROOM_MAX = 1 << 30;
 
 /** The text around account names in commands; see src/interest/wasm/interest-layout.ts. */
 interface Templates {
@@ -85,10 +86,10 @@ export class InterestBatchReader {
     return end !== 0;
   }
 
-  /** Returns the id of the last command's account; 0 if `owner` has no room for another name. */
-  internedBy(accounts: NameTable, owner: number): number {
+  /** Returns the id that `idOf` gives the name of the last command's account. */
+  lookUp(idOf: (buf: Uint8Array, from: number, to: number) => number): number {
     const { bytes, words } = this.#memory;
-    return accounts.internBytes(bytes, NAME, NAME + words[NAME_LENGTH]!, owner);
+    return idOf(bytes, NAME, NAME + words[NAME_LENGTH]!);
   }
 
   /** Sets the account of the next lines. Returns false if its name is too long. */
@@ -103,13 +104,18 @@ export class InterestBatchReader {
 
   /** @hot Reads lines `RS+ account subject` and `RS-` of the account, and adds and removes rows like addOnce
    *  and remove of the store, for this class and owner, without queue and tag. Stops before a line that is
-   *  incomplete or has another form, and before a line that may exceed `room` new rows. Returns the number of
+   *  incomplete, has another form or a long subject, or may raise `cost` above `room`. Returns the number of
    *  bytes read. */
   receiveInterest(cls: number, owner: number, room: number): number {
     const { code, words } = this.#memory;
     const from = this.#at;
     const head = words[NAME_LENGTH]! + 1;
-    this.#at = code.applyLines(this.account, head, from, this.#end, cls, owner, words[ROWS]! + room);
+    this.#at = code.applyLines(this.account, head, from, this.#end, cls, owner, Math.min(room, ROOM_MAX));
     return this.#at - from;
+  }
+
+  /** What the last call of receiveInterest has added to the cost of the owner's rows; it may be negative. */
+  get cost(): number {
+    return this.#memory.words[BATCH_COST]!;
   }
 }

@@ -139,6 +139,11 @@ export class NameTable {
     return bytes;
   }
 
+  /** Returns the length of a name in bytes; 0 for the id 0. */
+  length(id: number): number {
+    return this.#words[id * WORDS + LENGTH]!;
+  }
+
   #has(id: number): boolean {
     return id > 0 && id <= this.#last && (this.#words[id * WORDS + USERS]! > 0 || id === this.#unused);
   }

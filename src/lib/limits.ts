@@ -30,8 +30,8 @@ export const SERVER_PAYLOAD_BYTES = 64 * MIB;
 
 /**
  * Maximum number of known account names, from the configuration and from remotes together. Names of more than
- * 256 bytes count as several. Each remote may add as many names as remain free afterwards (lib/shares.ts);
- * further names are ignored.
+ * 256 bytes count as several. Each peer may add as many names as remain free afterwards (lib/shares.ts);
+ * further names are ignored. A region's budget usually stops it long before.
  */
 export const ACCOUNT_COUNT_MAX = 1_000_000;
 
@@ -54,11 +54,16 @@ export const INTEREST_BYTES_MAX = 3_584 * MIB;
  *  Messages for longer ones are still sent, and the receiver drops them. */
 export const NO_INTEREST_BYTES_MAX = 512;
 
-/** Maximum number of interest entries from one remote cluster. Beyond it the connection is closed. */
-export const REMOTE_INTEREST_MAX = 16_000_000;
+/** Maximum number of interest entries from one route. Beyond it the connection is closed. */
+export const ROUTE_INTEREST_MAX = 16_000_000;
 
-/** The same for all servers of one region together. In a switchover, two of them send its whole interest. */
-export const REGION_INTEREST_MAX = 2 * REMOTE_INTEREST_MAX;
+/** A message from a region of up to this many bytes needs no room in the region's budget, and never waits. */
+export const UNRESERVED_MESSAGE_BYTES = 64 * KIB;
+
+/** Maximum time in milliseconds for which a larger one waits for room; then it is dropped. After 10 s its
+ *  sender would close the connection: that is nats-server's write_deadline, and the silence that ends the
+ *  connection of a resumable link. */
+export const MESSAGE_WAIT_MILLIS = 8_000;
 
 /** Maximum number of gateway names of one listed region, such as `west/1`. Each gets its own copy of a
  *  message. A pair needs two, and more while its servers are replaced under new names. */

@@ -25,8 +25,10 @@ export class DeferredLinks {
 
   constructor(private readonly driver: Driver) {}
 
+  /** Whether no link can read now. Room for a message becomes free in a turn or a tick, so none is missed. */
   get isIdle(): boolean {
-    return this.#links.size === 0;
+    for (const link of this.#links) if (!link.awaitsRoom) return false;
+    return true;
   }
 
   add(link: Link): void {

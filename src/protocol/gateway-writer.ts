@@ -7,6 +7,8 @@ import { IDENTITIES_FIELD } from "./account-identity.ts";
 import { REPORTS_FIELD } from "./report.ts";
 import { resumableField } from "./resumable-field.ts";
 
+export const PONG_LINE = bytesOf("PONG\r\n");
+
 /** The fields that describe this server on gateway connections. */
 export interface GatewayIdentity {
   readonly serverId: string;

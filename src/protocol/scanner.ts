@@ -32,6 +32,9 @@ export abstract class Scanner {
   /** When set, a message or interest line over these limits is no fault: it is left out, and reported here. A
    *  line must still fit into the window. */
   onSkipped: ((isMessage: boolean) => void) | null = null;
+  /** When set, it is asked after each part of an incomplete message whether to keep it; false leaves it out.
+   *  The frame has its line, and `bytes` is the size of line and payload. */
+  keepsMessage: ((bytes: number) => boolean) | null = null;
   /** When set, every message is rejected with this fault before its payload arrives. */
   messageFault: FaultName | null = null;
 
@@ -95,8 +98,17 @@ export abstract class Scanner {
   next(): Op {
     for (;;) {
       const op = this.scan();
-      if (op !== Op.Starved || !this.#refill()) return op;
+      if (op !== Op.Starved) return op;
+      if (this.#refill()) continue;
+      if (this.#chunkAt === this.#chunk.length) this.#forgetChunk();
+      return op;
     }
+  }
+
+  /** An idle connection would otherwise hold on to its last read. */
+  #forgetChunk(): void {
+    this.#chunk = EMPTY;
+    this.#chunkAt = 0;
   }
 
   /** Parses one frame of the window, or returns Starved. */
@@ -131,7 +143,7 @@ export abstract class Scanner {
     const window = this.buf.subarray(this.at, this.end);
     const taken = Buffer.concat([window, this.#chunk.subarray(this.#chunkAt)]);
     this.#offset += this.at;
-    this.#chunkAt = this.#chunk.length;
+    this.#forgetChunk();
     this.#need = this.#scannedBytes = 0;
     this.buf = this.#rest = EMPTY;
     this.at = this.end = 0;
@@ -140,6 +152,8 @@ export abstract class Scanner {
 
   /** Releases all received bytes at the end of the stream, even if the parser is still referenced. */
   drop(): void {
+    // A complete frame may still be in use.
+    if (this.#need > 0 || this.#scannedBytes > 0) this.#freeLargeRest();
     this.#chunk = this.buf = this.#rest = EMPTY;
     this.at = this.end = this.#chunkAt = this.#need = this.#scannedBytes = 0;
   }
@@ -258,7 +272,8 @@ export abstract class Scanner {
     const to = from + frame.size;
     const end = to + CRLF_BYTES;
     if (end > this.end) {
-      this.#need = end - this.at;
+      if (this.keepsMessage?.(end - this.at) === false) this.discard(to - from);
+      else this.#need = end - this.at;
       return Op.Starved;
     }
     const buf = this.buf;
@@ -280,6 +295,7 @@ export abstract class Scanner {
 
   /** Moves behind the line just parsed, and behind `size` bytes of payload unless that is -1. */
   protected discard(size: number): void {
+    this.#need = 0;
     this.at = this.lineEnd;
     this.#skippedBytes = size < 0 ? 0 : size + CRLF_BYTES;
     this.#skipPayload();

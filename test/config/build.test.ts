@@ -1,6 +1,7 @@
 // A configuration file becomes the Configuration of Isthmus, with nats-server's defaults.
 
 import { describe, expect, test } from "bun:test";
+import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
 import { linkOf } from "../../src/config/blocks/link.ts";
 import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
@@ -173,6 +174,7 @@ test("a nats-server configuration written as JSON works unchanged", () => {
     pendingMax: 67_108_864,
     links: { others: linkOf(undefined), remotes: new Map() },
     resumable: { others: resumableOf(undefined), remotes: new Map() },
+    budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
     interestOnlyThreshold: 0,
     remotes: [
       {

@@ -296,6 +296,8 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["link.resume", false],
   ["resume.max_time", "7s"],
   ["resume.max_bytes", "7MB"],
+  ["budget.memory", "77MB"],
+  ["budget.interest", "77MB"],
   ["link.price_per_gb", 7.5],
   ["cluster", "C"],
   ["no_auth_user", "ann"],

@@ -1,5 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { Allowance } from "../../src/border/allowance.ts";
+import { InterestCharge } from "../../src/border/interest-charge.ts";
 import { InterestStore } from "../../src/interest/store.ts";
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
 import { isPrefixedSpace } from "../../src/protocol/subject/reserved.ts";
@@ -10,7 +12,7 @@ import { VECTORS } from "../support/line-vectors.ts";
 const NAME = "ACC";
 const CLASS = 1;
 const OWNER = 9;
-const MANY = 1_000_000;
+const MANY = 8_000_000_000;
 
 /** Processes lines with the batch reader, called as long as it makes progress; returns where it stopped. */
 function toldOf(
@@ -22,11 +24,12 @@ function toldOf(
   room: number,
 ): number {
   const { batchReader } = store;
-  const most = store.rows() + room;
+  let left = room;
   batchReader.isOf(account, bytesOf(NAME));
   for (let at = from; ; at += batchReader.consumed) {
     batchReader.feed(buf, at, to);
-    if (batchReader.receiveInterest(CLASS, OWNER, most - store.rows()) === 0) return at;
+    if (batchReader.receiveInterest(CLASS, OWNER, left) === 0) return at;
+    left -= batchReader.cost;
   }
 }
 
@@ -39,7 +42,9 @@ function toldSlowly(
   to: number,
   room: number,
 ): number {
-  const most = store.rows() + room;
+  const budget = { usualInterest: new Allowance(), longInterest: new Allowance() };
+  budget.usualInterest.max = room;
+  const charge = new InterestCharge(budget);
   let at = from;
   for (;;) {
     const line = /^RS([+-]) ACC ([^\0-\x20]+)\r\n/.exec(Buffer.from(buf.subarray(at, to)).toString("latin1"));
@@ -47,13 +52,15 @@ function toldSlowly(
     const subjectFrom = at + "RS+ ACC ".length;
     const subjectTo = at + line[0].length - 2;
     if (!isValidSubject(buf, subjectFrom, subjectTo)) return at;
+    if (charge.isLong(buf, subjectFrom, subjectTo, 0)) return at;
     const key = { account, buf, from: subjectFrom, to: subjectTo, queue: 0, holder: CLASS, owner: OWNER };
     if (line[1] === "+") {
-      if (store.rows() >= most) return at;
-      store.addOnce({ ...key, tag: 0, weight: 1 });
+      if (!charge.take(buf, subjectFrom, subjectTo, 0)) return at;
+      if (store.addOnce({ ...key, tag: 0, weight: 1 }) === 0) charge.give(buf, subjectFrom, subjectTo, 0);
     } else {
       const row = store.find(key);
       if (row !== 0) store.remove(row);
+      if (row !== 0) charge.give(buf, subjectFrom, subjectTo, 0);
     }
     at += line[0].length;
   }
@@ -79,6 +86,8 @@ const usual = fc
   .map(([sign, name]) => `RS${sign} ACC ${name}\r\n`);
 const odd = fc.constantFrom(
   "RS+ ACC a.b q 1\r\n",
+  ...[15, 16].map((tokens) => `RS+ ACC ${"a.".repeat(tokens)}>\r\n`),
+  ...[256, 257].map((bytes) => `RS+ ACC ${"a".repeat(bytes)}\r\n`),
   "RS+ ACD a.b\r\n",
   "RS+ ACCX a.b\r\n",
   "RS+  ACC a.b\r\n",
@@ -93,12 +102,12 @@ const lines = fc.array(fc.oneof({ weight: 20, arbitrary: usual }, { weight: 1, a
   maxLength: 60,
 });
 
-test("a batch of lines gives the same interest as single lines, up to the first unusual line", () => {
+test("a batch of lines gives the same interest and cost as single lines, up to the first unusual line", () => {
   const fast = new InterestStore(1);
   const slow = new InterestStore(2);
   let account = 0;
   fc.assert(
-    fc.property(lines, fc.nat(5), fc.oneof(fc.nat(8), fc.constant(MANY)), (said, cut, room) => {
+    fc.property(lines, fc.nat(5), fc.oneof(fc.nat(12_000), fc.constant(MANY)), (said, cut, room) => {
       const text = bytesOf(`..${said.join("")}`);
       const to = Math.max(2, text.length - cut);
       account++;

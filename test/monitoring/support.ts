@@ -1,6 +1,7 @@
 // A core without sockets that gets its input as bytes, and the data that the monitoring reads from its
 // surroundings.
 
+import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
 import type { Running } from "../../src/config/running.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";
@@ -151,6 +152,7 @@ export const OPTIONS: CoreOptions = {
     pingMax: 2,
     connectRetries: 0,
     resumable: { others: PLAIN_LINK, remotes: new Map() },
+    budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
     connectBackoff: false,
     pendingMax: 67_108_864,
     links: { others: ONE_LANE, remotes: new Map() },

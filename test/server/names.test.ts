@@ -7,7 +7,7 @@ import { Op } from "../../src/protocol/op.ts";
 import { bytes } from "../support/bytes.ts";
 import { rowOf } from "../support/interest-row.ts";
 import { Desk } from "../support/readings.ts";
-import { complete, start, TestServer } from "../support/test-server.ts";
+import { complete, start, TestServer, url } from "../support/test-server.ts";
 
 /** Gives an account the maximum number of queue group names. */
 function exhaust(server: TestServer, payer: number): void {
@@ -57,7 +57,7 @@ describe("names of queue groups", () => {
     const remote = server.outbound("B");
     const [loud, quiet] = [server.account("ACC"), server.account("ACC2")];
     remote.send("RS+ ACC foo q0 1");
-    exhaust(server, remote.session.id * 2 ** 24 + loud);
+    exhaust(server, remote.session.memory.budget.id * 2 ** 24 + loud);
     remote.send("RS+ ACC foo one 1", "RS+ ACC foo two 1", "RS+ ACC2 foo workers 1", "RS- ACC foo one");
     expect(remote.ended).toBeNull();
     expect([loud, quiet].map((account) => server.core.store.queueGroups(account))).toEqual([1, 1]);
@@ -86,13 +86,13 @@ describe("names of accounts that only a remote has", () => {
     expect([server.core.accounts.count, server.core.store.rows()]).toEqual([before + 1, 0]);
   });
 
-  test("have a limit for each remote, and its connection stays open", () => {
-    const server = new TestServer();
+  test("have a limit for each region, and its connection stays open", () => {
+    const server = new TestServer({ gateway: { remotes: [{ name: "C", urls: [url("c")] }] } });
     const [one, two] = [server.outbound("B"), server.outbound("C")];
     const { accounts } = server.core;
     for (let n = 0; ; n++) {
       const name = bytes(`A${n}`);
-      const id = accounts.internBytes(name, 0, name.length, one.session.id);
+      const id = accounts.internBytes(name, 0, name.length, one.session.memory.budget.id);
       if (id === 0) break;
       accounts.hold(id);
     }

@@ -1,5 +1,6 @@
 // An Isthmus server of a plan, with checks of its output buffers at each turn.
 
+import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
 import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ResumableOptions } from "../../src/sessions/common/resumable.ts";
@@ -148,6 +149,7 @@ function gatewayOptions(options: ApplianceOptions, identity: Identity): GatewayO
     // Enough for all faults of a run: regions that know each other by gossip would give up.
     connectRetries: 20,
     resumable: { others: options.resumable, remotes: new Map() },
+    budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
     connectBackoff: false,
     pendingMax,
     links: { others: SIMULATED_LINK, remotes: new Map() },

@@ -1,5 +1,6 @@
 // A server without sockets, driven by text in virtual time, for the session tests.
 
+import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { Log } from "../../src/lib/log.ts";
@@ -117,6 +118,7 @@ const GATEWAY: GatewayOptions = {
   pingMax: 2,
   connectRetries: 0,
   resumable: { others: PLAIN_LINK, remotes: new Map() },
+  budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
   connectBackoff: false,
   pendingMax: 64 * 1024 * 1024,
   links: { others: ONE_LANE, remotes: new Map() },

@@ -9,9 +9,10 @@ import { flag, name } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
 import type { GatewaySettings } from "./gateway.ts";
+import { BUDGET } from "./gateway-budget.ts";
 import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
 import { RULES, rulesOf } from "./gateway-subjects.ts";
-import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
+import { checkLink, GATEWAY_LINK } from "./link.ts";
 import { buildTls, REMOTE_TLS } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
 import { knownAccounts } from "./users.ts";
@@ -46,6 +47,7 @@ export const REMOTE = block({
     CHECKS_AGAIN,
   ),
   link: key(GATEWAY_LINK, "Keys that differ from gateway.link for this remote cluster."),
+  budget: key(BUDGET, "Keys that differ from gateway.budget for this remote cluster."),
   other_operator: key(
     flag(),
     "The region has another operator, so accounts cross by name and their public keys are not compared.",
@@ -148,15 +150,17 @@ export function buildRules(entries: readonly RemoteSettings[]): GatewayRuleOptio
   return { others: remotes.get(ALL_OTHERS) ?? null, remotes };
 }
 
-/** An entry for all others replaces the keys of the `link` block, like that of a single remote. */
-export function byRemote<T>(
+/** An entry for all others replaces the keys of the block in `gateway`, like that of a single remote. */
+export function byRemote<Block extends "link" | "budget", T>(
   gateway: GatewaySettings,
   entries: readonly RemoteSettings[],
-  build: (link: LinkSettings) => T,
+  block: Block,
+  build: (settings: NonNullable<RemoteSettings[Block]>) => T,
 ): ByRemote<T> {
-  const general = { ...gateway.link, ...entries.find(({ name }) => name === ALL_OTHERS)?.link };
-  const own = entries.filter(({ name, link }) => name !== ALL_OTHERS && link !== undefined);
-  const remotes = own.map(({ name = "", link }) => [name, build({ ...general, ...link })] as const);
+  const others = entries.find(({ name }) => name === ALL_OTHERS);
+  const general = { ...gateway[block], ...others?.[block] } as NonNullable<RemoteSettings[Block]>;
+  const own = entries.filter((entry) => entry.name !== ALL_OTHERS && entry[block] !== undefined);
+  const remotes = own.map((entry) => [entry.name ?? "", build({ ...general, ...entry[block] })] as const);
   return { others: build(general), remotes: new Map(remotes) };
 }
 

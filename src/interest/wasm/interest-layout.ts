@@ -19,6 +19,17 @@ export const COMMAND = 22;
 /** Length in bytes of the name at NAME, and 1 when the previous command had another name. */
 export const NAME_LENGTH = 23;
 export const IS_OTHER = 24;
+/** The cost of the rows that the last batch has added, less that of the rows that it has removed. */
+export const BATCH_COST = 25;
+
+/** The cost of a subscription: bytes of memory in nats-server 2.15.4 for a row, for each token that it shares
+ *  with no other subject, and for each byte. Source: decision 50. */
+export const COST_OF_ROW = 320;
+export const COST_OF_TOKEN = 420;
+export const COST_OF_BYTE = 3;
+/** Subjects over these limits are long. The documentation of NATS advises to stay within them. */
+export const USUAL_TOKENS_MAX = 16;
+export const USUAL_BYTES_MAX = 256;
 
 /** The keys of the hash: 64-bit words from this byte on. */
 export const KEYS = 128;

@@ -5,9 +5,13 @@ import { touch } from "./interest-buckets";
 import { copied, endOfWord, isSame } from "./interest-bytes";
 import { addEntry, findEntry, removeEntry } from "./interest-entries";
 import { firstGroup } from "./interest-groups";
-import { broken, hash, misplaced, readPattern, recallLiteral, starred, tail } from "./interest-hash";
+import { broken, hash, misplaced, readPattern, recallLiteral, starred, tail, tokens } from "./interest-hash";
 import {
+  BATCH_COST,
   CLASS_MASK,
+  COST_OF_BYTE,
+  COST_OF_ROW,
+  COST_OF_TOKEN,
   CURSOR_AT,
   GROUP_KEY,
   GROUP_NEXT,
@@ -17,7 +21,8 @@ import {
   NODE_BYTES,
   NODE_LENGTH,
   NODE_NEXT,
-  ROWS,
+  USUAL_BYTES_MAX,
+  USUAL_TOKENS_MAX,
 } from "./interest-layout";
 import { BATCH, get, LITERALS, set } from "./interest-pages";
 
@@ -26,10 +31,11 @@ const ADDED: u32 = 0x202b5352;
 const REMOVED: u32 = 0x202d5352;
 const VERB_BYTES: u32 = 4;
 const CRLF: u32 = 0x0a0d;
-/** Fields of a parsed line: end of its subject, hash, and whether it has wildcards. */
+/** Fields of a parsed line: end of its subject, hash, whether it has wildcards, and its cost. */
 const LINE_HASH: u32 = 4;
 const LINE_WILD: u32 = 8;
-const LINE_BYTES: u32 = 12;
+const LINE_COST: u32 = 12;
+const LINE_BYTES: u32 = 16;
 const BATCH_LINES: u32 = 16;
 /** `_GR_` and `$GR.`. */
 const ROUTING_PREFIX: u32 = 0x5f52475f;
@@ -46,7 +52,7 @@ let rest: u32 = 0;
 /**
  * Applies interest lines of one account from `from` on, for one owner, and returns where it stopped. NAME has
  * the account name and a space, `head` bytes in all. It stops at the first line that does not have exactly
- * this form, or that would add a row beyond `rowsMax`.
+ * this form, that has a long subject, or whose row would raise BATCH_COST above `room`.
  */
 export function applyLines(
   account: u32,
@@ -55,10 +61,11 @@ export function applyLines(
   end: u32,
   key: u32,
   owner: u32,
-  rowsMax: u32,
+  room: i32,
 ): u32 {
   let at: u32 = from;
   let count: u32 = 0;
+  let cost: i32 = 0;
   do {
     count = readLines(account, at, end, head);
     for (let line: u32 = BATCH; line < BATCH + count * LINE_BYTES; line += LINE_BYTES) {
@@ -67,15 +74,23 @@ export function applyLines(
       if (load<u32>(line, LINE_WILD) != 0) readPattern(account, from, to);
       else recallLiteral(load<u32>(line, LINE_HASH));
       if (load<u32>(at) == ADDED) {
-        if (get(ROWS) >= rowsMax) return at;
-        addEntry(account, from, to - from, key, owner, 0, 1, true);
+        const more = cost + load<i32>(line, LINE_COST);
+        if (more > room) {
+          count = 0;
+          break;
+        }
+        if (addEntry(account, from, to - from, key, owner, 0, 1, true) != 0) cost = more;
       } else {
         const row = findEntry(account, from, to - from, key, owner);
-        if (row != 0) removeEntry(row);
+        if (row != 0) {
+          removeEntry(row);
+          cost -= load<i32>(line, LINE_COST);
+        }
       }
       at = to + 2;
     }
   } while (count == BATCH_LINES);
+  set(BATCH_COST, cost);
   return at;
 }
 
@@ -92,7 +107,10 @@ function readLines(account: u32, from: u32, end: u32, head: u32): u32 {
     const to = endOfWord(at + VERB_BYTES + head);
     if (to + 2 > end || load<u16>(to) != CRLF) break;
     readPattern(account, at + VERB_BYTES + head, to);
-    if (broken || misplaced) break;
+    const length = to - (at + VERB_BYTES + head);
+    const count = tokens + (tail ? 1 : 0);
+    if (broken || misplaced || count > <u32>USUAL_TOKENS_MAX || length > <u32>USUAL_BYTES_MAX) break;
+    store<u32>(line, COST_OF_ROW + count * COST_OF_TOKEN + length * COST_OF_BYTE, LINE_COST);
     store<u32>(line, to);
     store<u32>(line, hash, LINE_HASH);
     store<u32>(line, tail || starred ? 1 : 0, LINE_WILD);

@@ -24,7 +24,7 @@ interface Code {
     end: number,
     key: number,
     owner: number,
-    rowsMax: number,
+    room: number,
   ): number;
   command(from: number, end: number): number;
   complete(from: number, end: number): number;

@@ -9,18 +9,39 @@ import type { Found } from "./kinds.ts";
 /** A dropped message is a problem for this long. */
 const RECENT_MILLIS: Millis = 60_000;
 
+const LACKS_INTEREST = "only a new connection brings the refused interest";
+
 export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages, exceededBudgets];
 
-function exceededBudgets(core: Core): Found[] {
-  return core.refusals.recent(core.now()).map(({ region, account, what, key, count }) => {
-    const who = region === "" ? `account ${account}` : `region "${region}"`;
+/** One entry for each region, with all its keys: a report has one reason for a kind and a region. A report
+ *  joins the problems of accounts by their code, so there the code is the key. */
+function exceededBudgets({ refusals, outbounds, world }: Core): Found[] {
+  const recent = refusals.recent(world.clock.now()).map(({ region, account, what, key, count }) => {
+    return { region, account, key, fact: `${count} ${what} were refused` };
+  });
+  const lasting = outbounds.flatMap(({ memory: { budget, reachedKeys } }) =>
+    [...reachedKeys].map((key) => ({ region: budget.region, account: "", key, fact: LACKS_INTEREST })),
+  );
+  const entries = Map.groupBy([...recent, ...lasting], ({ region, account, key }) =>
+    JSON.stringify([region, account, account === "" ? "" : key]),
+  );
+  return [...entries.values()].map((all) => {
+    const { region, account, key } = all[0]!;
+    const facts = [...Map.groupBy(all, (each) => each.key)].map(
+      ([reached, own]) => `${reached}: ${[...new Set(own.map(({ fact }) => fact))].join(", ")}`,
+    );
     return {
       kind: "over budget",
       about: region === "" ? key : region,
-      ...(account === "" ? {} : { account }),
-      reason: `${who} has reached ${key}: ${count} ${what} were refused`,
+      ...(account === "" ? {} : { account, code: key }),
+      reason: `${subjectOf(region, account)} reached ${facts.join("; and ")}`,
     };
   });
+}
+
+function subjectOf(region: string, account: string): string {
+  if (region === "") return `account ${account} has`;
+  return region === "*" ? "the regions that are not listed have" : `region "${region}" has`;
 }
 
 /** One entry for each account with leaf node connections, each region, and all routes. */

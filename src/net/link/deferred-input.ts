@@ -1,5 +1,6 @@
 // Received bytes that wait for a later turn.
 
+import { freeBytes } from "../../lib/bytes.ts";
 import { grown } from "../../lib/grown.ts";
 
 /** Maximum bytes processed at a time while no other connection has data: about a tenth of a millisecond. */
@@ -24,6 +25,10 @@ export class DeferredInput {
     return this.#end - this.#at;
   }
 
+  get heldBytes(): number {
+    return this.#bytes.length;
+  }
+
   push(chunk: Uint8Array): void {
     if (this.#end + chunk.length > this.#bytes.length) {
       this.#bytes.copyWithin(0, this.#at, this.#end);
@@ -31,7 +36,7 @@ export class DeferredInput {
       this.#at = 0;
       const needed = this.#end + chunk.length;
       if (needed > this.#bytes.length)
-        this.#bytes = this.#end === 0 ? new Uint8Array(needed) : grown(this.#bytes, needed);
+        this.#replace(this.#end === 0 ? new Uint8Array(needed) : grown(this.#bytes, needed));
     }
     this.#bytes.set(chunk, this.#end);
     this.#end += chunk.length;
@@ -44,9 +49,12 @@ export class DeferredInput {
       return this.#bytes.set(chunk, this.#at);
     }
     const later = this.take(this.length);
-    this.clear();
-    this.push(chunk);
-    this.push(later);
+    const bytes = new Uint8Array(chunk.length + later.length);
+    bytes.set(chunk);
+    bytes.set(later, chunk.length);
+    this.#replace(bytes);
+    this.#at = 0;
+    this.#end = bytes.length;
   }
 
   /** Removes up to `bytes` bytes from the front. They are valid until the next push. */
@@ -61,9 +69,14 @@ export class DeferredInput {
     this.#at -= bytes;
   }
 
-  /** Releases the buffer, unless it is `isReused` and of the usual size. */
+  /** Frees the buffer, unless it is `isReused` and of the usual size. What was taken is invalid then. */
   clear(isReused = false): void {
     this.#at = this.#end = 0;
-    if (!isReused || this.#bytes.length > BUFFER_BYTES) this.#bytes = NONE;
+    if (!isReused || this.#bytes.length > BUFFER_BYTES) this.#replace(NONE);
+  }
+
+  #replace(bytes: Uint8Array<ArrayBuffer>): void {
+    if (this.#bytes.length > CHUNK_BYTES) freeBytes(this.#bytes);
+    this.#bytes = bytes;
   }
 }

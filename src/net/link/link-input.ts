@@ -2,6 +2,7 @@
 // connections for long: in each turn a session reads for a limited time and number of lines, in whatever
 // chunks they came, and the rest waits while the transport is paused.
 
+import { freeBytes } from "../../lib/bytes.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -107,6 +108,16 @@ export abstract class LinkInput {
     return this.session?.isLowPriority ?? false;
   }
 
+  /** Whether the input stays paused until the session has memory for it. */
+  get awaitsRoom(): boolean {
+    return this.session?.awaitsRoom === true && this.transport.pause !== undefined;
+  }
+
+  /** Bytes of deferred input, and of the transport's own buffers. */
+  get heldBytes(): number {
+    return this.#encodedInput.heldBytes + this.#plainInput.heldBytes + (this.transport.heldBytes ?? 0);
+  }
+
   /** Whether the peer opened the connection and has not logged in. */
   get isUnauthenticated(): boolean {
     return this.isAccepted && this.session?.isUnauthenticated === true;
@@ -119,7 +130,7 @@ export abstract class LinkInput {
     if (session === null || this.isClosed) return this.#clear(false);
     if (session.isLowPriority) this.#read(session, IDLE_READ_MILLIS, isEnough);
     else this.#read(session, Math.max(IDLE_READ_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
-    if (this.unreadBytes > 0) return;
+    if (this.unreadBytes > 0 || this.awaitsRoom) return;
     session.isLoginQueued &&= Boolean(session.resumable?.request);
     this.#clear(session.isLowPriority);
     if (this.closeReason !== null) return this.close(this.closeReason);
@@ -166,6 +177,7 @@ export abstract class LinkInput {
   #read(session: Session, millis: Millis, isEnough: () => boolean): void {
     const until = this.clock.now() + millis;
     for (let bytes = FIRST_CHUNK_BYTES; this.unreadBytes > 0; bytes = Math.min(bytes * 2, CHUNK_BYTES)) {
+      if (this.awaitsRoom) break;
       this.#linesLeft = LINES_MAX;
       if (this.#plainInput.length > 0) {
         const now = this.#allow(session, CHUNK_BYTES);
@@ -194,8 +206,9 @@ export abstract class LinkInput {
     // The login goes on with the resumable link, which a flush begins.
     if (session.resumable?.request && session.egress.dirty) session.isLoginQueued = true;
     session.linesLeft = Number.POSITIVE_INFINITY;
-    if (this.#linesLeft > 0) return;
+    if (this.#linesLeft > 0 && !this.awaitsRoom) return;
     if (session.unread !== null) this.#plainInput.unshift(session.unread);
+    if (session.unread !== null && session.unread.length > CHUNK_BYTES) freeBytes(session.unread);
     session.unread = null;
     this.pauseInput();
   }

@@ -26,6 +26,8 @@ export interface Transport {
   readonly chunkBytes?: number | undefined;
   /** Bytes on the wire so far, if they are not those that were written. */
   readonly wireBytes?: number;
+  /** Bytes of its own buffers, apart from output that waits for an acknowledgement. */
+  readonly heldBytes?: number;
   /** For transports whose peer acknowledges: this many messages were written so far, all of them whole. */
   tookMessages?(count: number): void;
   /** The socket below has room again; for transports that hold written bytes themselves. */

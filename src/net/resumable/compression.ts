@@ -35,6 +35,10 @@ export class Compression {
     return [isAnew ? Frame.CompressedAnew : Frame.Compressed, encoded];
   }
 
+  get heldBytes(): number {
+    return this.#encoder?.heldBytes ?? 0;
+  }
+
   close(): void {
     this.#encoder?.close();
     this.#encoder = null;

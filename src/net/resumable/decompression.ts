@@ -2,7 +2,7 @@
 
 import type { Clock, Millis } from "../../lib/clock.ts";
 import { type ChunkFrame, Frame } from "./frame.ts";
-import { ZstdDecoder } from "./zstd.ts";
+import { DECODER_BYTES, ZstdDecoder } from "./zstd.ts";
 
 /** Maximum number of zstd contexts that the peer may begin in this time. Each costs as much as a hundred
  *  messages, and a peer needs one when it changes its level. */
@@ -27,6 +27,10 @@ export class Decompression {
       this.#decoder = new ZstdDecoder();
     }
     return this.#decoder?.decode(chunk) ?? null;
+  }
+
+  get heldBytes(): number {
+    return this.#decoder === null ? 0 : DECODER_BYTES;
   }
 
   close(): void {

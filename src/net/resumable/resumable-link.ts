@@ -94,6 +94,11 @@ export class ResumableLink {
     return this.#kept.length;
   }
 
+  /** Bytes of the buffers for frames and unread input. */
+  get heldBytes(): number {
+    return this.#out.length + this.#part.length + this.#unread.buffer.byteLength;
+  }
+
   /** The position up to which the peer has acknowledged. */
   get acknowledged(): number {
     return this.#kept.from;

@@ -107,6 +107,10 @@ export class ResumableTransport implements Transport, Carried {
     return this.#hasSentAll && !this.#isOverdue ? 0 : this.#resumable.keptBytes;
   }
 
+  get heldBytes(): number {
+    return this.#resumable.heldBytes + this.#compression.heldBytes + this.#decompression.heldBytes;
+  }
+
   get confirmedMessages(): number {
     return this.#marks.acknowledged;
   }

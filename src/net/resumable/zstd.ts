@@ -19,6 +19,11 @@ const FAST_WINDOW_LOG = 17;
 const TABLE_LOG = 18;
 const TABLE_LEVEL = 5;
 
+/** Estimates of the memory of a context, in bytes: its window, its tables and its buffers. */
+export const DECODER_BYTES = 1_536 * 1024;
+const ENCODER_BYTES = 4_096 * 1024;
+const FAST_ENCODER_BYTES = 768 * 1024;
+
 /** Compresses the chunks of one context. */
 export class ZstdEncoder {
   readonly #codec: ZlibCodec;
@@ -34,6 +39,10 @@ export class ZstdEncoder {
       ...(level >= TABLE_LEVEL ? tables : {}),
     };
     this.#codec = createZstdCompress({ params }) as unknown as ZlibCodec;
+  }
+
+  get heldBytes(): number {
+    return this.level >= TABLE_LEVEL ? ENCODER_BYTES : FAST_ENCODER_BYTES;
   }
 
   /** Returns the compressed chunk, which the decoder can read without the next one. Valid until the next

@@ -38,7 +38,11 @@ export class Border {
       from.dropInvalid(true, "nats-server before 2.10.28 and 2.11.2 misreads its @, so upgrade that server");
       return null;
     }
-    const start = this.router.isWayBack(frame, from) ? replyFrom : behindPrefixes(buf, replyFrom, replyTo);
+    const own = behindPrefixes(buf, replyFrom, replyTo);
+    // Without its prefix, the response follows interest.
+    const keepsPrefix =
+      this.router.isWayBack(frame, from) && from.memory.budget.takeReply(buf, own, replyTo, now);
+    const start = keepsPrefix ? replyFrom : own;
     return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start, now);
   }
 

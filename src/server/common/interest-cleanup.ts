@@ -38,21 +38,29 @@ export class InterestCleanup {
     return this.#pending.length === 0 && this.#ofRegions.length === 0;
   }
 
-  /** Schedules the removal of all rows of this gateway in these accounts; `done` is called after each
-   *  account. */
-  removeGateway(owner: number, accounts: Iterable<number>, done: (account: number) => void): void {
+  /** Schedules the removal of all rows of this gateway in these accounts; `cleared` is called after each
+   *  account, and `done` after the last one. */
+  removeGateway(
+    owner: number,
+    accounts: Iterable<number>,
+    cleared: (account: number) => void,
+    done: () => void,
+  ): void {
     const left = [...accounts];
     let cursor: Cursor | null = null;
     this.#ofRegions.push(() => {
       const account = left.at(-1);
-      if (account === undefined) return 0;
+      if (account === undefined) {
+        done();
+        return 0;
+      }
       cursor ??= this.store.cursor(account);
       const node = cursor.next();
       if (node !== 0) return this.#clear(node, owner);
       cursor.close();
       cursor = null;
       left.pop();
-      done(account);
+      cleared(account);
       return VISIT_WORK;
     });
   }

@@ -3,9 +3,9 @@
 import type { Pair } from "../../failover/failover.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf, type Millis } from "../../lib/clock.ts";
-import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
-import { CommandWriter, gossipLine, infoLine } from "../../protocol/gateway-writer.ts";
+import { CommandWriter, gossipLine, infoLine, PONG_LINE } from "../../protocol/gateway-writer.ts";
 import type { Forwarder } from "../../routing/forward.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { PLAIN_LINK, type ResumableOptions } from "../../sessions/common/resumable.ts";
@@ -21,7 +21,6 @@ import {
 } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
-import type { RegionQuota } from "../../sessions/gateway/remote-rows.ts";
 import { type DialRequest, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import { mayGossip } from "../../sessions/gateway/trust.ts";
 import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
@@ -34,6 +33,7 @@ import { BRIDGE_WAITS } from "../routes/bridge.ts";
 import type { Routes } from "../routes/routes.ts";
 import { WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
+import { RegionBudgets } from "./region-budgets.ts";
 import { RegionStateLog, regionStates } from "./region-states.ts";
 import { reviewGateways } from "./review-gateways.ts";
 import { digestOfRules } from "./rules-digest.ts";
@@ -70,6 +70,7 @@ export class Gateways implements GatewayHost {
   readonly outbounds: GatewayOutbound[] = [];
   readonly regions: ReachedRegions;
   readonly identities: AccountIdentities;
+  readonly budgets: RegionBudgets;
   readonly #stateLog: RegionStateLog;
   readonly #limits: RegionLimits;
   readonly startWriter: CommandWriter;
@@ -88,6 +89,7 @@ export class Gateways implements GatewayHost {
     this.completeWriter = new CommandWriter(options.identity.gateway, 3);
     this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
     this.#limits = new RegionLimits(this, core.world.log);
+    this.budgets = new RegionBudgets(this, core.refusals);
     const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
     this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
     this.regions = new ReachedRegions(core, this);
@@ -129,6 +131,7 @@ export class Gateways implements GatewayHost {
   reconfigure(options: GatewayOptions, now: Millis): void {
     const before = this.options;
     this.options = options;
+    this.budgets.reconfigure();
     reviewGateways(this.core, this, before, now);
     this.identities.reconfigure();
     this.core.regionsChanged();
@@ -144,6 +147,7 @@ export class Gateways implements GatewayHost {
   /** Call it at each tick of the core. */
   tick(): void {
     this.#stateLog.tick(this.core.now());
+    this.budgets.tick(this.core.now());
     this.regions.doubtReplaced();
     if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
     this.core.forwarder.flushCounters();
@@ -270,11 +274,6 @@ export class Gateways implements GatewayHost {
     return out;
   }
 
-  quotaOf(gateway: string): RegionQuota | undefined {
-    const dialed = [...this.remotes.all.values()].flatMap(({ session }) => session ?? []);
-    return [...this.outbounds, ...dialed].find((one) => regionOf(one.gateway) === regionOf(gateway))?.quota;
-  }
-
   outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean {
     const remote = this.remotes.all.get(session.gateway);
     if (remote === undefined || remote.session !== session) return false;
@@ -334,7 +333,7 @@ export class Gateways implements GatewayHost {
   inboundPinged(session: GatewayInbound, now: Millis): void {
     const { pair, world } = this.core;
     const delay = pair?.pongDelayOf(session, now) ?? 0;
-    if (delay === 0) return session.egress.text("PONG\r\n");
+    if (delay === 0) return session.egress.bytes(PONG_LINE);
     session.keepalive.answerAt(now + delay);
     world.wakeIn?.(delay);
   }
@@ -354,9 +353,9 @@ export class Gateways implements GatewayHost {
       this.core.generations.moved();
     }
     this.core.forwarder.flushCounters();
-    this.core.cleanup.removeGateway(session.id, session.accounts.keys(), (account) =>
-      this.core.accounts.release(account),
-    );
+    const release = (account: number): void => this.core.accounts.release(account);
+    const removed = session.memory.interest.leave();
+    this.core.cleanup.removeGateway(session.id, session.accounts.keys(), release, removed);
     this.remotes.ended(session, reason, now);
     this.#ended(session, reason, now);
   }

@@ -3,6 +3,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { loginFor } from "../../accounts/passwords.ts";
+import { INTEREST_KEY, MEMORY_KEY } from "../../border/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import { refusalOf } from "../../sessions/gateway/admission.ts";
@@ -15,6 +16,7 @@ import {
   urlKey,
 } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { limitsKeyOf } from "../../sessions/gateway/region-limits.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { rulesFor } from "../../sessions/gateway/rules.ts";
 import { withLogin } from "../../sessions/gateway/trust.ts";
@@ -71,8 +73,8 @@ function reviewLogin(
   });
 }
 
-/** Whether the connection's region stays, with other rules for this direction, or another answer to whether
- *  the identities of accounts are compared. */
+/** Whether the connection's region stays, with other rules for this direction, another answer to whether the
+ *  identities of accounts are compared, or more room for the interest that was refused. */
 export function reconnects(
   session: GatewayInbound | GatewayOutbound,
   { before, after }: OptionsChange,
@@ -84,8 +86,19 @@ export function reconnects(
   if (comparesAccounts(before, gateway) !== comparesAccounts(after, gateway)) return true;
   // No messages cross between the servers of one region.
   if (isOwnRegion(after.identity.gateway, gateway)) return false;
+  if (session instanceof GatewayOutbound && getsMoreRoom(session, { before, after })) return true;
   const way = session instanceof GatewayInbound ? "in" : "out";
   return !isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(after.rules, gateway, way));
+}
+
+function getsMoreRoom({ gateway, memory }: GatewayOutbound, { before, after }: OptionsChange): boolean {
+  const { reachedKeys } = memory;
+  if (limitsKeyOf(before, gateway) !== limitsKeyOf(after, gateway)) return reachedKeys.size > 0;
+  const [old, next] = [optionsOf(before.budgets, gateway), optionsOf(after.budgets, gateway)];
+  return (
+    (reachedKeys.has(MEMORY_KEY) && next.memoryBytes > old.memoryBytes) ||
+    (reachedKeys.has(INTEREST_KEY) && next.interestBytes > old.interestBytes)
+  );
 }
 
 /** Only a resumable link can log in again without losing messages. */

@@ -39,6 +39,7 @@ export type CloseReason =
   | "Duplicate Remote LeafNode Connection"
   | "Minimum Version Required"
   | "Not Resumed"
+  | "Over Budget"
   | "Internal Error"
   | "Server Shutdown";
 

@@ -80,7 +80,7 @@ export interface SharedInterest {
   /** The same, unless the owner has a row with this pattern, queue and holder: then returns 0. */
   addOnce(interest: Interest): number;
   /** Reads the next lines of a gateway's plain interest from the batch reader, and returns how many. Reads
-   *  none if each line must be sent to other peers. */
+   *  none if each line must be sent to other peers. `room`: see InterestBatchReader. */
   receiveInterest(owner: number, room: number): number;
   /** `isSilent`: the removal of another member of the same queue group follows, and reports the weight. */
   remove(row: number, isSilent?: boolean): void;

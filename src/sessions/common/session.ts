@@ -101,6 +101,8 @@ export abstract class Session {
   isLoginQueued = false;
   /** Asked after each line while `linesLeft` is set; true ends the reading in the same way. */
   isOutOfTime = (): boolean => false;
+  /** Returns the bytes that the network code holds for this connection's input and compression. */
+  linkBytes = (): number => 0;
   /** Whether more input may be decoded now. */
   protected readonly mayDecode = (): boolean => this.linesLeft > 0;
   /** Decoded input that the caller must pass to read(), before anything newer; null for none. */
@@ -146,6 +148,11 @@ export abstract class Session {
   get inputOffset(): number {
     const reads = this.reads && this.readsPlain && !this.wantsTls;
     return reads ? (this.reader?.room ?? -1) : -1;
+  }
+
+  /** Whether the caller should pass no more input for now, because there is no memory for it. */
+  get awaitsRoom(): boolean {
+    return false;
   }
 
   /** The caller has put this many bytes there. */

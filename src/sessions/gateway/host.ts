@@ -1,5 +1,6 @@
 // What gateway sessions use of the server besides its core, and what they report to it.
 
+import type { RegionBudget } from "../../border/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { AccountIdentity } from "../../protocol/account-identity.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
@@ -10,7 +11,6 @@ import type { GatewayLogin, GatewayRefusal } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOptions } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
-import type { RegionQuota } from "./remote-rows.ts";
 import type { GatewayRemotes } from "./remotes.ts";
 import type { SubjectRules } from "./rules.ts";
 
@@ -42,6 +42,7 @@ export interface GatewayHost {
   readonly identities: IdentityEvents;
   /** The system account's name, which is the same in all regions. */
   readonly systemAccount: string;
+  readonly budgets: { of(gateway: string): RegionBudget };
   /** How the resumable link to this cluster is used now. */
   resumableOptions(cluster: string): ResumableOptions;
   /** Accounts in which all interest of regions must be advertised to other servers. */
@@ -74,8 +75,6 @@ export interface GatewayHost {
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
   outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
   readonly remotes: GatewayRemotes;
-  /** Returns what the connections to this gateway's region share; undefined if there is none yet. */
-  quotaOf(gateway: string): RegionQuota | undefined;
   /** The session's resumable link lost its connection, or an attempt to continue it failed. */
   outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
   /** Its resumable link continues on a new connection. */

@@ -11,6 +11,7 @@ import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../
 import type { ResumableOptions } from "../common/resumable.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
+import { InboundMemory } from "./inbound-memory.ts";
 import { offersResumable } from "./options.ts";
 import { limitsKeyOf } from "./region-limits.ts";
 import { rulesOf } from "./rules.ts";
@@ -68,6 +69,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const { gateway, resumableVersion } = login.asked;
     session.gateway = gateway;
     session.rules = rulesOf(session.options, gateway, session.core);
+    session.memory = new InboundMemory(session, session.host.budgets.of(gateway));
     session.startPings(now);
     if (resumableVersion === 0 || !offersResumable(session.options.resumable)) return;
     const options = (): ResumableOptions => session.host.resumableOptions(gateway);

@@ -26,14 +26,12 @@ import {
 } from "./inbound-account.ts";
 import { InboundAccounts } from "./inbound-accounts.ts";
 import { InboundHandshake } from "./inbound-handshake.ts";
+import { InboundMemory } from "./inbound-memory.ts";
 import { GatewayInterestSender, type SnapshotContent } from "./interest-sender.ts";
 import { ModeHistory, type TransitionCause } from "./mode-history.ts";
-import { addNoInterest, isShort, NO_SUBJECTS, removeNoInterest } from "./no-interest.ts";
+import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
 import type { GatewayOptions } from "./options.ts";
 import { type RemoteRules, rulesOf } from "./rules.ts";
-
-/** Maximum number of unknown accounts for which A- is sent; messages of further ones are dropped silently. */
-const REFUSED_COUNT_MAX = 10_000;
 
 /** Length of `RMSG ` and `HMSG `. */
 const VERB_BYTES = 5;
@@ -54,8 +52,9 @@ export class GatewayInbound extends ProtocolSession {
   ready = false;
   readonly accounts: InboundAccounts;
   readonly modes = new ModeHistory();
-  readonly #refused = new Set<string>();
+  /** These two are those of the peer's region after the login. */
   rules: RemoteRules;
+  memory: InboundMemory;
   readonly #interestSender: GatewayInterestSender;
   /** The accepted login; null before. */
   login: GatewayLogin | null = null;
@@ -75,6 +74,8 @@ export class GatewayInbound extends ProtocolSession {
     this.#now = connection.now;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.rules = rulesOf(options, "", core);
+    this.memory = new InboundMemory(this, host.budgets.of(""));
+    this.reader.keepsMessage = (bytes) => this.memory.keeps(bytes, this.#now);
     this.accounts = new InboundAccounts(core.accounts, (id) => newAccount(host.identities.rulesOf(this, id)));
     const finished = (account: number, what: SnapshotContent) => this.#snapshotSent(account, what);
     this.#interestSender = new GatewayInterestSender(core, egress, finished, (account) =>
@@ -94,15 +95,22 @@ export class GatewayInbound extends ProtocolSession {
     super.read(plain, now);
   }
 
+  override get awaitsRoom(): boolean {
+    return this.memory.message.waits;
+  }
+
   protected override fastPath(now: Millis): number {
     const { core, reader } = this;
     if (this.isVerbose || core.switchoverGroups.size > 0) return 0;
-    return core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
+    const messages = core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
+    if (messages > 0) this.memory.message.end();
+    return messages;
   }
 
   /** @hot */
-  protected onMessage(now: Millis): void {
+  onMessage(now: Millis): void {
     const { counters } = this;
+    this.memory.message.end();
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += this.core.frame.size;
     this.core.forwarder.fromGateway(this, now);
@@ -226,13 +234,11 @@ export class GatewayInbound extends ProtocolSession {
 
   /** Handles a message for an account that does not exist here. */
   refuseAccount(name: string): void {
-    if (!isShort(name) || this.#refused.has(name) || this.#refused.size >= REFUSED_COUNT_MAX) return;
     // After A-, a remote that has all interest would ignore what follows if the account is added again, and
     // no start comes twice (gateway.md §3.7).
     const mode = this.accounts.get(this.core.accounts.idOf(name))?.mode;
     if (mode === "Transitioning" || mode === "InterestOnly") return;
-    this.#refused.add(name);
-    this.egress.text(accountRemoveLine(name));
+    if (this.memory.addRefused(name)) this.egress.text(accountRemoveLine(name));
   }
 
   /** Handles a message to buf[from, to) that no plain subscription matches. `isServed` says that a queue
@@ -256,8 +262,8 @@ export class GatewayInbound extends ProtocolSession {
     const full = state.noInterest.size >= this.options.interestOnlyThreshold;
     const action = this.#transition(account, state, full ? "Full" : "Missed");
     if (action === "snapshot") this.#sendSnapshot(account, state, "threshold");
-    if (action !== "addNoInterest") return;
-    if (addNoInterest(state, name)) this.#interestSender.writeLine(false, account, buf, from, to, 0);
+    if (action === "addNoInterest" && addNoInterest(state, this.memory.tables, name))
+      this.#interestSender.writeLine(false, account, buf, from, to, 0);
   }
 
   /** @hot Returns true, and counts the message, if a rule denies a subject that it names besides its own.
@@ -297,7 +303,7 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   #sendSnapshot(account: number, state: InboundAccount, cause: TransitionCause): void {
-    state.noInterest = NO_SUBJECTS;
+    clearNoInterest(state, this.memory.tables);
     state.transitions.began(cause, this.#now);
     this.#interestSender.command(this.host.startWriter, account);
     this.#sendResponsePatterns(true, account, 0);
@@ -325,7 +331,7 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   #restoreInterest(account: number, subject: Uint8Array, from: number, to: number): void {
-    if (removeNoInterest(this.accounts.state(account), subject, from, to))
+    if (removeNoInterest(this.accounts.state(account), this.memory.tables, subject, from, to))
       this.#interestSender.restore(account, subject, from, to);
   }
 
@@ -380,10 +386,12 @@ export class GatewayInbound extends ProtocolSession {
   protected onClosing(): void {
     this.#logOnce();
     this.#interestSender.close();
+    this.memory.message.end();
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
     this.host.inboundEnded(this, reason, now);
     this.accounts.clear();
+    this.memory.clearTables();
   }
 }

@@ -1,5 +1,6 @@
 // Options of gateway connections, as plain values.
 
+import type { BudgetOptions } from "../../border/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
@@ -49,6 +50,7 @@ export interface GatewayOptions {
   readonly links: ByRemote<LinkOptions>;
   /** The resumable links that carry links to other Isthmus servers. */
   readonly resumable: ByRemote<ResumableOptions>;
+  readonly budgets: ByRemote<BudgetOptions>;
 }
 
 /** Options by remote name, and for all others. */

@@ -2,9 +2,9 @@
 // gateway.md §3.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { REGION_INTEREST_MAX, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
+import { PONG_LINE } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import type { Report } from "../../protocol/report.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
@@ -22,8 +22,9 @@ import type { GatewayOptions } from "./options.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundAccounts } from "./outbound-accounts.ts";
 import { OutboundHandshake } from "./outbound-handshake.ts";
+import { OutboundMemory } from "./outbound-memory.ts";
 import { RemoteInterest } from "./remote-interest.ts";
-import { type RegionQuota, RemoteRows } from "./remote-rows.ts";
+import { RemoteRows } from "./remote-rows.ts";
 import { rulesOf } from "./rules.ts";
 
 export class GatewayOutbound extends ProtocolSession {
@@ -56,7 +57,7 @@ export class GatewayOutbound extends ProtocolSession {
   readonly isRegionPeer: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;
-  readonly quota: RegionQuota;
+  readonly memory: OutboundMemory;
   readonly #interest: RemoteInterest;
   /** Kinds of names that exceeded a limit and are already in the log. */
   readonly #warned = new Set<string>();
@@ -76,8 +77,8 @@ export class GatewayOutbound extends ProtocolSession {
     this.useServerLimits();
     this.isRegionPeer = isOwnRegion(options.identity.gateway, gateway);
     const rules = rulesOf(options, gateway, core);
-    this.quota = host.quotaOf(gateway) ?? { id: this.id, rows: 0 };
-    this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.quota));
+    this.memory = new OutboundMemory(this, host.budgets.of(gateway));
+    this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.memory));
   }
 
   /** The interest received for each account. */
@@ -186,7 +187,8 @@ export class GatewayOutbound extends ProtocolSession {
       case Op.Broken:
         return this.closeForFault(this.reader.fault);
       case Op.Ping:
-        return this.egress.text("PONG\r\n");
+        this.memory.pongBytes += PONG_LINE.length;
+        return this.egress.bytes(PONG_LINE);
       case Op.Pong:
         return this.#pong(now);
       case Op.Err:
@@ -217,12 +219,6 @@ export class GatewayOutbound extends ProtocolSession {
     this.log.warn(`${this.name} - Too many ${what} from gateway "${this.gateway}": ${why}`);
   }
 
-  closeForInterest(): void {
-    const limits = `${REMOTE_INTEREST_MAX} subjects, or its region to more than ${REGION_INTEREST_MAX}`;
-    this.log.error(`${this.name} - Gateway "${this.gateway}" subscribed to more than ${limits}`);
-    this.close("Protocol Violation", "maximum subscriptions exceeded");
-  }
-
   /** Handles the INFO in the frame, which begins or completes the snapshot of an account's interest. */
   command(info: GatewayInfo, now: Millis): void {
     const word = info.command === 2 ? "start" : "complete";
@@ -231,10 +227,10 @@ export class GatewayOutbound extends ProtocolSession {
       const text = `Account absent from receive-all-subscriptions-${word} command`;
       return this.close("Protocol Violation", text);
     }
-    const { frame, accounts } = this.core;
+    const { frame } = this.core;
     const command = info.command === 2 ? 2 : 3;
     this.#interest.shapes.learn(frame.buf, frame.lineFrom, frame.lineTo, command, info.commandPayload);
-    this.#interest.command(accounts.internBytes(name, 0, name.length, this.quota.id), command, now);
+    this.#interest.command(this.#interest.accountOf(name, 0, name.length), command, now);
   }
 
   #refusedByPeer(): void {
@@ -289,7 +285,7 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
-    this.quota.rows -= this.interestCount;
+    this.memory.tables.clear();
     this.host.outboundEnded(this, reason, now);
   }
 }

@@ -1,6 +1,7 @@
 // Handles the interest that a remote gateway sends over an outbound connection. It reads single lines, and
 // batches with WebAssembly. Source: gateway.md §3.
 
+import { MEMORY_KEY } from "../../border/region-budget.ts";
 import { ACCOUNT_MAX, TEMPLATE_BYTES } from "../../interest/wasm/interest-layout.ts";
 import { CR, LF } from "../../lib/ascii.ts";
 import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
@@ -9,7 +10,7 @@ import { NO_INTEREST_COUNT_MAX } from "../../lib/limits.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { SessionCore } from "../common/core.ts";
 import { ModeHistory, ModeSwitchLog, type TransitionCause } from "./mode-history.ts";
-import { addNoInterest, NO_SUBJECTS, removeNoInterest } from "./no-interest.ts";
+import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import {
   causeOfStart,
@@ -28,11 +29,21 @@ const S = 0x53;
 const I = 0x49;
 /** Length of the shortest interest line: `RS+ A b` and a line end. */
 const SHORTEST_INTEREST = 9;
+/** Estimates in bytes for an account: its state, the rules that are compiled for it, and the copies of each
+ *  byte of its name. */
+const ACCOUNT_BYTES = 1_024;
+const RULES_BYTES = 2_048;
+const NAME_COPIES = 6;
 
 export class RemoteInterest {
   readonly accounts = new OutboundAccounts(
     (account) => newAccount(account, !this.session.peerInterestOnly, this.rules.out(account)),
-    (account) => this.core.accounts.hold(account),
+    (account) => {
+      this.core.accounts.hold(account);
+      // The region does not choose the accounts of this server, so they cost it nothing.
+      if (this.core.hasAccount(account)) return;
+      this.session.memory.tables.add(this.#costOf(this.core.accounts.length(account)));
+    },
   );
   readonly modes = new ModeHistory();
   readonly switchLog = new ModeSwitchLog();
@@ -65,7 +76,7 @@ export class RemoteInterest {
         const command = batchReader.command();
         if (command === 0) break;
         if (batchReader.account === 0)
-          batchReader.account = batchReader.internedBy(this.core.accounts, this.session.quota.id);
+          batchReader.account = batchReader.lookUp(command === 1 ? this.#peek : this.accountOf);
         const { account } = batchReader;
         if (command === 1) state = this.#select(account);
         else state = command === 2 ? this.#begin(account, now) : this.command(account, command, now);
@@ -98,8 +109,8 @@ export class RemoteInterest {
     return null;
   }
 
-  /** Handles start (2) or complete (3) of an account and returns its state; null if there is no room for
-   *  another account. */
+  /** Handles start (2) or complete (3) of an account and returns its state; null if the account is not
+   *  stored. */
   command(account: number, command: number, now: Millis): OutboundAccount | null {
     const state = this.#select(account);
     if (state === null) return null;
@@ -111,31 +122,30 @@ export class RemoteInterest {
 
   /** @hot Handles the line in the frame, whose subject is valid. There may be a million of these in a row. */
   line(added: boolean): void {
-    const { frame, accounts, generations } = this.core;
+    const { frame, generations } = this.core;
     const { buf, subjectFrom, subjectTo, account } = frame;
     const recent = this.#recent;
     const state =
       recent !== null && recent.account === account
         ? recent
-        : this.#select(
-            account || accounts.internBytes(buf, frame.accountFrom, frame.accountTo, this.session.quota.id),
-          );
+        : this.#select(this.accountOf(buf, frame.accountFrom, frame.accountTo));
     if (state === null) return;
     if (frame.queuesTo > frame.queuesFrom) return this.#queueLine(added, state);
     const action = this.#transition(state, added ? "RS+" : "RS-");
     if (action === "drop") return this.rows.drop(state, 0);
     if (action === "add") this.#add(state, 0);
-    // Accounts that only the remote has get no messages from here, so their no-interest subjects are not
-    // needed.
+    // No messages go to accounts that only the remote has, nor to denied subjects.
     else if (
       action === "addNoInterest" &&
       state.noInterest.size < NO_INTEREST_COUNT_MAX &&
-      this.core.hasAccount(state.account)
+      this.core.hasAccount(state.account) &&
+      state.out.passes(buf, subjectFrom, subjectTo)
     ) {
       // Allocates only in optimistic mode.
-      addNoInterest(state, textOf(buf, subjectFrom, subjectTo));
+      addNoInterest(state, this.session.memory.tables, textOf(buf, subjectFrom, subjectTo));
     }
-    if (action === "removeNoInterest") removeNoInterest(state, buf, subjectFrom, subjectTo);
+    if (action === "removeNoInterest")
+      removeNoInterest(state, this.session.memory.tables, buf, subjectFrom, subjectTo);
     if (action !== "add") generations.bump(state.account);
   }
 
@@ -163,38 +173,62 @@ export class RemoteInterest {
   /** Each account of this server has its own quota of queue group names in this region. The region's other
    *  accounts share one quota, because the region chooses their names. */
   #quotaOf(account: number): number {
-    return this.session.quota.id * (ACCOUNT_MAX + 1) + (this.core.hasAccount(account) ? account : 0);
+    return this.session.memory.budget.id * (ACCOUNT_MAX + 1) + (this.core.hasAccount(account) ? account : 0);
   }
 
   #add(state: OutboundAccount, queue: number): void {
     if (!this.rows.hasRoom(state.account)) this.session.warnOfLimit("subjects");
-    else if (!this.rows.add(state, queue)) this.session.closeForInterest();
+    else this.rows.add(state, queue);
   }
 
   /** Handles a line that names an account. */
   accountLine(what: "A+" | "A-", now: Millis): void {
-    const { frame, accounts, generations } = this.core;
-    const account = accounts.internBytes(frame.buf, frame.lineFrom, frame.lineTo, this.session.quota.id);
+    const { frame, generations } = this.core;
+    const account = this.accountOf(frame.buf, frame.lineFrom, frame.lineTo);
     const state = this.#select(account);
     if (state === null) return;
     // If there are queue rows, A- only clears the no-interest subjects, and A+ changes nothing (gateway.md
     // §3.3).
     if (state.queueRows === 0) this.#apply(state, this.#transition(state, what), now);
-    else if (what === "A-") state.noInterest = NO_SUBJECTS;
+    else if (what === "A-") clearNoInterest(state, this.session.memory.tables);
     generations.bump(account);
   }
 
-  /** Sets the account of the following lines and returns its state; null if there is no room for another
-   *  account: then the lines are ignored. */
+  /** Sets the account of the following lines and returns its state; null for the account 0, whose lines are
+   *  ignored. */
   #select(account: number): OutboundAccount | null {
-    if (account === 0) {
-      this.session.warnOfLimit("accounts");
-      return null;
-    }
+    if (account === 0) return null;
     const recent = this.#recent;
     const state = recent !== null && recent.account === account ? recent : this.accounts.state(account);
     this.#recent = state;
     return state;
+  }
+
+  /** Returns the id of the account with the name buf[from, to); 0 if nothing is stored for it. An account
+   *  that this server does not have may be added later, and a nats-server does not send its interest again
+   *  (gateway.md §3.7). So it is kept, unless the rules close it: a change of the rules renews the
+   *  connection. */
+  readonly accountOf = (buf: Uint8Array, from: number, to: number, isCounted = true): number => {
+    const { accounts } = this.core;
+    const { memory } = this.session;
+    const known = accounts.find(buf, from, to);
+    if (known !== 0 && (this.core.hasAccount(known) || this.accounts.has(known))) return known;
+    if (this.rules.closes(buf, from, to)) return 0;
+    if (this.#costOf(to - from) > memory.budget.tables.room) {
+      if (isCounted) memory.refuse("lines for unknown accounts", MEMORY_KEY);
+      return 0;
+    }
+    const account = known || accounts.internBytes(buf, from, to, memory.budget.id);
+    if (account === 0) this.session.warnOfLimit("accounts");
+    return account;
+  };
+
+  /** The same for a line that line() reads again if its account is refused. */
+  readonly #peek = (buf: Uint8Array, from: number, to: number): number =>
+    this.accountOf(buf, from, to, false);
+
+  #costOf(nameBytes: number): number {
+    return ACCOUNT_BYTES + (this.rules.isEmpty ? 0 : RULES_BYTES) + NAME_COPIES * nameBytes;
   }
 
   #transition(state: OutboundAccount, what: OutboundEvent): OutboundAction {
@@ -214,7 +248,7 @@ export class RemoteInterest {
     cause: TransitionCause = "again",
   ): void {
     if (action === "forget" || action === "open") {
-      state.noInterest = NO_SUBJECTS;
+      clearNoInterest(state, this.session.memory.tables);
       this.rows.dropPlain(state);
     }
     if (action === "open") state.optimistic = true;
@@ -224,7 +258,7 @@ export class RemoteInterest {
       state.transitions.began(cause, now);
     }
     if (action === "finish") {
-      state.noInterest = NO_SUBJECTS;
+      clearNoInterest(state, this.session.memory.tables);
       state.transitions.ended(now);
       this.switchLog.ended(state.account, state.plainRows, state.transitions.lastMillis);
     }

@@ -1,12 +1,13 @@
 // Stores a remote cluster's interest as rows of the interest store, from single lines or from batches.
 
+import { INTEREST_KEY } from "../../border/region-budget.ts";
 import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
-import { REGION_INTEREST_MAX, REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Interest, SessionCore } from "../common/core.ts";
 import { InterestKind } from "../common/kind.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
+import type { OutboundMemory } from "./outbound-memory.ts";
 
 /** Up to this many no-interest subjects are invalidated one by one after each batch of a snapshot. */
 const NO_INTEREST_FEW = 32;
@@ -15,13 +16,6 @@ const NOTHING = new Uint8Array(0);
  *  and PART for each wider pattern of which it is an allowed part. */
 const DIRECT = 1;
 const PART = 2;
-
-/** Shared by the connections to all servers of a region, so that more names do not get more memory. */
-export interface RegionQuota {
-  /** The owner of the account and queue group names that the region adds. */
-  readonly id: number;
-  rows: number;
-}
 
 export class RemoteRows {
   /** Number of rows in all accounts. */
@@ -35,14 +29,10 @@ export class RemoteRows {
   constructor(
     private readonly core: SessionCore,
     private readonly owner: number,
-    private readonly quota: RegionQuota,
+    private readonly memory: OutboundMemory,
   ) {
     const holder = InterestKind.Gateway;
     this.#interest = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder, owner, tag: 0, weight: 1 };
-  }
-
-  get #rowsLeft(): number {
-    return Math.min(REMOTE_INTEREST_MAX - this.count, REGION_INTEREST_MAX - this.quota.rows);
   }
 
   /** Reports whether the account may have another row. */
@@ -50,36 +40,49 @@ export class RemoteRows {
     return this.core.store.hasRoom(account, this.core.hasAccount(account));
   }
 
-  /** Adds the interest of the line in the frame. Returns false if the remote has reached its maximum of
-   *  rows. */
-  add(state: OutboundAccount, queue: number): boolean {
+  /** Adds the interest of the line in the frame, as far as the region's budget has room. */
+  add(state: OutboundAccount, queue: number): void {
     const { buf, subjectFrom, subjectTo } = this.core.frame;
     const isAllowed = state.out.isOpen || state.out.allowsInterest(buf, subjectFrom, subjectTo);
-    if (!isAllowed) state.deniedInterest++;
-    else if (!this.#addAllowed(state, queue)) return false;
+    if (isAllowed) this.#addAllowed(state, queue);
+    else state.deniedInterest++;
     const tagged = this.#taggedInterestOf(state, queue);
-    return tagged === null || this.#add(state, tagged, DIRECT);
+    if (tagged !== null) this.#add(state, tagged, DIRECT);
   }
 
   /** A pattern that is wider than an allow list is stored as its allowed parts. Otherwise the cluster would
    *  see subscribers of other subjects, and give them a share of its queue groups. */
-  #addAllowed(state: OutboundAccount, queue: number): boolean {
+  #addAllowed(state: OutboundAccount, queue: number): void {
     const parts = this.#partsOf(state, queue);
-    if (parts === null) return this.#add(state, this.#interestOf(state, queue), DIRECT);
+    const whole = this.#interestOf(state, queue);
+    if (parts === null) return void this.#add(state, whole, DIRECT);
     const wide = this.#wide.get(state.account) ?? new Set();
-    if (parts.length === 0 || wide.has(this.#keyOf(queue))) return true;
-    if (this.#rowsLeft <= parts.length) return false;
-    this.#wide.set(state.account, wide.add(this.#keyOf(queue)));
-    this.#used(1);
-    return parts.every((part) => this.#add(state, part, PART));
+    if (parts.length === 0 || wide.has(this.#keyOf(queue))) return;
+    if (!this.#take(whole)) return this.#refuse(whole);
+    const refused = parts.findIndex((part) => !this.#add(state, part, PART));
+    if (refused < 0) {
+      this.#wide.set(state.account, wide.add(this.#keyOf(queue)));
+      this.count++;
+      return;
+    }
+    // The removal of the pattern drops all its parts, so it has all of them or none.
+    for (const part of parts.slice(0, refused)) this.#drop(state, part, PART);
+    this.#give(whole);
   }
 
+  /** Returns false if the row is new and the budget has no room for it. */
   #add(state: OutboundAccount, interest: Interest, reason: number): boolean {
-    if (this.#rowsLeft <= 0) return false;
     const { store } = this.core;
     const { queue } = interest;
-    const added = this.core.interest.addOnce(interest);
-    if (added !== 0) this.#counted(state, queue, 1);
+    let added = 0;
+    if (this.#take(interest)) {
+      added = this.core.interest.addOnce(interest);
+      if (added !== 0) this.#counted(state, queue, 1);
+      else this.#give(interest);
+    } else if (store.find(interest) === 0) {
+      this.#refuse(interest);
+      return false;
+    }
     if (!state.out.hasAllowList) return true;
     const row = added || store.find(interest);
     store.setRowTag(row, reason === DIRECT ? store.rowTag(row) | DIRECT : store.rowTag(row) + PART);
@@ -89,7 +92,8 @@ export class RemoteRows {
   /** Removes the interest of the line in the frame. */
   drop(state: OutboundAccount, queue: number): void {
     if (this.#wide.get(state.account)?.delete(this.#keyOf(queue)) === true) {
-      this.#used(-1);
+      this.count--;
+      this.#give(this.#interestOf(state, queue));
       for (const part of this.#partsOf(state, queue)!) this.#drop(state, part, PART);
     } else this.#drop(state, this.#interestOf(state, queue), DIRECT);
     const tagged = this.#taggedInterestOf(state, queue);
@@ -103,6 +107,7 @@ export class RemoteRows {
     if (row === 0) return;
     const left = reason === DIRECT ? store.rowTag(row) & ~DIRECT : store.rowTag(row) - PART;
     if (left > 0) return store.setRowTag(row, left);
+    this.#give(interest);
     this.core.interest.remove(row);
     this.#counted(state, queue, -1);
   }
@@ -153,12 +158,20 @@ export class RemoteRows {
     for (let node = cursor.next(); node !== 0; node = cursor.next()) {
       const row = this.#plainRow(node);
       if (row === 0) continue;
+      const pattern = new Uint8Array(store.subjectLength(node));
+      this.memory.interest.give(pattern, 0, store.copySubject(node, pattern, 0), 0);
       interest.remove(row);
       this.#counted(state, 0, -1);
     }
     cursor.close();
     const wide = this.#wide.get(state.account) ?? new Set();
-    for (const key of wide) if (key.startsWith("0 ") && wide.delete(key)) this.#used(-1);
+    for (const key of wide) {
+      if (!key.startsWith("0 ")) continue;
+      const pattern = Buffer.from(key.slice(2), "latin1");
+      this.memory.interest.give(pattern, 0, pattern.length, 0);
+      wide.delete(key);
+      this.count--;
+    }
   }
 
   /** Returns the plain row of this gateway at a node; 0 if there is none. */
@@ -178,24 +191,32 @@ export class RemoteRows {
   readBatch(state: OutboundAccount): void {
     if (!state.out.isOpen || !this.hasRoom(state.account)) return;
     if (state.mode !== "Transitioning" && state.mode !== "InterestOnly") return;
-    const { store, interest, accounts } = this.core;
+    const { store, accounts } = this.core;
     const { account } = state;
     if (account !== store.batchReader.account && !store.batchReader.isOf(account, accounts.bytes(account)))
       return;
     const before = store.rows();
-    const read = interest.receiveInterest(this.owner, this.#rowsLeft);
+    const read = this.#receive();
     this.#counted(state, 0, store.rows() - before);
     if (read > 0) this.#invalidate(state);
   }
 
   /** @hot The same for an account without rows to which the inbox is set. Returns the number of new rows. */
   readNewAccount(): number {
-    const { store, interest } = this.core;
+    const { store } = this.core;
     const before = store.rows();
-    interest.receiveInterest(this.owner, this.#rowsLeft);
+    this.#receive();
     const rows = store.rows() - before;
-    this.#used(rows);
+    this.count += rows;
     return rows;
+  }
+
+  /** @hot Lets the batch reader read, and charges what it has stored. Returns the number of bytes read. */
+  #receive(): number {
+    const { usual } = this.memory.interest;
+    const read = this.core.interest.receiveInterest(this.owner, usual.allowance.room);
+    if (read > 0) usual.add(this.core.store.batchReader.cost);
+    return read;
   }
 
   /** Invalidates cached results after new interest. Until the snapshot is complete, the remote gets all
@@ -211,13 +232,21 @@ export class RemoteRows {
     }
   }
 
-  #used(rows: number): void {
-    this.count += rows;
-    this.quota.rows += rows;
+  #take({ buf, from, to, queue }: Interest): boolean {
+    return this.memory.interest.take(buf, from, to, this.core.queues.length(queue));
+  }
+
+  #give({ buf, from, to, queue }: Interest): void {
+    this.memory.interest.give(buf, from, to, this.core.queues.length(queue));
+  }
+
+  #refuse({ buf, from, to, queue }: Interest): void {
+    const isLong = this.memory.interest.isLong(buf, from, to, this.core.queues.length(queue));
+    this.memory.refuse(isLong ? "subscriptions to long subjects" : "subscriptions", INTEREST_KEY);
   }
 
   #counted(state: OutboundAccount, queue: number, change: number): void {
-    this.#used(change);
+    this.count += change;
     if (queue === 0) state.plainRows += change;
     else state.queueRows += change;
   }

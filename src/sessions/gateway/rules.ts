@@ -216,6 +216,11 @@ export class RemoteRules {
     private readonly regions: { readonly ownRegion: string; readonly region: string },
   ) {}
 
+  /** Whether the remote has no rules at all. */
+  get isEmpty(): boolean {
+    return this.options === null;
+  }
+
   /** Returns the rules for messages to the remote. */
   out(account: number): SubjectRules {
     if (this.options === null) return OPEN;
@@ -225,6 +230,11 @@ export class RemoteRules {
       this.#known.set(account, compiled);
     }
     return compiled;
+  }
+
+  /** Whether nothing of the account with the name buf[from, to) crosses. Unlike out(), it stores nothing. */
+  closes(buf: Uint8Array, from: number, to: number): boolean {
+    return this.options?.accounts?.has(textOf(buf, from, to)) === false;
   }
 
   /** Returns the rules for messages from the remote. */

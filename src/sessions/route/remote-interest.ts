@@ -2,7 +2,7 @@
 // kept by their clusters, because messages do not go back to the cluster that they came from.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
-import { REMOTE_INTEREST_MAX } from "../../lib/limits.ts";
+import { ROUTE_INTEREST_MAX } from "../../lib/limits.ts";
 import type { SessionCore } from "../common/core.ts";
 import { InterestKind } from "../common/kind.ts";
 import { OwnedRows } from "../common/owned-rows.ts";
@@ -58,7 +58,7 @@ export class RouteInterest {
     if (isQueued && queue === 0) return "queue groups";
     const source = this.#source();
     if (source === undefined) return "leaf node clusters";
-    const row = this.#rows.add(this.#keyOf(account, queue, source), frame.weight, REMOTE_INTEREST_MAX);
+    const row = this.#rows.add(this.#keyOf(account, queue, source), frame.weight, ROUTE_INTEREST_MAX);
     if (row !== "new") return row === "full" ? "subjects" : null;
     this.#hold(account);
     source.rows++;

@@ -26,7 +26,9 @@ function seen(shapes: CommandShapes, line: string): string | null {
   batchReader.feed(buf, 0, buf.length);
   const command = batchReader.command();
   expect(batchReader.consumed).toBe(command === 0 ? 0 : bytes(line).length);
-  return command === 0 ? null : `${command} ${names.text(batchReader.internedBy(names, 0))}`;
+  return command === 0
+    ? null
+    : `${command} ${names.text(batchReader.lookUp((...name) => names.internBytes(...name, 0)))}`;
 }
 
 test("a command with a known format is recognised for every other account, in any order", () => {
@@ -96,7 +98,9 @@ test("interest lines of another account are not consumed, and that account is re
     batchReader.feed(buf, 0, buf.length);
     const command = batchReader.command();
     expect(batchReader.consumed).toBe(0);
-    return command === 0 ? "" : `${command} ${names.text(batchReader.internedBy(names, 0))}`;
+    return command === 0
+      ? ""
+      : `${command} ${names.text(batchReader.lookUp((...name) => names.internBytes(...name, 0)))}`;
   };
   const lines = ["RS+ AB x\r\n", "RS+ AB y\r\n", "RS- A x\r\n", "RS+ ABC x", "RS+ ABCD", "RS+  x\r\n"];
   expect(lines.map(next)).toEqual(["1 AB", "", "1 A", "1 ABC", "", ""]);

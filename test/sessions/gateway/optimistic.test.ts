@@ -129,13 +129,6 @@ test("an account that does not exist gets A- once", () => {
   expect(remote.received()).toEqual(["A- NOPE", "A- NONE"]);
 });
 
-test("A- is sent for at most 10,000 accounts, so that invented names use bounded memory", () => {
-  const { remote, server } = link();
-  remote.received();
-  for (let i = 0; i < 10_500; i++) remote.session.receive(Buffer.from(`RMSG N${i} f 0\r\n\r\n`), server.now);
-  expect(remote.received()).toHaveLength(10_000);
-});
-
 test("a routed reply does not change the interest that is sent", () => {
   const { remote } = link();
   remote.received();

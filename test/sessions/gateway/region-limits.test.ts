@@ -6,13 +6,12 @@ import {
   IMPLICIT_REMOTE_MAX,
   IMPLICIT_URL_MAX,
   REGION_CONNECTIONS_MAX,
-  REGION_INTEREST_MAX,
   REGION_NAMES_MAX,
   REGION_URL_MAX,
 } from "../../../src/lib/limits.ts";
 import { PLAIN_LINK } from "../../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
-import { complete, infoOf, start, TestServer, url } from "../../support/test-server.ts";
+import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 const REFUSED = "Maximum Connections Exceeded";
 const times = <T>(count: number, make: (at: number) => T): T[] =>
@@ -70,22 +69,6 @@ describe("a listed region", () => {
     expect(server.logged('region "us" already has 200 connections')).toHaveLength(1);
     peers[0]!.disconnect();
     expect([server.inbound("us").ended, server.inbound("eu").ended]).toEqual([null, null]);
-  });
-
-  test("has one quota of interest for all its names", () => {
-    const server = started();
-    const [one, two] = ["us/1", "us/2"].map((name) => {
-      server.inbound(name, addresses(1));
-      return server.outbound(name);
-    });
-    const { quota } = one!.session;
-    one!.send(start("us/1", "ACC"), "RS+ ACC a", "RS+ ACC b", complete("us/1", "ACC"));
-    quota.rows += REGION_INTEREST_MAX - 3;
-    two!.send(start("us/2", "ACC"), "RS+ ACC a", complete("us/2", "ACC"));
-    expect(two!.ended).toBeNull();
-    two!.send("RS+ ACC b");
-    expect([two!.ended, quota.rows]).toEqual(["Protocol Violation", REGION_INTEREST_MAX - 1]);
-    expect(server.outbound("eu").session.quota.rows).toBe(0);
   });
 
   test("counts as one login among the links that wait to be resumed", () => {

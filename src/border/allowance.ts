@@ -1,0 +1,47 @@
+// One part of a region's budget, and what a single connection uses of it. All amounts are bytes.
+
+export class Allowance {
+  max = 0;
+  used = 0;
+  /** What closed connections have used, and is still being removed. */
+  leaving = 0;
+
+  /** What is leaving has as much room again: a region that reconnects sends its interest before the old
+   *  interest is gone. */
+  get room(): number {
+    return Math.max(0, this.max - this.used - Math.max(0, this.leaving - this.max));
+  }
+}
+
+export class Charge {
+  bytes = 0;
+
+  constructor(readonly allowance: Allowance) {}
+
+  /** Returns false, and takes nothing, if there is not enough room. */
+  take(bytes: number): boolean {
+    if (bytes > this.allowance.room) return false;
+    this.add(bytes);
+    return true;
+  }
+
+  /** Adds without a check. A negative amount gives bytes back. */
+  add(bytes: number): void {
+    this.bytes += bytes;
+    this.allowance.used += bytes;
+  }
+
+  clear(): void {
+    this.add(-this.bytes);
+  }
+
+  /** Clears a charge whose memory is freed later. Returns the function to call then. */
+  leave(): () => void {
+    const { allowance, bytes } = this;
+    this.clear();
+    allowance.leaving += bytes;
+    return () => {
+      allowance.leaving -= bytes;
+    };
+  }
+}

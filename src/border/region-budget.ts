@@ -1,0 +1,93 @@
+// The budget of one region: the memory that all its connections together may use here, and the interest
+// that they may send. The reasons are in docs/develop/decisions/0050-one-budget-for-each-region.md.
+
+import type { Millis } from "../lib/clock.ts";
+import { REPLY_MAPPING_MILLIS } from "../lib/limits.ts";
+import { Allowance } from "./allowance.ts";
+import { InterestCharge } from "./interest-charge.ts";
+import type { Refusals } from "./refusals.ts";
+import type { UnfinishedMessage } from "./unfinished-message.ts";
+
+export interface BudgetOptions {
+  readonly memoryBytes: number;
+  /** As InterestCharge counts them. */
+  readonly interestBytes: number;
+}
+
+/** Half of this memory holds the largest message. With its garbage and the allocator's reserve, the process
+ *  grows by nearly twice the memory. The interest has room for a million subscriptions, which a pair of
+ *  sidecars advertises four times during its switchover. */
+export const DEFAULT_BUDGET: BudgetOptions = { memoryBytes: 136 * 1024 ** 2, interestBytes: 8 * 1024 ** 3 };
+
+export const MEMORY_KEY = "gateway.budget.memory";
+export const INTEREST_KEY = "gateway.budget.interest";
+
+/** Parts of the memory. Connections may use what tables leave of the half that is not for messages. */
+const MESSAGES_PART = 1 / 2;
+const TABLES_PART = 1 / 4;
+/** The part of the interest that is for long subjects. A few megabytes of them would otherwise take all. */
+const LONG_PART = 1 / 128;
+
+export class RegionBudget {
+  /** Messages that have begun to arrive, with their full size. */
+  readonly messages = new Allowance();
+  /** Accounts that this server does not have, and subjects without interest. */
+  readonly tables = new Allowance();
+  readonly usualInterest = new Allowance();
+  readonly longInterest = new Allowance();
+  /** Messages that wait for room, the oldest first. */
+  readonly waiting = new Set<UnfinishedMessage>();
+  #memoryBytes = 0;
+  /** The replies of this period, and those of the period before. */
+  readonly #replies = [new InterestCharge(this), new InterestCharge(this)];
+  #periodEndsAt: Millis = 0;
+
+  constructor(
+    /** The entry of `gateway.gateways`; "*" for all regions that are not listed. */
+    readonly region: string,
+    /** The owner of the names that the region adds to a NameTable. */
+    readonly id: number,
+    private readonly refusals: Refusals,
+  ) {}
+
+  /** What is in use stays, also above a lower limit. */
+  configure({ memoryBytes, interestBytes }: BudgetOptions): void {
+    this.#memoryBytes = memoryBytes;
+    this.messages.max = memoryBytes * MESSAGES_PART;
+    this.tables.max = memoryBytes * TABLES_PART;
+    this.longInterest.max = interestBytes * LONG_PART;
+    this.usualInterest.max = interestBytes - this.longInterest.max;
+    this.admitWaiting();
+  }
+
+  /** Maximum bytes that the connections may hold besides messages and tables. */
+  get connectionBytesMax(): number {
+    return this.#memoryBytes - this.messages.max - Math.min(this.tables.used, this.tables.max);
+  }
+
+  /** Gives free room to the messages that wait for it. */
+  admitWaiting(): void {
+    for (const message of this.waiting) message.retry();
+  }
+
+  /** @hot Charges a reply for which the cluster may get a temporary subscription. Returns false, and reports
+   *  it, if there is no room. */
+  takeReply(buf: Uint8Array, from: number, to: number, now: Millis): boolean {
+    if (this.#replies[0]!.take(buf, from, to, 0)) return true;
+    this.refuse("subscriptions for replies", INTEREST_KEY, now);
+    return false;
+  }
+
+  /** Call it several times a second. */
+  tick(now: Millis): void {
+    for (const message of this.waiting) message.tick(now);
+    if (now < this.#periodEndsAt) return;
+    this.#periodEndsAt = now + REPLY_MAPPING_MILLIS;
+    this.#replies.reverse()[0]!.clear();
+  }
+
+  /** `what` is a plural, such as "messages". */
+  refuse(what: string, key: string, now: Millis): void {
+    this.refusals.add({ region: this.region, account: "", what, key }, now);
+  }
+}

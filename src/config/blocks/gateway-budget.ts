@@ -1,0 +1,26 @@
+// The `budget` block of `gateway` and of its entries: what one region may use of this server.
+
+import { type BudgetOptions, DEFAULT_BUDGET } from "../../border/region-budget.ts";
+import { size } from "../schema/kinds.ts";
+import { block, key, type ValueOf } from "../schema/schema.ts";
+
+const MIB = 1_024 ** 2;
+const TIB = 1_024 ** 4;
+
+export const BUDGET = block({
+  memory: key(
+    size({ min: 16 * MIB, max: TIB }),
+    "Memory for the region's connections. Half of it is for messages that are arriving (default: 136MB).",
+  ),
+  interest: key(
+    size({ min: MIB, max: TIB }),
+    "The region's interest, as the memory that it takes in a nats-server: about 2KB a subject (default: 8GB).",
+  ),
+});
+
+export function budgetOf({ memory, interest }: Partial<ValueOf<typeof BUDGET>>): BudgetOptions {
+  return {
+    memoryBytes: memory ?? DEFAULT_BUDGET.memoryBytes,
+    interestBytes: interest ?? DEFAULT_BUDGET.interestBytes,
+  };
+}

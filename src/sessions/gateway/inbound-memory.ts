@@ -1,0 +1,75 @@
+// What an inbound gateway connection uses of its region's budget.
+
+import { Charge } from "../../border/allowance.ts";
+import type { RegionBudget } from "../../border/region-budget.ts";
+import { UnfinishedMessage } from "../../border/unfinished-message.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import type { GatewayInbound } from "./inbound.ts";
+import { chargeName } from "./no-interest.ts";
+
+/** Estimates in bytes: an idle session, and its state for one account of this server. */
+const SESSION_BYTES = 32 * 1024;
+const ACCOUNT_BYTES = 400;
+
+export class InboundMemory {
+  readonly message: UnfinishedMessage;
+  readonly tables: Charge;
+  /** The accounts for which A- was sent. */
+  readonly #refused = new Set<string>();
+
+  constructor(
+    private readonly session: GatewayInbound,
+    readonly budget: RegionBudget,
+  ) {
+    this.message = new UnfinishedMessage(budget);
+    this.tables = new Charge(budget.tables);
+  }
+
+  /** Bytes that the connection holds besides its charges. Its output has no messages, only lines. */
+  get heldBytes(): number {
+    const { reader, egress, resumable, accounts } = this.session;
+    // The buffer of a waiting message has unused room, which takes no memory yet.
+    const buffered = this.message.waits ? reader.to - reader.from : reader.heldBytes;
+    const input = Math.max(0, buffered - this.message.reservedBytes);
+    const output = egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
+    return SESSION_BYTES + accounts.size * ACCOUNT_BYTES + input + output + this.session.linkBytes();
+  }
+
+  /** Remembers an account that gets A-. Returns false if it has got one, or cannot be remembered. */
+  addRefused(account: string): boolean {
+    if (this.#refused.has(account) || !chargeName(this.tables, account)) return false;
+    this.#refused.add(account);
+    return true;
+  }
+
+  /** The connection has ended. */
+  clearTables(): void {
+    this.#refused.clear();
+    this.tables.clear();
+  }
+
+  /** @hot Decides whether the incomplete message in the frame, of `bytes` with its line, is kept. One that is
+   *  not kept has been counted. */
+  keeps(bytes: number, now: Millis): boolean {
+    const { session } = this;
+    // An observer gets every message with its payload.
+    if (!session.isObserved && this.#isDenied()) {
+      session.onMessage(now);
+      return false;
+    }
+    if (this.message.keeps(bytes, now)) return true;
+    session.counters[Count.Dropped]!++;
+    return false;
+  }
+
+  /** @hot Whether Forwarder.fromGateway refuses the message by its account and subject alone. */
+  #isDenied(): boolean {
+    const { core, accounts } = this.session;
+    const { account, buf, subjectFrom, subjectTo } = core.frame;
+    if (account === 0 || !core.hasAccount(account)) return true;
+    const from = subjectFrom + routingPrefixBytes(buf, subjectFrom, subjectTo);
+    return !accounts.state(account).in.passes(buf, from, subjectTo);
+  }
+}

@@ -1,0 +1,302 @@
+// The budget of a region: what its connections together may make this server store.
+
+import { describe, expect, test } from "bun:test";
+import fc from "fast-check";
+import { type BudgetOptions, DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
+import { Count } from "../../src/lib/counters.ts";
+import { hash6 } from "../../src/lib/digest.ts";
+import { MESSAGE_WAIT_MILLIS, REPLY_MAPPING_MILLIS, SERVER_PAYLOAD_BYTES } from "../../src/lib/limits.ts";
+import { ownReport } from "../../src/monitoring/problems/own-report.ts";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
+import { complete, start, TestServer, url } from "../support/test-server.ts";
+
+const MIB = 1024 * 1024;
+const times = <T>(count: number, make: (at: number) => T): T[] =>
+  Array.from({ length: count }, (_, at) => make(at));
+
+const allowing = (...allow: string[]): RemoteRuleOptions => {
+  const rules = [{ name: "rule", permission: { allow, deny: [] } }];
+  return {
+    in: [],
+    out: [],
+    accounts: new Map([["ACC", { in: rules, out: rules }]]),
+    accountsName: "accounts",
+  };
+};
+const budgets = (budget: Partial<BudgetOptions>) => ({
+  others: { ...DEFAULT_BUDGET, ...budget },
+  remotes: new Map(),
+});
+
+/** A server with the regions eu and us, of which us has the rules. */
+function serverOf(budget: Partial<BudgetOptions> = {}, us: RemoteRuleOptions | null = null): TestServer {
+  const remotes = ["eu", "us"].map((name) => ({ name, urls: [url(name)] }));
+  const rules = { others: null, remotes: new Map(us === null ? [] : [["us", us]]) };
+  const server = new TestServer({ gateway: { remotes, rules, budgets: budgets(budget) } });
+  server.core.start(server.now);
+  return server;
+}
+
+function reload({ core }: TestServer, budget: Partial<BudgetOptions>): void {
+  core.reconfigure({ ...core.options, gateway: { ...core.options.gateway!, budgets: budgets(budget) } });
+}
+
+/** An outbound connection on which the region has begun to send the interest of ACC. */
+function wanting(server: TestServer, name: string) {
+  server.inbound(name, { gateway_urls: ["h:1"] });
+  const peer = server.outbound(name);
+  peer.send(start(name, "ACC"), complete(name, "ACC"));
+  return peer;
+}
+
+const overBudget = ({ core }: TestServer) => problemsOf(core).filter(({ kind }) => kind === "over budget");
+const reasons = (server: TestServer) => overBudget(server).map(({ reason }) => reason);
+const begin = (bytes: number, names = "ACC public.a") => `RMSG ${names} ${bytes}\r\nx`;
+const rest = (bytes: number) => `${"x".repeat(bytes - 1)}\r\n`;
+
+test("an entry of gateways replaces single keys of gateway.budget", () => {
+  const us = { name: "us", url: "nats://us:7222", budget: { interest: "2MB" } };
+  const text = JSON.stringify({ gateway: { name: "east", budget: { memory: "32MB" }, gateways: [us] } });
+  const { configuration } = readConfiguration(text, { file: "a.yaml", environment: {} });
+  expect(configuration.gateway!.budgets).toEqual({
+    others: { ...DEFAULT_BUDGET, memoryBytes: 32 * MIB },
+    remotes: new Map([["us", { memoryBytes: 32 * MIB, interestBytes: 2 * MIB }]]),
+  });
+});
+
+describe("a large message", () => {
+  const memoryBytes = 16 * MIB;
+
+  test("waits for the room that other connections of its region use, but not for that of other regions", () => {
+    const server = serverOf({ memoryBytes });
+    const peers = ["us/1", "us/2", "us/2", "us/1", "eu"].map((name) => server.inbound(name));
+    for (const peer of peers) peer.sendRaw(begin(3 * MIB));
+    const waiting = () => peers.map(({ session }) => session.awaitsRoom);
+    expect(waiting()).toEqual([false, false, true, true, false]);
+    peers[0]!.sendRaw(rest(3 * MIB) + begin(3 * MIB));
+    expect(waiting()).toEqual([true, false, false, true, false]);
+    peers[1]!.disconnect();
+    expect(waiting()).toEqual([true, false, false, false, false]);
+    expect(reasons(server)).toEqual([]);
+  });
+
+  test("is dropped when it has waited too long, and its connection goes on", () => {
+    const server = serverOf({ memoryBytes });
+    const [first, second] = times(2, () => server.inbound("us"));
+    for (const peer of [first!, second!]) peer.answersPings = false;
+    first!.sendRaw(begin(7 * MIB));
+    second!.sendRaw(begin(2 * MIB));
+    server.wait(MESSAGE_WAIT_MILLIS + 2_000);
+    server.core.tick(server.now);
+    second!.sendRaw("x");
+    second!.sendRaw(`${rest(2 * MIB - 1)}RMSG ACC a 1\r\nx\r\n`);
+    const { counters, awaitsRoom } = second!.session;
+    expect([second!.ended, awaitsRoom]).toEqual([null, false]);
+    expect([counters[Count.Dropped], counters[Count.InMessages]]).toEqual([1, 1]);
+    expect(reasons(server)).toEqual([
+      'region "us" has reached gateway.budget.memory: 1 messages were refused',
+    ]);
+  });
+
+  test("of the largest size has room within the defaults", () => {
+    const peer = serverOf().inbound("us");
+    peer.sendRaw(begin(SERVER_PAYLOAD_BYTES));
+    expect(peer.session.memory.message.reservedBytes).toBeGreaterThan(SERVER_PAYLOAD_BYTES);
+  });
+
+  test.each([
+    ["ACC secret.a", 1],
+    ["ACC2 public.a", 1],
+    ["INVENTED public.a", 0],
+  ])("to %s, which cannot cross, is counted once and not stored", (names, hits) => {
+    const peer = serverOf({}, allowing("public.>")).inbound("us");
+    const { reader, counters, accounts } = peer.session;
+    peer.sendRaw(begin(2 * MIB, names));
+    peer.sendRaw("x".repeat(MIB));
+    expect(reader.heldBytes).toBeLessThan(1_000);
+    peer.sendRaw(`${rest(MIB)}PING\r\n`);
+    expect(peer.received().at(-1)).toBe("PONG");
+    expect([counters[Count.InMessages], counters[Count.InBytes]]).toEqual([1, 2 * MIB]);
+    expect([...accounts.values()].reduce((sum, { ruleHits }) => sum + ruleHits.total, 0)).toBe(hits);
+  });
+});
+
+test("the connection that leaves most lines unread is closed when all together hold too much", () => {
+  const server = serverOf({ memoryBytes: 2 * MIB });
+  const peers = [server.inbound("us"), server.inbound("us"), server.inbound("eu")];
+  for (const [at, pings] of [80_000, 100_000, 100_000].entries()) {
+    peers[at]!.readableBytes = 0;
+    peers[at]!.sendRaw("PING\r\n".repeat(pings));
+  }
+  server.core.tick(server.now);
+  server.settle();
+  expect(peers.map(({ ended }) => ended)).toEqual([null, "Over Budget", null]);
+});
+
+describe("interest", () => {
+  const interestBytes = MIB;
+  const subjects = (count: number) => times(count, (at) => `RS+ ACC public.${at}`);
+
+  test("has one budget for all names of a region; the surplus is refused, and the connection stays", () => {
+    const server = serverOf({ interestBytes });
+    const peers = ["us/1", "us/2", "eu"].map((name) => wanting(server, name));
+    for (const peer of peers) peer.send(...subjects(600));
+    const [one, two, other] = peers.map(({ session }) => session.interestCount);
+    expect([one, other, ...peers.map(({ ended }) => ended)]).toEqual([600, 600, null, null, null]);
+    expect(two).toBeWithin(200, 300);
+    expect(reasons(server)[0]).toContain(`gateway.budget.interest: ${600 - two!} subscriptions were refused`);
+    peers[1]!.send("RS- ACC public.599", "RS+ ACC public.599");
+    expect(peers[1]!.session.interestCount).toBe(two!);
+    peers[0]!.send("RS- ACC public.599");
+    peers[1]!.send("RS+ ACC public.599");
+    expect(peers[1]!.session.interestCount).toBe(two! + 1);
+  });
+
+  test("that was refused stays a problem, until a reload with a larger budget renews the connection", () => {
+    const server = serverOf({ interestBytes });
+    const [us, eu] = [wanting(server, "us"), wanting(server, "eu")];
+    us.send(...subjects(1_000));
+    server.wait(120_000);
+    expect(reasons(server)).toEqual([expect.stringContaining("only a new connection brings")]);
+    reload(server, { interestBytes, memoryBytes: 1_024 * MIB });
+    expect(us.session.closing).toBeNull();
+    reload(server, { interestBytes: 2 * MIB });
+    server.settle();
+    expect([us.ended, eu.ended, reasons(server)]).toEqual(["Configuration Changed", null, []]);
+    const again = server.outbound("us");
+    again.send(start("us", "ACC"), ...subjects(1_000));
+    expect(again.session.interestCount).toBe(1_000);
+  });
+
+  test("in long subjects has a small part of its own", () => {
+    const server = serverOf();
+    const us = wanting(server, "us");
+    us.send(...times(3_000, (at) => `RS+ ACC ${at}${".a".repeat(1_000)}`));
+    expect(us.session.interestCount).toBeWithin(100, 200);
+    us.send("RS+ ACC usual");
+    expect(server.core.store.node(server.account("ACC"), Buffer.from("usual"), 0, 5)).not.toBe(0);
+  });
+
+  test("of a million subscriptions fits the defaults four times, as a switchover needs", () => {
+    const us = wanting(serverOf(), "us");
+    us.send("RS+ ACC client-99.state.9999 $LDS.REGION.a-group-of-a-switchover 1");
+    const { used, max } = us.session.memory.budget.usualInterest;
+    expect(4 * 1_000_000 * used).toBeLessThan(max);
+  });
+
+  test("gives back exactly what it was charged, whatever was refused meanwhile", () => {
+    const token = fc.constantFrom("a", "b", "*", "_INBOX", "a.a.a.a.a.a.a.a", "x".repeat(130));
+    const subject = fc.tuple(fc.array(token, { minLength: 1, maxLength: 3 }), fc.constantFrom("", ".>"));
+    const line = fc.tuple(fc.boolean(), subject, fc.constantFrom("", " q"));
+    const room = fc.constantFrom(3_000, 12_000, 2 * MIB);
+    const run = fc.property(
+      fc.array(line),
+      room,
+      fc.boolean(),
+      fc.boolean(),
+      (lines, bytes, isOpen, restarts) => {
+        const us = wanting(
+          serverOf({ interestBytes: bytes }, isOpen ? null : allowing("a.>", "b.*", "*.b")),
+          "us",
+        );
+        const text = (isAdded: boolean, [, [tokens, tail], queue]: (typeof lines)[number]) =>
+          `RS${isAdded ? "+" : "-"} ACC ${tokens.join(".")}${tail}${queue}${isAdded && queue ? " 1" : ""}`;
+        us.send(...lines.map((each) => text(each[0], each)));
+        const { usualInterest, longInterest } = us.session.memory.budget;
+        expect(usualInterest.used + longInterest.used).toBeLessThanOrEqual(bytes);
+        if (restarts) us.send(start("us", "ACC"));
+        us.send(...lines.filter(([, , queue]) => queue || !restarts).map((each) => text(false, each)));
+        expect([us.ended, us.session.interestCount, usualInterest.used, longInterest.used]).toEqual([
+          null,
+          0,
+          0,
+          0,
+        ]);
+      },
+    );
+    fc.assert(run, { numRuns: 150 });
+  });
+
+  test("for replies is charged while the cluster has it; a request without room loses only its prefix", () => {
+    const server = new TestServer({ leaf: { remotes: [{ account: "ACC" }] } });
+    const hub = server.hub("hub");
+    hub.send("LS+ service");
+    const us = server.inbound("us");
+    const ask = (at: number) =>
+      `RMSG ACC service _GR_.${hash6("us")}.server.${at}${".a".repeat(1_000)} 0\r\n`;
+    const got = (verb: string, lines: string[]) => lines.filter((line) => line.startsWith(verb)).length;
+    hub.received();
+    us.send(...times(500, ask));
+    const lines = hub.received();
+    expect(got("LMSG service", lines)).toBe(500);
+    expect(got("LS+", lines)).toBeWithin(100, 200);
+    expect(reasons(server)[0]).toStartWith(
+      "the regions that are not listed have reached gateway.budget.interest",
+    );
+    for (let period = 0; period < 2; period++) {
+      server.wait(REPLY_MAPPING_MILLIS);
+      server.core.tick(server.now);
+    }
+    us.send(ask(500));
+    expect(got("LS+", hub.received())).toBe(1);
+  });
+});
+
+describe("an account that this server does not have", () => {
+  const naming = (name: string) => [start("us", name), `RS+ ${name} a`, `RS+ ${name} a q 1`, `A- ${name}`];
+
+  test("leaves nothing behind if the rules close it", () => {
+    const server = serverOf({}, allowing("public.>"));
+    const us = wanting(server, "us");
+    const { accounts, queues, store } = server.core;
+    const before = accounts.count;
+    us.send(...times(100, (at) => naming(`X${at}`)).flat(), "RS+ ACC public.a");
+    expect([accounts.count, queues.count, store.rows(), [...us.session.accounts.keys()].length]).toEqual([
+      before,
+      0,
+      1,
+      1,
+    ]);
+    expect(reasons(server)).toEqual([]);
+  });
+
+  test("is kept as far as the budget has room, which the accounts of this server do not need", () => {
+    const server = serverOf({ memoryBytes: MIB });
+    const us = wanting(server, "us");
+    us.send(...times(1_000, (at) => `RS+ X${at} a`), start("us", "ACC2"), "RS+ ACC2 a");
+    const kept = [...us.session.accounts.keys()].length - 2;
+    expect(kept).toBeWithin(200, 300);
+    expect([us.ended, server.core.store.rows(server.account("ACC2"))]).toEqual([null, 1]);
+    expect(reasons(server)[0]).toContain(`memory: ${1_000 - kept} lines for unknown accounts were refused`);
+    us.disconnect();
+    expect(us.session.memory.budget.tables.used).toBe(0);
+  });
+
+  test("gets A- as far as the budget of all connections has room to remember it", () => {
+    const server = serverOf({ memoryBytes: MIB });
+    const peers = times(2, () => server.inbound("us"));
+    const answers = peers.map((peer) => {
+      peer.send(...times(1_500, (at) => `RMSG X${at} a 0\r\n`));
+      return peer.received().filter((line) => line.startsWith("A- ")).length;
+    });
+    expect(answers[0]).toBe(1_500);
+    expect(answers[1]).toBeWithin(300, 500);
+    for (const peer of peers) peer.disconnect();
+    expect(peers[0]!.session.memory.budget.tables.used).toBe(0);
+  });
+});
+
+test("a report keeps every key that a region has reached, and tells a region with rules only of itself", () => {
+  const server = serverOf({}, allowing("public.>"));
+  const { core, now } = server;
+  for (const region of ["us", "eu", "*"]) {
+    for (const key of ["one", "two"]) core.refusals.add({ region, account: "", what: "things", key }, now);
+  }
+  const report = (reader: string) => ownReport(core, overBudget(server), reader).problems;
+  expect(report("eu")[0]!.reason).toBe(
+    'region "us" has reached one: 1 things were refused; and two: 1 things were refused',
+  );
+  expect(report("us")).toMatchObject([{ kind: "over budget", about: "us", reason: "", code: "" }]);
+});
