@@ -15,7 +15,7 @@ export interface BudgetOptions {
 }
 
 /** Half of this memory holds the largest message. With its garbage and the allocator's reserve, the process
- *  grows by nearly twice the memory. The interest has room for a million subscriptions, which a pair of
+ *  grows by about twice the memory. The interest has room for a million subscriptions, which a pair of
  *  sidecars advertises four times during its switchover. */
 export const DEFAULT_BUDGET: BudgetOptions = { memoryBytes: 136 * 1024 ** 2, interestBytes: 8 * 1024 ** 3 };
 

@@ -274,6 +274,18 @@ describe("an account that this server does not have", () => {
     expect(us.session.memory.budget.tables.used).toBe(0);
   });
 
+  test("has the region's interest when a reload adds it later", () => {
+    const server = serverOf();
+    const us = wanting(server, "us");
+    us.send(start("us", "LATE"), "RS+ LATE a", complete("us", "LATE"));
+    const { options } = server.core;
+    const users = [...options.accounts.users, { user: "late", password: "late", account: "LATE" }];
+    const accounts = { ...options.accounts, names: [...options.accounts.names, "LATE"], users };
+    server.core.reconfigure({ ...options, accounts });
+    server.client({ user: "late", pass: "late" }).send("PUB a 1", "x");
+    expect(us.received()).toEqual(["RMSG LATE a 1", "x"]);
+  });
+
   test("gets A- as far as the budget of all connections has room to remember it", () => {
     const server = serverOf({ memoryBytes: MIB });
     const peers = times(2, () => server.inbound("us"));
