@@ -103,8 +103,8 @@ export class InterestBatchReader {
 
   /** @hot Reads lines `RS+ account subject` and `RS-` of the account, and adds and removes rows like addOnce
    *  and remove of the store, for this class and owner, without queue and tag. Stops before a line that is
-   *  incomplete or has another form, and before a line that may exceed `room` new rows. Returns the number of
-   *  bytes read. */
+   *  incomplete or has another form, and before a line that may exceed `room` new rows. The owner is charged
+   *  the match cost, and a refused line is skipped. Returns the number of bytes read. */
   receiveInterest(cls: number, owner: number, room: number): number {
     const { code, words } = this.#memory;
     const from = this.#at;

@@ -2,6 +2,7 @@
 // computed, and every byte is compared on a hit. New entries replace old ones.
 
 import { rangeEquals } from "../lib/bytes.ts";
+import { CACHED_GROUPS_MAX } from "../lib/limits.ts";
 import type { Generations } from "./generation.ts";
 
 /** Subjects up to this length are stored in the table itself; longer ones as a copy beside it. */
@@ -10,12 +11,13 @@ const INLINE_BYTES = 64;
 const LONG_BYTES = 512;
 const LONG_SLOTS = 256;
 const WAYS = 2;
-const FIELDS = 5;
+const FIELDS = 6;
 const HASH = 0;
 const KEY = 1;
 const LENGTH = 2;
 const VERSION = 3;
 const COUNTER = 4;
+const WEIGHT = 5;
 /** Bits of the key for the kind of source. */
 const SOURCE_BITS = 2;
 
@@ -29,6 +31,9 @@ export class InterestCache<T> {
   readonly #longMask: number;
   /** Which way of a set is overwritten next. */
   #turn = 0;
+  /** The sum of the weights of all values, and the slot that was looked at last to lower it. */
+  #weight = 0;
+  #evicted = 0;
 
   /** `slots` is a power of two. */
   constructor(
@@ -63,7 +68,8 @@ export class InterestCache<T> {
     return undefined;
   }
 
-  /** Stores a value. The subject's bytes are copied. */
+  /** Stores a value. The subject's bytes are copied. Values with a `weight` are evicted while their sum
+   *  exceeds CACHED_GROUPS_MAX; others are not affected. */
   put(
     account: number,
     source: number,
@@ -72,6 +78,7 @@ export class InterestCache<T> {
     from: number,
     to: number,
     value: T,
+    weight = 0,
   ): void {
     const key = (account << SOURCE_BITS) | source;
     const slot = this.#victim(this.#first(hash, to - from));
@@ -86,6 +93,19 @@ export class InterestCache<T> {
     this.#long[slot] = to - from > INLINE_BYTES ? buf.slice(from, to) : undefined;
     if (to - from <= INLINE_BYTES)
       for (let i = from; i < to; i++) this.#subjects[slot * INLINE_BYTES + (i - from)] = buf[i]!;
+    this.#weight += weight - meta[at + WEIGHT]!;
+    meta[at + WEIGHT] = weight;
+    while (this.#weight > CACHED_GROUPS_MAX) this.#evictNext();
+  }
+
+  /** Empties the next slot if its value has a weight. */
+  #evictNext(): void {
+    this.#evicted = (this.#evicted + 1) % this.#values.length;
+    const at = this.#evicted * FIELDS + WEIGHT;
+    if (this.#meta[at] === 0) return;
+    this.#weight -= this.#meta[at]!;
+    this.#meta[at] = 0;
+    this.#values[this.#evicted] = undefined;
   }
 
   /** The number of values, including outdated ones. */

@@ -28,6 +28,7 @@ import {
   KEY_COUNT,
   LINES,
   LINES_BYTES,
+  MATCH_UNIT_BYTES,
   NODE_NEXT,
   NODES,
   PAGE_BYTES,
@@ -143,6 +144,23 @@ export class InterestStore extends InterestRecords {
   /** Removes a row, and also its group and node if they become empty. */
   remove(row: number): void {
     this.last = this.memory.code.remove(row) === 1;
+  }
+
+  /** Sets who is told when the match cost of a payer changes. It returns false to refuse an increase. */
+  set onCharge(charge: InterestMemory["charge"]) {
+    this.memory.charge = charge;
+  }
+
+  /** Charges a payer, a 32-bit integer, for the match cost of a node's pattern and of one queue group on it,
+   *  whose name has `queueBytes`; 0 for plain interest. Returns false if that is refused. The batch reader
+   *  charges the owners of its rows itself. */
+  charge(node: number, payer: number, queueBytes: number): boolean {
+    return this.memory.code.charge(node, payer, queueCostOf(queueBytes)) === 1;
+  }
+
+  /** Reverts one successful `charge`. Call it while the node exists. */
+  refund(node: number, payer: number, queueBytes: number): void {
+    this.memory.code.refund(node, payer, queueCostOf(queueBytes));
   }
 
   /** Returns a row of this owner in the group; 0 if there is none. Time is linear in the group's rows. */
@@ -293,14 +311,23 @@ export class Cursor {
     return 0;
   }
 
+  /** The node that `next` would return. */
+  get upcoming(): number {
+    return this.#memory.words[this.address + CURSOR_AT]!;
+  }
+
   /** True if there is no next node. */
   get isDone(): boolean {
-    return this.#memory.words[this.address + CURSOR_AT] === 0;
+    return this.upcoming === 0;
   }
 
   close(): void {
     if (this.address !== 0) this.#memory.code.closeCursor(this.address);
     this.address = 0;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 }
 
@@ -313,6 +340,10 @@ function keyOf({ account, queue, holder, owner }: InterestKey): number {
   );
   assert(owner > 0, "a row needs an owner");
   return (queue << CLASS_BITS) | holder;
+}
+
+function queueCostOf(queueBytes: number): number {
+  return queueBytes === 0 ? 0 : 1 + Math.floor(queueBytes / MATCH_UNIT_BYTES);
 }
 
 /** The keys are odd, so that multiplication loses no bits. */

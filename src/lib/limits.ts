@@ -141,6 +141,14 @@ export const REDIAL_MILLIS_MAX = 30_000;
  *  requests without reading the responses is disconnected. */
 export const CONTROL_SLACK_BYTES = 256 * KIB;
 
+/** Maximum sum of the weights of the receivers in a cache: their patterns and queue groups beyond the first
+ *  few. Each takes up to 250 bytes. Without it, every cached subject could hold thousands of them. */
+export const CACHED_GROUPS_MAX = 262_144;
+
+/** Maximum length of a region's pattern that is wider than its allow list, times the entries that it
+ *  overlaps. It is stored once for each of them, in one step. A longer one is ignored. */
+export const PARTS_BYTES_MAX = 256 * KIB;
+
 /** Maximum bytes of interest lines added to an output buffer before the socket accepts more: two thousand
  *  lines, which delay messages by about 0.2 ms. */
 export const SNAPSHOT_SLICE_BYTES = 64 * KIB;

@@ -11,7 +11,7 @@
 
 import { beforeDot } from "./interest-bytes";
 import { KEYS } from "./interest-layout";
-import { PART_BYTES, PARTS, STARS } from "./interest-pages";
+import { PART_BYTES, PARTS, STARS, STARTS } from "./interest-pages";
 
 const STAR: u64 = 0x2a;
 const GREATER: u64 = 0x3e;
@@ -77,6 +77,7 @@ export function read(from: u32, to: u32): void {
       misplaced = true;
       tail = false;
     }
+    store<u32>((part - PARTS) >> 2, first, STARTS);
     store<u64>(part, state);
     store<u64>(part, sum, 8);
     sum += state;
@@ -85,8 +86,27 @@ export function read(from: u32, to: u32): void {
     at++;
     start += load<u64>(PLACE);
   }
+  store<u32>((part - PARTS) >> 2, to + 1, STARTS);
   store<u64>(part, sum, 8);
   tokens = (part - PARTS) / PART_BYTES;
+}
+
+/** Returns the position of a token of the last subject. The token after the last one begins one byte behind
+ *  the end. */
+// @ts-ignore: decorator
+@inline
+export function startOf(token: u32): u32 {
+  return load<u32>(token << 2, STARTS);
+}
+
+/** Returns a hash of the last pattern's shape, which is 0 for all literal patterns. */
+export function hashOfShape(): u32 {
+  if (!tail && !starred) return 0;
+  let sum = wildPart(tokens, tail ? TAILED : STARRED);
+  for (let base: u32 = 0; starred && base < tokens; base += 32) {
+    sum = mixed(sum ^ load<u32>(STARS + (base >> 3)), load<u64>(WORD), load<u64>(FOLDED));
+  }
+  return <u32>sum;
 }
 
 /** Parses a pattern of an account. `tokens` does not include a final `>`. */

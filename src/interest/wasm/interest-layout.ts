@@ -75,6 +75,10 @@ export const GROUP_NEXT = 0;
 /** Queue and class. */
 export const GROUP_KEY = 1;
 
+/** A wildcard pattern or a queue group has a match cost of 1, and 1 more for each this many bytes of its
+ *  text. */
+export const MATCH_UNIT_BYTES = 64;
+
 export const CLASS_BITS = 4;
 export const CLASS_MASK = 15;
 export const QUEUE_MAX = 134217727;

@@ -3,6 +3,7 @@
 import { firstNode } from "./interest-accounts";
 import { touch } from "./interest-buckets";
 import { copied, endOfWord, isSame } from "./interest-bytes";
+import { addCost, removeCost } from "./interest-cost";
 import { addEntry, findEntry, removeEntry } from "./interest-entries";
 import { firstGroup } from "./interest-groups";
 import { broken, hash, misplaced, readPattern, recallLiteral, starred, tail } from "./interest-hash";
@@ -35,18 +36,21 @@ const BATCH_LINES: u32 = 16;
 const ROUTING_PREFIX: u32 = 0x5f52475f;
 const OLD_ROUTING_PREFIX: u32 = 0x2e524724;
 const DOT: u32 = 0x2e;
-/** Takes less than a millisecond, even when the nodes are far apart in memory. */
-const NODES_AT_A_TIME: u32 = 8192;
+/** Takes less than a millisecond, even when the groups are far apart in memory. */
+const GROUPS_AT_A_TIME: i32 = 8192;
 const TOO_MANY: u32 = -1;
 /** Maximum length of account name and subject: servers reject lines of more than 64 KiB. */
 const NAMES_BYTES_MAX: u32 = 65536 - 16;
 
 let rest: u32 = 0;
+/** How many more groups the current call may visit. */
+let groupsLeft: i32 = 0;
 
 /**
  * Applies interest lines of one account from `from` on, for one owner, and returns where it stopped. NAME has
  * the account name and a space, `head` bytes in all. It stops at the first line that does not have exactly
- * this form, or that would add a row beyond `rowsMax`.
+ * this form, or that would add a row beyond `rowsMax`. The owner pays the match cost of its wildcards, and a
+ * line whose cost is refused adds nothing.
  */
 export function applyLines(
   account: u32,
@@ -64,13 +68,16 @@ export function applyLines(
     for (let line: u32 = BATCH; line < BATCH + count * LINE_BYTES; line += LINE_BYTES) {
       const from = at + VERB_BYTES + head;
       const to = load<u32>(line);
-      if (load<u32>(line, LINE_WILD) != 0) readPattern(account, from, to);
+      const isWild = load<u32>(line, LINE_WILD) != 0;
+      if (isWild) readPattern(account, from, to);
       else recallLiteral(load<u32>(line, LINE_HASH));
       if (load<u32>(at) == ADDED) {
         if (get(ROWS) >= rowsMax) return at;
-        addEntry(account, from, to - from, key, owner, 0, 1, true);
+        const row = addEntry(account, from, to - from, key, owner, 0, 1, true);
+        if (isWild && row != 0 && !addCost(account, owner, to - from, 0, 0)) removeEntry(row);
       } else {
         const row = findEntry(account, from, to - from, key, owner);
+        if (isWild && row != 0) removeCost(account, owner, to - from, 0, 0);
         if (row != 0) removeEntry(row);
       }
       at = to + 2;
@@ -110,8 +117,8 @@ function readLines(account: u32, from: u32, end: u32, head: u32): u32 {
  * Writes interest lines at LINES, starting with the cursor's next node, until there are at least `room`
  * bytes. Returns their length. HEAD has the account name and a space, `head` bytes in all. Omits subjects
  * without a plain subscription of one of the `classes`, and routed replies, which servers exchange in another
- * way. To limit the time of a call it visits at most NODES_AT_A_TIME nodes, so it may return 0 before the
- * end.
+ * way. To limit the time of a call it begins no node after GROUPS_AT_A_TIME groups, so it may return 0
+ * before the end.
  */
 export function writeLines(cursor: u32, head: u32, classes: u32, room: u32): u32 {
   const size = write(get(cursor + CURSOR_AT), head, classes, room);
@@ -129,7 +136,7 @@ export function writeAllLines(account: u32, head: u32, classes: u32, room: u32):
 function write(node: u32, head: u32, classes: u32, room: u32): u32 {
   const end: u32 = LINES + room;
   let at: u32 = LINES;
-  for (let left = NODES_AT_A_TIME; node != 0 && at < end && left > 0; left--) {
+  for (groupsLeft = GROUPS_AT_A_TIME; node != 0 && at < end && groupsLeft > 0; groupsLeft--) {
     const subject = (node + NODE_BYTES) << 2;
     const length = get(node + NODE_LENGTH);
     if (head + length <= NAMES_BYTES_MAX && isWanted(node, classes) && !isMapped(subject, length)) {
@@ -151,6 +158,7 @@ function isWanted(node: u32, classes: u32): bool {
   for (let group = firstGroup(node); group != 0; group = get(group + GROUP_NEXT)) {
     const key = get(group + GROUP_KEY);
     if (key <= <u32>CLASS_MASK && (classes & (1 << key)) != 0) return true;
+    groupsLeft--;
   }
   return false;
 }

@@ -62,11 +62,17 @@ export function openNode(account: u32, from: u32, length: u32): u32 {
   return known != 0 ? known : addNode(account, wild, from, length);
 }
 
-/** Removes a node without groups. */
-export function closeNode(node: u32): void {
+/** Parses the pattern of a node, and returns its account. */
+export function readNode(node: u32): u32 {
   const account = get(node + NODE_ACCOUNT) & ACCOUNT_MAX;
   const from = (node + NODE_BYTES) << 2;
   readPattern(account, from, from + get(node + NODE_LENGTH));
+  return account;
+}
+
+/** Removes a node without groups. */
+export function closeNode(node: u32): void {
+  const account = readNode(node);
   const wild = tail || starred;
   removeNode(wild ? WILDS : LITERALS, hash, node);
   const at = findAccount(account);
@@ -84,30 +90,29 @@ export function matchNodes(account: u32, from: u32, length: u32): u32 {
   found = 0;
   const at = findAccount(account);
   if (at == 0) return 0;
-  const to = from + length;
-  read(from, to);
+  read(from, from + length);
   if (broken) return 0;
   const literal = lookup(account, false, literalHash(account), from, length);
   if (literal != 0) collect(literal);
   const table = get(at + ACCOUNT_SHAPES);
   if (table == 0) return found;
-  probeList(account, firstFamily(table, tokens, false), false, from, to);
+  probeList(account, firstFamily(table, tokens, false), false);
   const lists = tailLists(table, tokens);
   for (let list: u32 = 0; list < lists; list++) {
-    probeList(account, firstFamily(table, list, true), true, from, to);
+    probeList(account, firstFamily(table, list, true), true);
   }
   return found;
 }
 
 /** Finds the patterns of one list that match the last subject. */
-function probeList(account: u32, first: u32, tailed: bool, from: u32, to: u32): void {
+function probeList(account: u32, first: u32, tailed: bool): void {
   for (let family = first; family != 0; family = get(family + FAMILY_NEXT)) {
     const bit = wantedBit(family);
     if (bit == 0) continue;
     for (let shape = get(family + FAMILY_SHAPES); shape != 0; shape = get(shape + SHAPE_NEXT)) {
       if (!hasBit(shape, bit)) continue;
       const count = get(shape + SHAPE_TOKENS);
-      if (tailed ? count < tokens : count == tokens) probe(account, shape, tailed, from, to);
+      if (tailed ? count < tokens : count == tokens) probe(account, shape, tailed);
     }
   }
 }
@@ -128,12 +133,12 @@ function isNode(node: u32, head: u64, from: u32, length: u32): bool {
 }
 
 /** Finds the patterns of one shape that match the last subject. */
-function probe(account: u32, shape: u32, tailed: bool, from: u32, to: u32): void {
+function probe(account: u32, shape: u32, tailed: bool): void {
   const sum = shapeHash(account, get(shape + SHAPE_TOKENS), tailed, (shape + SHAPE_STARS) << 2);
   for (let node = firstNode(WILDS, sum); node != 0; node = nextNode(sum)) {
     if (get(node + NODE_ACCOUNT) != (account | WILD)) continue;
     const length = get(node + NODE_LENGTH);
-    if (matches(shape, tailed, (node + NODE_BYTES) << 2, length, from, to)) collect(node);
+    if (matches(shape, tailed, (node + NODE_BYTES) << 2, length)) collect(node);
   }
 }
 

@@ -27,13 +27,18 @@ export const STARS: u32 = 4096;
 /** For each token of a subject: its part of the hash, and the sum of the parts before it. */
 export const PARTS: u32 = TEMPLATES + 2 * TEMPLATE_BYTES + SLACK_BYTES;
 export const PART_BYTES: u32 = 16;
-/** The blocks of accounts, then the hash tables of literal patterns, of wildcard patterns, and of groups. */
-export const ACCOUNTS: u32 = PARTS + (TEXT_BYTES / 2 + 2) * PART_BYTES;
+const TOKENS_MAX: u32 = TEXT_BYTES / 2 + 2;
+/** For each token of a subject: the position of its first byte. */
+export const STARTS: u32 = PARTS + TOKENS_MAX * PART_BYTES;
+/** The blocks of accounts, then the hash tables of literal patterns, of wildcard patterns, of groups, and of
+ *  the counters of match cost. */
+export const ACCOUNTS: u32 = STARTS + TOKENS_MAX * 4;
 export const LITERALS: u32 = ACCOUNTS + 65536;
 export const WILDS: u32 = LITERALS + 65600;
 export const GROUPS: u32 = WILDS + 65600;
+export const COUNTERS: u32 = GROUPS + 65600;
 /** Information about each page. */
-const INFOS: u32 = GROUPS + 65600;
+const INFOS: u32 = COUNTERS + 65600;
 const INFO_LOG: u32 = 4;
 const PAGE_COUNT_MAX: u32 = 32767;
 const FIRST_PAGE: u32 = (INFOS + (PAGE_COUNT_MAX << INFO_LOG)) / PAGE_BYTES + 1;

@@ -3,7 +3,8 @@
 // shapes of the wrong length, and shapes whose patterns cannot have the subject's token at the position of
 // their first literal token.
 
-import { starred, tail, tokens } from "./interest-hash";
+import { isSame } from "./interest-bytes";
+import { starred, startOf, tail, tokens } from "./interest-hash";
 import { change, free, get, PART_BYTES, PARTS, set, STARS, take } from "./interest-pages";
 
 /**
@@ -157,30 +158,42 @@ export function tailLists(table: u32, count: u32): u32 {
 }
 
 /**
- * Reports whether the pattern of `length` bytes at `pattern` has exactly this shape and matches the literal
- * subject [from, to). The shape is compared so that two lookups cannot find the same node.
+ * Reports whether the pattern of `length` bytes at `pattern` has exactly this shape and matches the last
+ * subject, which has enough tokens. The literal tokens between two wildcards are compared in one piece, and the
+ * subject's tokens under a wildcard are not read. So the time depends only on the length of the pattern.
  */
-export function matches(shape: u32, tailed: bool, pattern: u32, length: u32, from: u32, to: u32): bool {
+export function matches(shape: u32, tailed: bool, pattern: u32, length: u32): bool {
   const count = get(shape + SHAPE_TOKENS);
-  const stars = (shape + SHAPE_STARS) << 2;
   const end = pattern + length;
-  let i = pattern;
-  let j = from;
-  for (let token: u32 = 0; token < count; token++) {
-    if (token > 0 && (i >= end || j >= to || load<u8>(i++) != DOT || load<u8>(j++) != DOT)) return false;
-    if ((load<u32>(stars + ((token >> 5) << 2)) & (1 << (token & 31))) != 0) {
-      if (i >= end || load<u8>(i++) != STAR) return false;
-      while (j < to && load<u8>(j) != DOT) j++;
-    } else {
-      const first = i;
-      for (; i < end && load<u8>(i) != DOT; i++, j++) if (j >= to || load<u8>(i) != load<u8>(j)) return false;
-      if (i - first == 1 && (load<u8>(first) == STAR || load<u8>(first) == GREATER)) return false;
+  let at = pattern;
+  let token: u32 = 0;
+  for (let base: u32 = 0; base < count; base += 32) {
+    let bits = get(shape + SHAPE_STARS + (base >> 5));
+    // A token `*` of the subject would equal a wildcard of another shape, and that node would be found twice.
+    const inShape: u32 = count - base < 32 ? (1 << (count - base)) - 1 : -1;
+    if ((starsAt(base >> 5) & inShape & ~bits) != 0) return false;
+    for (; bits != 0; bits &= bits - 1) {
+      const star = base + ctz(bits);
+      at = behindTokens(at, end, token, star);
+      if (at >= end || load<u8>(at) != STAR || (at + 1 < end && load<u8>(at, 1) != DOT)) return false;
+      at += 2;
+      token = star + 1;
     }
-    if (j < to && load<u8>(j) != DOT) return false;
   }
-  if (!tailed) return i == end && j == to;
-  if (count > 0 && (i >= end || j >= to || load<u8>(i++) != DOT)) return false;
-  return i + 1 == end && load<u8>(i) == GREATER;
+  if (tailed) return behindTokens(at, end, token, count) == end - 1 && load<u8>(end - 1) == GREATER;
+  if (token == count) return at == end + 1;
+  // The same holds for a last token `>` of the subject.
+  const rest = startOf(count) - 1 - startOf(token);
+  return !tail && at + rest == end && isSame(at, startOf(token), rest);
+}
+
+/** Compares the pattern at `at` with the tokens [first, last) of the last subject, each with its dot. Returns
+ *  the position behind them, or `end` if they differ. */
+// @ts-ignore: decorator
+@inline
+function behindTokens(at: u32, end: u32, first: u32, last: u32): u32 {
+  const bytes = startOf(last) - startOf(first);
+  return at + bytes < end && isSame(at, startOf(first), bytes) ? at + bytes : end;
 }
 
 function isShapeOf(shape: u32): bool {

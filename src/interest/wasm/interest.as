@@ -3,12 +3,13 @@
 
 import { closeCursor, findAccount, openCursor } from "./interest-accounts";
 import { openTable } from "./interest-buckets";
+import { addCost, removeCost } from "./interest-cost";
 import { addEntry, findEntry, removeEntry } from "./interest-entries";
 import { findGroup, firstGroup, firstRow, groupOf, nodeOf, rowCount } from "./interest-groups";
 import { hash, readPattern } from "./interest-hash";
-import { CLASS_BITS, CLASS_MASK, TEXT } from "./interest-layout";
-import { findNode, matchNodes } from "./interest-nodes";
-import { free, GROUPS, LITERALS, slotWords, take, WILDS } from "./interest-pages";
+import { CLASS_BITS, CLASS_MASK, NODE_LENGTH, TEXT } from "./interest-layout";
+import { findNode, matchNodes, readNode } from "./interest-nodes";
+import { COUNTERS, free, get, GROUPS, LITERALS, slotWords, take, WILDS } from "./interest-pages";
 
 export { closeCursor, findAccount, findGroup, firstGroup, firstRow, groupOf, nodeOf, openCursor, rowCount };
 export { command, complete } from "./interest-commands";
@@ -21,6 +22,7 @@ export function begin(): void {
   openTable(LITERALS);
   openTable(WILDS);
   openTable(GROUPS);
+  openTable(COUNTERS);
 }
 
 /** Adds a row for the pattern at TEXT and returns it. With `once`, returns 0 when the owner already has a row
@@ -41,6 +43,16 @@ export function add(
 /** Removes a row, and its group and node when they are empty. Returns 1 when the group was removed. */
 export function remove(row: u32): u32 {
   return removeEntry(row) ? 1 : 0;
+}
+
+/** Charges a payer for a node's pattern and one queue group. Returns 0 when the host refuses. */
+export function charge(node: u32, payer: u32, queueCost: u32): u32 {
+  return addCost(readNode(node), payer, get(node + NODE_LENGTH), node, queueCost) ? 1 : 0;
+}
+
+/** Reverts one successful `charge`. */
+export function refund(node: u32, payer: u32, queueCost: u32): void {
+  removeCost(readNode(node), payer, get(node + NODE_LENGTH), node, queueCost);
 }
 
 /** Returns the row of this owner in a group of the pattern at TEXT, or 0. */

@@ -31,6 +31,8 @@ interface Code {
   writeLines(cursor: number, head: number, classes: number, room: number): number;
   writeAllLines(account: number, head: number, classes: number, room: number): number;
   remove(row: number): number;
+  charge(node: number, payer: number, queueCost: number): number;
+  refund(node: number, payer: number, queueCost: number): void;
   find(account: number, length: number, key: number, owner: number): number;
   node(account: number, length: number): number;
   count(account: number, length: number, queue: number, classes: number): number;
@@ -64,6 +66,8 @@ export class InterestMemory {
   readonly code: Code;
   /** Reads `count` groups from FOUND. Called when a match finds more groups than there is room for. */
   found: (count: number) => void = () => {};
+  /** Called when the match cost of a payer changes. Returns false to refuse an increase. */
+  charge: (account: number, payer: number, units: number) => boolean = () => true;
   readonly #memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES_MAX });
 
   /** `keys` are the keys of the hash: random odd numbers. */
@@ -71,7 +75,11 @@ export class InterestMemory {
     assert(keys.length === KEY_COUNT, "the hash of interest has other keys");
     this.words = new Int32Array(this.#memory.buffer as ArrayBuffer);
     this.bytes = new Uint8Array(this.#memory.buffer as ArrayBuffer);
-    const host = { grew: (pages: number) => this.#grew(pages), found: (count: number) => this.found(count) };
+    const host = {
+      grew: (pages: number) => this.#grew(pages),
+      found: (count: number) => this.found(count),
+      charge: (account: number, payer: number, units: number) => this.charge(account, payer, units),
+    };
     const { exports } = new WebAssembly.Instance(MODULE, { env: { memory: this.#memory }, host });
     this.code = exports as unknown as Code;
     new BigUint64Array(this.#memory.buffer, KEYS, KEY_COUNT).set(keys);

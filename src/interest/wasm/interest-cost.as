@@ -1,0 +1,100 @@
+// Counts the match cost of each payer's interest in an account: an upper bound of the work that it causes for
+// one message. See docs/develop/decisions/0051-match-cost.md.
+//
+// A subject matches at most one pattern of each shape. So a shape costs as much as its longest pattern, plus
+// the queue groups of the pattern that has most. These maxima must also fall when a pattern is removed. So a
+// pattern that costs n holds the units 1 to n of its shape, each unit has a counter of its holders, and the
+// payer is charged for the units that have any.
+
+import { firstNode, insertNode, nextNode, removeNode } from "./interest-buckets";
+import { hashOfShape, pairHash, starred, tail } from "./interest-hash";
+import { MATCH_UNIT_BYTES } from "./interest-layout";
+import { change, COUNTERS, free, get, set, take } from "./interest-pages";
+
+/** Asks whether the payer may have more units. A negative number gives units back. */
+@external("host", "charge")
+declare function charge(account: u32, payer: u32, units: i32): bool;
+
+/** A counter is a key of four words, and a count above 0. */
+const KEY_SCOPE: u32 = 0;
+const KEY_PAYER: u32 = 1;
+const KEY_SHAPE: u32 = 2;
+const KEY_UNIT: u32 = 3;
+const COUNT: u32 = 4;
+const COUNTER_WORDS: u32 = 5;
+
+/** The scope of a unit is its account. Units for the length are numbered from 0, those for queue groups from
+ *  here. */
+const QUEUE_UNITS: u32 = 1 << 30;
+/** Stands for the unit in the counter of what one pattern's queue groups cost. Its scope is the node. */
+const OF_NODE: u32 = -1;
+
+/**
+ * Adds the cost of the last pattern, which has `length` bytes. `queueCost` is that of its queue group, and
+ * `node` its node; both are 0 for plain interest. Returns false, and changes nothing, if the host refuses.
+ */
+export function addCost(account: u32, payer: u32, length: u32, node: u32, queueCost: u32): bool {
+  const units = changeUnits(account, payer, length, node, queueCost, 1);
+  if (units == 0 || charge(account, payer, units)) return true;
+  changeUnits(account, payer, length, node, queueCost, -1);
+  return false;
+}
+
+/** Reverts one successful `addCost` of the last pattern. */
+export function removeCost(account: u32, payer: u32, length: u32, node: u32, queueCost: u32): void {
+  const units = changeUnits(account, payer, length, node, queueCost, -1);
+  if (units != 0) charge(account, payer, -units);
+}
+
+/** Adds a holder to the units of the last pattern (`by` is 1) or removes one (-1). Returns how many of them
+ *  have got their first holder, or lost their last one. */
+function changeUnits(account: u32, payer: u32, length: u32, node: u32, queueCost: u32, by: i32): i32 {
+  const shape = hashOfShape();
+  const lengthCost: u32 = tail || starred ? 1 + length / <u32>MATCH_UNIT_BYTES : 0;
+  const units = changeRange(account, payer, shape, 0, lengthCost, by);
+  if (queueCost == 0) return units;
+  const sum = count(node, payer, 0, OF_NODE, by * queueCost);
+  const first = QUEUE_UNITS + (by > 0 ? sum - queueCost : sum);
+  return units + changeRange(account, payer, shape, first, queueCost, by);
+}
+
+function changeRange(account: u32, payer: u32, shape: u32, first: u32, length: u32, by: i32): i32 {
+  const edge: u32 = by > 0 ? 1 : 0;
+  let units = 0;
+  for (let unit = first; unit < first + length; unit++) {
+    if (count(account, payer, shape, unit, by) == edge) units++;
+  }
+  return units;
+}
+
+/** Changes a counter, and returns its new value. */
+function count(scope: u32, payer: u32, shape: u32, unit: u32, by: i32): u32 {
+  const sum = pairHash(pairHash(scope, payer) ^ shape, unit);
+  let at = firstNode(COUNTERS, sum);
+  while (at != 0 && !hasKey(at, scope, payer, shape, unit)) at = nextNode(sum);
+  if (at == 0) {
+    at = take(COUNTER_WORDS);
+    set(at + KEY_SCOPE, scope);
+    set(at + KEY_PAYER, payer);
+    set(at + KEY_SHAPE, shape);
+    set(at + KEY_UNIT, unit);
+    set(at + COUNT, 0);
+    insertNode(COUNTERS, sum, at);
+  }
+  const value = change(at + COUNT, by);
+  if (value != 0) return value;
+  removeNode(COUNTERS, sum, at);
+  free(at);
+  return 0;
+}
+
+// @ts-ignore: decorator
+@inline
+function hasKey(at: u32, scope: u32, payer: u32, shape: u32, unit: u32): bool {
+  return (
+    get(at + KEY_SCOPE) == scope &&
+    get(at + KEY_PAYER) == payer &&
+    get(at + KEY_SHAPE) == shape &&
+    get(at + KEY_UNIT) == unit
+  );
+}
