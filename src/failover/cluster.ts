@@ -117,6 +117,8 @@ export class Cluster {
       const isRead = session.blockedSince > check.blockedSince && session.blockedSince !== NEVER;
       check.blockedSince = session.blockedSince;
       if (isRead) check.waitedMillis = check.quietMillis = 0;
+      // The PONG may wait behind input for which we have no time. Another server would be no faster.
+      if (session.deferredAt >= now - awakeMillis) check.waitedMillis = 0;
       check.waitedMillis += awakeMillis;
       check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - session.lastActivity);
       if (!session.ready && check.waitedMillis >= ABANDON_MILLIS)

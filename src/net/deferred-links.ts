@@ -6,6 +6,7 @@ import type { Driver } from "./driver.ts";
 import { FIRST_CHUNK_BYTES } from "./link/deferred-input.ts";
 import { INPUT_MILLIS } from "./link/input-budget.ts";
 import type { Link } from "./link/link.ts";
+import { TurnQueue } from "./link/turn-queue.ts";
 
 /** Usual time of a turn for deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;
@@ -18,8 +19,7 @@ const CROWD = 100;
 const STALL_MILLIS: Millis = 40;
 
 export class DeferredLinks {
-  /** The first one has waited longest. */
-  readonly #links = new Set<Link>();
+  readonly #links = new TurnQueue<Link>();
   /** By sender. */
   readonly #stalls = new Map<Link, { readonly receiver: Link; readonly until: Millis }>();
 
@@ -32,7 +32,11 @@ export class DeferredLinks {
   add(link: Link): void {
     if (this.#links.size >= CROWD && link.isUnauthenticated && link.unreadBytes > HELD_BYTES_MAX)
       link.session!.refuse("Protocol Violation", "too much input before the login");
-    this.#links.add(link);
+    this.#enqueue(link);
+  }
+
+  #enqueue(link: Link): void {
+    this.#links.add(link, link.session?.region ?? null);
   }
 
   /** Pauses a sender while the output that it caused waits for this thread. It would otherwise outrun the
@@ -42,7 +46,7 @@ export class DeferredLinks {
     this.#stalls.set(sender, { receiver, until });
     sender.pauseInput();
     this.driver.directReader.remove(sender);
-    this.#links.add(sender);
+    this.#enqueue(sender);
   }
 
   /** Reads for a short time. `flushMillis` is the time that the output of this turn took. Input gets as much
@@ -55,7 +59,8 @@ export class DeferredLinks {
       const now = clock.now();
       // A few lines of a peer that has logged in do not queue behind the floods of others.
       const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
-      if ((now < until || isShort) && !this.#isStalled(link, now)) this.#drain(link, millis);
+      const hasTime = now < until || (isShort && !link.mustWait);
+      if (hasTime && !this.#isStalled(link, now)) this.#drain(link, millis);
     }
   }
 
@@ -71,8 +76,8 @@ export class DeferredLinks {
     link.drain(() => driver.directReader.hasOtherInput(link), millis);
     // Now, or the next connection that reads would wait for this output.
     driver.flushLarge();
-    this.#links.delete(link);
-    if (link.hasDeferredInput) return void this.#links.add(link);
+    this.#links.served(link);
+    if (link.hasDeferredInput) return this.#enqueue(link);
     this.#stalls.delete(link);
     if (link.isClosed) driver.linkClosed(link, "Client Closed");
     // A link that sent this much probably has more.

@@ -7,7 +7,7 @@ import type { Transport } from "../../src/net/link/transport.ts";
 import { Frame, openFrame } from "../../src/net/resumable/frame.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { CLEAR } from "../../src/sessions/common/transport.ts";
-import { connectOf, TestServer, type TestServerOptions } from "../support/test-server.ts";
+import { connectOf, infoOf, TestServer, type TestServerOptions } from "../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 
 const ADDRESS = { ip: "10.0.0.1", port: 1 };
@@ -92,6 +92,14 @@ export class DrivenServer {
     socket.send(`CONNECT ${JSON.stringify({ verbose: false, ...login })}\r\n${lines}`);
     this.settle();
     socket.take();
+    return socket;
+  }
+
+  /** An inbound gateway connection that has logged in. Its snapshots of our interest may be unfinished. */
+  inbound(gateway: string, server = gateway): MemorySocket {
+    const socket = new MemorySocket(this.driver, this.server.core.acceptGateway(ADDRESS, this.server.now));
+    const info = infoOf(gateway, { server_id: `ID${server}`, server_name: server });
+    socket.send(`CONNECT ${JSON.stringify({ gateway, name: `ID${server}` })}\r\n${info}\r\n`);
     return socket;
   }
 

@@ -192,6 +192,8 @@ export class DirectSocketReader {
   }
 
   #readLink(link: Link, turns: TurnHost, most: number): number {
+    // Its bytes stay in the system's buffer until the next round.
+    if (link.mustWait) return 0;
     const at = link.room;
     const wanted = Math.min(most, this.arena.inputBytes - at);
     const count = at < 0 ? 0 : this.#epoll!.read(link.fd, this.#base + at, wanted);

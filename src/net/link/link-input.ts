@@ -66,7 +66,7 @@ export abstract class LinkInput {
     const { session } = this;
     if (session === null) return;
     // Small chunks are processed at once, since deferring them would pause the transport for little.
-    if (this.hasDeferredInput || (session.isLowPriority && chunk.length > CHUNK_BYTES))
+    if (this.hasDeferredInput || (session.isLowPriority && chunk.length > CHUNK_BYTES) || this.mustWait)
       return this.#defer(chunk);
     // A login is one line, but a slow one, and thousands may come together.
     const isLogin = this.isUnauthenticated && chunk.length <= UNKNOWN_LINE_BYTES;
@@ -87,6 +87,11 @@ export abstract class LinkInput {
   get room(): number {
     const { session } = this;
     return this.isClosed || session === null || this.hasDeferredInput ? -1 : session.inputOffset;
+  }
+
+  /** Whether the link's region has used up its time in this turn. */
+  get mustWait(): boolean {
+    return this.session !== null && this.inputBudget?.mustWait(this.session) === true;
   }
 
   /** `count` bytes were read to that position. */
@@ -117,9 +122,10 @@ export abstract class LinkInput {
   drain(isEnough: () => boolean, millis: Millis = 0): void {
     const { session } = this;
     if (session === null || this.isClosed) return this.#clear(false);
+    session.deferredAt = this.clock.now();
     if (session.isLowPriority) this.#read(session, IDLE_READ_MILLIS, isEnough);
     else this.#read(session, Math.max(IDLE_READ_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
-    if (this.unreadBytes > 0) return;
+    if (this.#hasWork) return;
     session.isLoginQueued &&= Boolean(session.resumable?.request);
     this.#clear(session.isLowPriority);
     if (this.closeReason !== null) return this.close(this.closeReason);
@@ -165,7 +171,7 @@ export abstract class LinkInput {
   /** Processes deferred input in chunks. Only time limits the plain ones: they are small. */
   #read(session: Session, millis: Millis, isEnough: () => boolean): void {
     const until = this.clock.now() + millis;
-    for (let bytes = FIRST_CHUNK_BYTES; this.unreadBytes > 0; bytes = Math.min(bytes * 2, CHUNK_BYTES)) {
+    for (let bytes = FIRST_CHUNK_BYTES; this.#hasWork; bytes = Math.min(bytes * 2, CHUNK_BYTES)) {
       this.#linesLeft = LINES_MAX;
       if (this.#plainInput.length > 0) {
         const now = this.#allow(session, CHUNK_BYTES);
@@ -178,6 +184,10 @@ export abstract class LinkInput {
 
   get unreadBytes(): number {
     return this.#encodedInput.length + this.#plainInput.length;
+  }
+
+  get #hasWork(): boolean {
+    return this.unreadBytes > 0 || this.session?.hasUnfinishedLine === true;
   }
 
   #clear(isReused: boolean): void {

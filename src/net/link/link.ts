@@ -74,7 +74,7 @@ export class Link extends LinkInput {
     if (session === null || outputBudget === null || !(isSlow || this.#isSlow(session)))
       return this.#flushNow();
     // A flush also ends connections, and finds slow consumers.
-    outputBudget.run(this.#flushNow, session.abort || session.egress.refuses);
+    outputBudget.run(this.#flushNow, session.abort || session.egress.refuses, session.region);
   }
 
   /** Whether the output waits for this thread, rather than for the peer. */
@@ -122,7 +122,7 @@ export class Link extends LinkInput {
       }
       if (taken < wanted) break;
       if (this.outputBudget?.isOver && egress.pendingBytes > 0) {
-        this.outputBudget.queue(this.#flushNow);
+        this.outputBudget.queue(this.#flushNow, session.region);
         break;
       }
     }

@@ -2,13 +2,14 @@
 // interest, large backlogs, and answers to handshakes. What finds no time waits in a queue.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { TurnQueue } from "./turn-queue.ts";
 
 /** Time of a turn for new jobs. The queue gets as much again, so that neither starves the other. */
 const OUTPUT_MILLIS: Millis = 2;
 
 export class OutputBudget {
   /** A job is here once, however often it is run meanwhile. */
-  readonly #queue = new Set<() => void>();
+  readonly #queue = new TurnQueue<() => void>();
   #leftMillis = OUTPUT_MILLIS;
   /** When the time of the running job ends; NEVER between jobs. */
   #until = NEVER;
@@ -24,10 +25,11 @@ export class OutputBudget {
     return this.#until !== NEVER && this.clock.now() >= this.#until;
   }
 
-  /** Runs the job now if this turn has time left or the job `isUrgent`; otherwise in a later turn. */
-  run(job: () => void, isUrgent = false): void {
-    if (this.#leftMillis <= 0 && !isUrgent) return this.queue(job);
-    this.#queue.delete(job);
+  /** Runs the job now if this turn has time left or the job `isUrgent`; otherwise in a later turn. `region`
+   *  is that of the job's session. */
+  run(job: () => void, isUrgent = false, region: string | null = null): void {
+    if (this.#leftMillis <= 0 && !isUrgent) return this.queue(job, region);
+    this.#queue.served(job);
     // A job within a job uses the time of the outer one.
     if (this.#until !== NEVER) return job();
     this.#until = this.clock.now() + this.#leftMillis;
@@ -39,8 +41,8 @@ export class OutputBudget {
     }
   }
 
-  queue(job: () => void): void {
-    this.#queue.add(job);
+  queue(job: () => void, region: string | null = null): void {
+    this.#queue.add(job, region);
   }
 
   isQueued(job: () => void): boolean {
@@ -51,10 +53,7 @@ export class OutputBudget {
   turn(): void {
     this.#leftMillis = OUTPUT_MILLIS;
     if (this.isIdle) return;
-    for (const job of this.#queue) {
-      this.run(job);
-      if (this.#leftMillis <= 0) break;
-    }
+    while (!this.isIdle && this.#leftMillis > 0) this.run(this.#queue.first!);
     this.#leftMillis = OUTPUT_MILLIS;
   }
 }

@@ -76,9 +76,11 @@ export function collides(
   let j = bFrom;
   for (;;) {
     const aEnd = tokenEnd(a, i, aTo);
-    const bEnd = tokenEnd(b, j, bTo);
+    const isStar = aEnd - i === 1 && a[i] === STAR;
+    // A longer token differs anyway. It may have 64 KiB, and be compared with thousands of entries.
+    const bEnd = tokenEnd(b, j, isStar ? bTo : Math.min(bTo, j + (aEnd - i) + 1));
     if (isTail(a, i, aEnd, aTo) || isTail(b, j, bEnd, bTo)) return true;
-    const either = (aEnd - i === 1 && a[i] === STAR) || (bEnd - j === 1 && b[j] === STAR);
+    const either = isStar || (bEnd - j === 1 && b[j] === STAR);
     if (!either && !sameToken(a, i, aEnd, b, j, bEnd)) return false;
     if (aEnd === aTo || bEnd === bTo) return aEnd === aTo && bEnd === bTo;
     i = aEnd + 1;

@@ -47,8 +47,7 @@ export class InterestCleanup {
       const account = left.at(-1);
       if (account === undefined) return 0;
       cursor ??= this.store.cursor(account);
-      const node = cursor.next();
-      if (node !== 0) return this.#clear(node, owner);
+      if (!cursor.isDone) return this.#clear(cursor, owner);
       cursor.close();
       cursor = null;
       left.pop();
@@ -133,20 +132,28 @@ export class InterestCleanup {
     }
   }
 
-  #clear(node: number, owner: number): number {
+  /** Removes the rows of a gateway at the cursor's node. If they are too many for one turn, the cursor stays
+   *  there. */
+  #clear(cursor: Cursor, owner: number): number {
     const { store } = this;
-    let work = VISIT_WORK;
+    const node = cursor.upcoming;
+    let work = 0;
+    let rows = 0;
     let group = store.nodeFirstGroup(node);
     while (group !== 0) {
+      work += VISIT_WORK;
       const next = store.nextGroup(group);
       let row = store.groupClass(group) === InterestKind.Gateway ? store.groupFirstRow(group) : 0;
       while (row !== 0 && store.rowOwner(row) !== owner) row = store.nextRow(row);
       if (row !== 0) {
         this.interest.remove(row);
         work += ROW_WORK;
+        if (++rows * ROW_WORK >= TURN_WORK) return work;
       }
       group = next;
     }
+    // The removal of a node moves the cursor.
+    if (cursor.upcoming === node) cursor.next();
     return work;
   }
 }

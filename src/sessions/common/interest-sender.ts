@@ -25,6 +25,8 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   readonly #ahead = new Set<string>();
   /** The current line is part of a snapshot. */
   #isInSnapshot = false;
+  /** How many more subjects the current slice may search. Each queue group counts as one more. */
+  protected subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
 
   constructor(
     protected readonly core: SessionCore,
@@ -51,11 +53,16 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Writes until the slice is full or all snapshots are written. Call it again when the transport has taken
    *  bytes. */
   pump(): void {
+    this.subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
+    this.continueSlice();
+  }
+
+  /** Writes what the current slice has room for: a caller may add the snapshots of many accounts. */
+  continueSlice(): void {
     const { egress } = this;
-    let subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
     while (!this.isIdle && egress.bytesBeforeLines < SNAPSHOT_SLICE_BYTES) {
       // mark() causes the next call even if this one has written nothing.
-      if (subjectsLeft-- === 0 || !this.#step(this.#snapshots[this.#at]!)) return egress.mark();
+      if (this.subjectsLeft-- <= 0 || !this.#step(this.#snapshots[this.#at]!)) return egress.mark();
     }
     if (this.isIdle) this.close();
   }
@@ -142,6 +149,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     let hasPlain = false;
     for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
       const queue = store.groupQueue(group);
+      if (queue !== 0) this.subjectsLeft--;
       const isHeld = (holders & (1 << store.groupClass(group))) !== 0 && this.#hasMembers(group);
       if (!isHeld || (queue === 0 ? hasPlain : queue === this.#queues.at(-1))) continue;
       this.#queues.push(queue);

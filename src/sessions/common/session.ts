@@ -94,6 +94,11 @@ export abstract class Session {
   readonly progress = new LinkProgress();
   /** Input has low priority: it is read in chunks, and other connections get their turn in between. */
   readonly isLowPriority: boolean = false;
+  /** The entry of `gateway.gateways` whose connections share their time in a turn; "*" for all regions that
+   *  are not listed. null: the peer is no other region, or has not logged in. */
+  region: string | null = null;
+  /** When input was last read that had waited for its turn. Set by the driver. */
+  deferredAt: Millis = Number.NEGATIVE_INFINITY;
   /** How many more lines are read now. Only a caller that looks at `unread` and `undecoded` may set it. */
   linesLeft = Number.POSITIVE_INFINITY;
   /** The login arrived in time and waits for its turn, so it does not time out. Set by the driver. */
@@ -151,6 +156,12 @@ export abstract class Session {
   arrived(count: number, now: Millis): void {
     this.reader?.arrived(count);
     this.receive(NOTHING, now);
+  }
+
+  /** The last line has caused more work than its turn had time for. The next read goes on with it, even if it
+   *  brings no bytes. */
+  get hasUnfinishedLine(): boolean {
+    return false;
   }
 
   /** Call it at or after `deadline`; calls that are early or repeated are harmless. */

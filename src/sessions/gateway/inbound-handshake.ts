@@ -11,7 +11,7 @@ import type { ResumableOptions } from "../common/resumable.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { offersResumable } from "./options.ts";
-import { limitsKeyOf } from "./region-limits.ts";
+import { limitsKeyOf, sharingRegionOf } from "./region-limits.ts";
 import { rulesOf } from "./rules.ts";
 
 type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
@@ -66,6 +66,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const login = session.login!;
     const { gateway, resumableVersion } = login.asked;
     session.gateway = gateway;
+    session.region = sharingRegionOf(session.options, gateway);
     session.rules = rulesOf(session.options, gateway, session.core);
     session.startPings(now);
     if (resumableVersion === 0 || !offersResumable(session.options.resumable)) return;

@@ -298,7 +298,7 @@ export class GatewayInbound extends ProtocolSession {
     this.#interestSender.command(this.host.startWriter, account);
     this.#sendResponsePatterns(true, account, 0);
     this.#interestSender.add(account, "plain", state.in);
-    this.#interestSender.pump();
+    this.#interestSender.continueSlice();
   }
 
   /** They are not in the store, so the snapshots lack them. */

@@ -37,6 +37,9 @@ const HOLDERS = RECEIVERS.region.interest;
 /** Length of `RS+ ` and of the space after the account. */
 const HEAD_BYTES = 5;
 
+/** WebAssembly searches this many rows in the time of one subject of a slice. */
+const ROWS_PER_SUBJECT = 8;
+
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** Reused: each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
@@ -72,7 +75,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   #writeWhole(account: number, rules: SubjectRules): boolean {
     const { egress, core } = this;
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
-    if (!this.isIdle || !rules.isOpen || room <= 0) return false;
+    if (!this.isIdle || !rules.isOpen || room <= 0 || this.subjectsLeft <= 0) return false;
+    this.#countSearch(account);
     const lines = core.store.writeAccounts(account, core.accounts.bytes(account), HOLDERS, room);
     if (lines === null) return false;
     if (lines.length > 0) egress.bytes(lines);
@@ -90,6 +94,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     const { egress, core } = this;
     const name = core.accounts.bytes(account);
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
+    this.#countSearch(account);
     const lines = core.store.writeSnapshot(cursor, name, HOLDERS, room);
     if (rules.isOpen) return egress.bytes(lines);
     for (let from = 0; from < lines.length; ) {
@@ -98,6 +103,11 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
         egress.bytes(lines.subarray(from, end));
       from = end;
     }
+  }
+
+  /** Small accounts share a slice, also if none of their interest is sent. */
+  #countSearch(account: number): void {
+    this.subjectsLeft -= this.core.store.rows(account) / ROWS_PER_SUBJECT;
   }
 
   protected writeSubject({ account, rules, content, group, hasQueues }: GatewaySnapshot, node: number): void {

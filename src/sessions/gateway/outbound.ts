@@ -22,6 +22,7 @@ import type { GatewayOptions } from "./options.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundAccounts } from "./outbound-accounts.ts";
 import { OutboundHandshake } from "./outbound-handshake.ts";
+import { sharingRegionOf } from "./region-limits.ts";
 import { RemoteInterest } from "./remote-interest.ts";
 import { type RegionQuota, RemoteRows } from "./remote-rows.ts";
 import { rulesOf } from "./rules.ts";
@@ -59,6 +60,7 @@ export class GatewayOutbound extends ProtocolSession {
   /** Kinds of names that exceeded a limit and are already in the log. */
   readonly #warned = new Set<string>();
   readonly #handshake = new OutboundHandshake(this);
+  #unfinished: Generator<void, void> | null = null;
 
   constructor(
     connection: Connection,
@@ -73,6 +75,7 @@ export class GatewayOutbound extends ProtocolSession {
     this.reader.messageFault = "message-from-acceptor";
     this.useServerLimits();
     this.isRegionPeer = isOwnRegion(options.identity.gateway, gateway);
+    this.region = sharingRegionOf(options, gateway);
     const rules = rulesOf(options, gateway, core);
     this.quota = host.quotaOf(gateway) ?? { id: this.id, rows: 0 };
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.quota));
@@ -134,6 +137,7 @@ export class GatewayOutbound extends ProtocolSession {
       if (this.confirmed && !this.isTraced) {
         this.#interest.readBatch(this.reader, now);
         if (this.closing !== null) break;
+        if (this.hasUnfinishedLine) continue;
       }
       const op = this.reader.next();
       if (op === Op.Starved) break;
@@ -145,6 +149,24 @@ export class GatewayOutbound extends ProtocolSession {
     }
     this.#logSwitches(now);
     if (this.closing === null) this.enforcePendingMax();
+  }
+
+  /** Does the rest of the current line's work in slices: `work` yields after each step. Later lines wait for
+   *  it, and other connections do not. */
+  finishLine(work: Generator<void, void>): void {
+    this.#unfinished = work;
+  }
+
+  override get hasUnfinishedLine(): boolean {
+    return this.#unfinished !== null && this.reads;
+  }
+
+  protected override readsNext(): boolean {
+    while (this.hasUnfinishedLine && this.linesLeft > 0) {
+      if (this.#unfinished!.next().done === true) this.#unfinished = null;
+      this.stopIfOutOfTime();
+    }
+    return super.readsNext();
   }
 
   #logSwitches(now: Millis): void {
@@ -282,6 +304,7 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
+    this.#unfinished?.return();
     this.quota.rows -= this.interestCount;
     this.host.outboundEnded(this, reason, now);
   }

@@ -13,6 +13,7 @@ import {
   REGION_URL_MAX,
 } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
 import { entryOf, type GatewayOptions } from "./options.ts";
 import type { RegionUrls } from "./region-urls.ts";
 
@@ -37,6 +38,12 @@ export interface RegionUsage {
 /** Returns the name of the entry whose limits apply to a gateway; "" if it is not listed. */
 export function limitsKeyOf(options: GatewayOptions, gateway: string): string {
   return entryOf(options, gateway)?.name ?? "";
+}
+
+/** Returns `Session.region` for a connection of this gateway. The servers of our own region share nothing, so
+ *  that no other region can take the time of their heartbeats. */
+export function sharingRegionOf(options: GatewayOptions, gateway: string): string | null {
+  return isOwnRegion(options.identity.gateway, gateway) ? null : limitsKeyOf(options, gateway) || "*";
 }
 
 export class RegionLimits {

@@ -70,9 +70,7 @@ export class RemoteInterest {
         if (command === 1) state = this.#select(account);
         else state = command === 2 ? this.#begin(account, now) : this.command(account, command, now);
         if (this.session.closing !== null) return;
-        // A repeated start walks through all subjects of the account.
-        if (command === 2 && state !== null && this.session.isOutOfTime())
-          return reader.passed(reader.from + batchReader.consumed);
+        if (this.session.hasUnfinishedLine) return reader.passed(reader.from + batchReader.consumed);
       }
       reader.passed(reader.from + batchReader.consumed);
     } while (batchReader.consumed > 0 && reader.near > 0);
@@ -213,13 +211,11 @@ export class RemoteInterest {
     now: Millis,
     cause: TransitionCause = "again",
   ): void {
-    if (action === "forget" || action === "open") {
-      state.noInterest = NO_SUBJECTS;
-      this.rows.dropPlain(state);
-    }
+    if (action === "forget" || action === "open") state.noInterest = NO_SUBJECTS;
+    if (state.plainRows > 0 && (action === "forget" || action === "open" || action === "snapshot"))
+      this.session.finishLine(this.rows.dropPlain(state));
     if (action === "open") state.optimistic = true;
     if (action === "snapshot") {
-      this.rows.dropPlain(state);
       state.optimistic = !this.session.peerInterestOnly;
       state.transitions.began(cause, now);
     }

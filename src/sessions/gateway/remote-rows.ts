@@ -82,6 +82,8 @@ export class RemoteRows {
     if (added !== 0) this.#counted(state, queue, 1);
     if (!state.out.hasAllowList) return true;
     const row = added || store.find(interest);
+    // Its match cost was refused.
+    if (row === 0) return true;
     store.setRowTag(row, reason === DIRECT ? store.rowTag(row) | DIRECT : store.rowTag(row) + PART);
     return true;
   }
@@ -145,32 +147,30 @@ export class RemoteRows {
   }
 
   /** Removes all plain rows. This is rare: after a second start, or after A- or A+ following a snapshot
-   *  (gateway.md §3.7). */
-  dropPlain(state: OutboundAccount): void {
-    if (state.plainRows === 0) return;
+   *  (gateway.md §3.7). It walks through all subjects of the account, and yields after each. */
+  *dropPlain(state: OutboundAccount): Generator<void, void> {
     const { store, interest } = this.core;
-    const cursor = store.cursor(state.account);
-    for (let node = cursor.next(); node !== 0; node = cursor.next()) {
-      const row = this.#plainRow(node);
+    using cursor = store.cursor(state.account);
+    for (; state.plainRows > 0 && !cursor.isDone; yield) {
+      const row = this.#plainRow(cursor.next());
       if (row === 0) continue;
       interest.remove(row);
       this.#counted(state, 0, -1);
     }
-    cursor.close();
     const wide = this.#wide.get(state.account) ?? new Set();
-    for (const key of wide) if (key.startsWith("0 ") && wide.delete(key)) this.#used(-1);
+    for (const key of wide) {
+      if (key.startsWith("0 ") && wide.delete(key)) this.#used(-1);
+      yield;
+    }
   }
 
   /** Returns the plain row of this gateway at a node; 0 if there is none. */
   #plainRow(node: number): number {
     const { store } = this.core;
-    for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
-      if (store.groupClass(group) !== InterestKind.Gateway || store.groupQueue(group) !== 0) continue;
-      for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
-        if (store.rowOwner(row) === this.owner) return row;
-      }
-    }
-    return 0;
+    const group = store.groupOf(node, 0, InterestKind.Gateway);
+    let row = group === 0 ? 0 : store.groupFirstRow(group);
+    while (row !== 0 && store.rowOwner(row) !== this.owner) row = store.nextRow(row);
+    return row;
   }
 
   /** @hot Adds and removes rows for the next plain lines of the account in the inbox, as far as they need

@@ -6,10 +6,11 @@
 
 import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
 import type { Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
-import { textOf } from "../../lib/bytes.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
+import { PARTS_BYTES_MAX } from "../../lib/limits.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { intersection } from "../../protocol/subject/match.ts";
+import { collides, intersection } from "../../protocol/subject/match.ts";
 import { behindPrefixes, isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
 import { ReplyTag } from "./reply-tag.ts";
@@ -132,12 +133,17 @@ export class SubjectRules {
     return this.rules.every(({ filter }) => filter.allowsInterest(buf, from, to));
   }
 
-  /** Returns the parts of a pattern that the allow lists contain; null if they contain all of it. */
+  /** Returns the parts of a pattern that the allow lists contain; null if they contain all of it. A pattern
+   *  whose parts would exceed PARTS_BYTES_MAX has none. */
   allowedParts(buf: Uint8Array, from: number, to: number): string[] | null {
     if (this.rules.every(({ filter }) => filter.allowsAll(buf, from, to))) return null;
     let parts = [textOf(buf, from, to)];
     for (const { filter } of this.rules) {
-      const entries = filter.toPermission().allow ?? [">"];
+      const entries = (filter.toPermission().allow ?? [">"]).filter((entry) => {
+        const bytes = bytesOf(entry);
+        return collides(bytes, 0, bytes.length, buf, from, to);
+      });
+      if (entries.length * parts.length * (to - from) > PARTS_BYTES_MAX) return [];
       parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
     }
     return [...new Set(parts)];

@@ -1,0 +1,47 @@
+// A queue of work that waits for a later turn. All connections of a region have one place in it together,
+// and every other connection has a place of its own. So a region gains no time by opening more connections.
+
+export class TurnQueue<Item extends object> {
+  /** The items of each place, by region or by the item itself. Both are ordered by how long they have
+   *  waited. */
+  readonly #places = new Map<string | Item, Set<Item>>();
+  readonly #placeOf = new Map<Item, string | Item>();
+
+  /** The number of items. */
+  get size(): number {
+    return this.#placeOf.size;
+  }
+
+  has(item: Item): boolean {
+    return this.#placeOf.has(item);
+  }
+
+  /** Adds an item behind the others of its region. One that waits already keeps its position. */
+  add(item: Item, region: string | null): void {
+    if (this.has(item)) return;
+    const place = region ?? item;
+    this.#placeOf.set(item, place);
+    this.#places.set(place, (this.#places.get(place) ?? new Set<Item>()).add(item));
+  }
+
+  /** Removes an item that has had its time. The other items of its region go to the end of the queue. */
+  served(item: Item): void {
+    const place = this.#placeOf.get(item);
+    if (place === undefined) return;
+    const items = this.#places.get(place)!;
+    this.#placeOf.delete(item);
+    this.#places.delete(place);
+    items.delete(item);
+    if (items.size > 0) this.#places.set(place, items);
+  }
+
+  /** The item that is next; undefined if there is none. */
+  get first(): Item | undefined {
+    return this.#places.values().next().value?.values().next().value;
+  }
+
+  /** Yields all items in order. Those of a region are adjacent. */
+  *[Symbol.iterator](): Generator<Item, void> {
+    for (const items of this.#places.values()) yield* items;
+  }
+}
