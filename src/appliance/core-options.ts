@@ -58,6 +58,7 @@ export function coreOptions(
     gateway: gatewayOptions(configuration, self),
     leaf: leafOptions(configuration, self, credentials),
     route: routeOptions(configuration, self),
+    matchCostMax: configuration.matchCostMax,
     cacheSlots: CACHE_SLOTS,
     fastPath: configuration.fastPath,
   };

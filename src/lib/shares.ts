@@ -5,7 +5,8 @@ export class Shares {
   used = 0;
   readonly #amounts = new Map<number, number>();
 
-  constructor(readonly capacity: number) {}
+  /** If `capacity` is lowered later, the owners keep what they use. */
+  constructor(public capacity: number) {}
 
   /**
    * Adds to what an owner uses. Returns false if the owner would use more than remains free afterwards. So a

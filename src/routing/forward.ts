@@ -350,7 +350,7 @@ export class Forwarder {
     if (typeof set.stoppedBy === "object") set.stoppedBy.stoppedAt = this.host.now();
     const received = this.#mapper.isFixed(frame) ? this.host.frame : frame;
     if (this.fastPath?.offer(from, received, frame, set) !== true && known === undefined)
-      this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set);
+      this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set, set.weight);
     return set;
   }
 
@@ -366,7 +366,7 @@ export class Forwarder {
     const found = this.cache.find(account, source, hash, buf, from, to);
     if (found !== undefined) return found;
     const made = this.#resolver.resolve(account, source, buf, from, to);
-    this.cache.put(account, source, hash, buf, from, to, made);
+    this.cache.put(account, source, hash, buf, from, to, made, made.weight);
     return made;
   }
 }

@@ -2,6 +2,7 @@
 // no record of what a peer has received: that follows from the store before and after the change, and from
 // the peer's row in src/sessions/common/receivers.ts.
 
+import { MatchBudget, Payer } from "../border/match-budget.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import { isLoopSubject, isPrefixedSpace } from "../protocol/subject/reserved.ts";
 import type { Interest, SharedInterest } from "../sessions/common/core.ts";
@@ -15,13 +16,15 @@ import {
 } from "../sessions/common/receivers.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
-import { SHADOWED } from "./imports/shadows.ts";
+import { IMPORTERS, SHADOWED } from "./imports/shadows.ts";
 import { bridgingOf } from "./receivers/bridge.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import { affectsAccount } from "./receivers/shared-sets.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
 const NO_PATTERN = new Uint8Array(0);
+/** The rows of this server itself, which are never refused. */
+const CONFIGURED: Holders = (1 << InterestKind.Internal) | (1 << InterestKind.Service);
 
 export class Propagator implements SharedInterest {
   /** A copy of the changed pattern, because its node may be removed with it. */
@@ -30,21 +33,51 @@ export class Propagator implements SharedInterest {
   #account = 0;
   #isLoopSubject = false;
   readonly #subscribers: SubscriberCount;
+  readonly matchBudget: MatchBudget;
 
   constructor(private readonly host: RoutingHost) {
     this.#subscribers = new SubscriberCount(host);
+    this.matchBudget = new MatchBudget(host);
+    host.store.onCharge = (account, payer, units) => this.matchBudget.charge(account, payer, units);
   }
 
   add(interest: Interest): number {
-    const row = this.host.store.add(interest);
-    this.#added(row, interest);
-    return row;
+    return this.#admit(this.host.store.add(interest), interest);
   }
 
   addOnce(interest: Interest): number {
     const row = this.host.store.addOnce(interest);
-    if (row !== 0) this.#added(row, interest);
+    return row === 0 ? 0 : this.#admit(row, interest);
+  }
+
+  /** Returns the new row, or removes it again and returns 0 if its match cost is refused. */
+  #admit(row: number, interest: Interest): number {
+    const { store } = this.host;
+    const group = store.rowGroup(row);
+    const node = store.groupNode(group);
+    const payer = this.#payerOf(row, group, node);
+    if (payer !== null && !store.charge(node, payer, this.#queueBytes(interest.queue))) {
+      store.remove(row);
+      return 0;
+    }
+    this.#added(row, group, interest);
     return row;
+  }
+
+  /** Returns who pays the match cost of a row that was just added, or is about to be removed; null if the row
+   *  is free. Each row of a region counts, so that no region pays for another one. On this side a group
+   *  counts once, however many members it has. */
+  #payerOf(row: number, group: number, node: number): number | null {
+    const { store } = this.host;
+    if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
+    const holder = store.groupClass(group);
+    if (holder === InterestKind.Gateway) return store.rowOwner(row);
+    if (hasHolder(CONFIGURED, holder) || store.groupCount(group) > 1) return null;
+    return hasHolder(IMPORTERS, holder) ? Payer.Importers : Payer.OwnRegion;
+  }
+
+  #queueBytes(queue: number): number {
+    return queue === 0 ? 0 : this.host.queues.bytes(queue).length;
   }
 
   receiveInterest(owner: number, room: number): number {
@@ -59,11 +92,10 @@ export class Propagator implements SharedInterest {
     return this.host.leafsOf(account).size > 0 || this.host.routes.isActiveBridge;
   }
 
-  #added(row: number, interest: Interest): void {
+  #added(row: number, group: number, interest: Interest): void {
     const { account, buf, from, to, queue, holder, owner, weight } = interest;
     const { store } = this.host;
     if (queue !== 0) this.host.queues.hold(queue);
-    const group = store.rowGroup(row);
     this.#invalidate(account, group, buf, from, to);
     this.host.clashes.interestAdded(account, buf, from, to);
     if (holder === InterestKind.Gateway && !this.#isRegionsInterestSent(account)) return;
@@ -97,6 +129,8 @@ export class Propagator implements SharedInterest {
     ) {
       this.#changed(group, holder, store.rowOwner(row), -store.rowWeight(row), true);
     }
+    const payer = this.#payerOf(row, group, node);
+    if (payer !== null) store.refund(node, payer, this.#queueBytes(queue));
     store.remove(row);
     if (queue !== 0) this.host.queues.release(queue);
   }

@@ -73,7 +73,7 @@ export class Clients implements ClientHost {
     return this.core.logins.login(asked, from);
   }
 
-  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): void {
+  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): boolean {
     this.core.subscriptions.add(subscription);
     const { session, queue, id } = subscription;
     const { account, id: owner } = session;
@@ -89,7 +89,9 @@ export class Clients implements ClientHost {
       tag: id,
       weight: 1,
     });
-    this.core.recentInterest(account, buf, from, to, now);
+    if (subscription.row === 0) this.core.subscriptions.remove(subscription);
+    else this.core.recentInterest(account, buf, from, to, now);
+    return subscription.row !== 0;
   }
 
   unsubscribed(subscription: Subscription, isSilent = false): void {

@@ -62,6 +62,7 @@ test("an empty file opens only a client listener on loopback", () => {
       filesMax: null,
     },
     fastPath: true,
+    matchCostMax: 32_768,
     pidFile: null,
     admin: null,
     portsFileDir: null,

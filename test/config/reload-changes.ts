@@ -248,6 +248,7 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["max_pending", 7_777_777],
   ["max_subscriptions", 77],
   ["max_sub_tokens", 7],
+  ["max_match_cost", 7_777],
   ["write_deadline", "7s"],
   ["ping_interval", "7s"],
   ["ping_max", 7],

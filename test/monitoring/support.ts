@@ -157,6 +157,7 @@ export const OPTIONS: CoreOptions = {
     writeDeadlineMillis: 10_000,
   },
   leaf: LEAF,
+  matchCostMax: 32_768,
   cacheSlots: 64,
   arenaBytes: 8 * 1024 * 1024,
 };

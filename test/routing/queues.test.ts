@@ -173,7 +173,7 @@ describe("a publisher with echo off", () => {
 test("the time to join and leave a queue group does not depend on other groups of the subject", () => {
   const count = 20_000;
   const spent = (subject: (i: number) => string): number => {
-    const [client, before] = [new TestServer().client(), processorMillis()];
+    const [client, before] = [new TestServer({ matchCostMax: 2 * count }).client(), processorMillis()];
     for (let i = 0; i < count; i++) client.send(`SUB ${subject(i)} group${i} ${i}`);
     for (let i = 0; i < count; i++) client.send(`UNSUB ${i}`);
     expect(client.received()).toEqual([]);

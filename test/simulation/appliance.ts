@@ -111,6 +111,7 @@ function coreOptions(options: ApplianceOptions, serverId: string): CoreOptions {
     },
     gateway: options.gateway ? { ...gatewayOptions(options, identity), writeDeadlineMillis } : null,
     leaf: leafs && { ...leafs, writeDeadlineMillis },
+    matchCostMax: 32_768,
     cacheSlots: 64, // Small, so that cache entries are evicted often.
     fastPath: options.fastPath,
     arenaBytes: ARENA_BYTES[options.hasLittleMemory ? 0 : 1],

@@ -49,6 +49,7 @@ export interface TestServerOptions {
   /** Turns on the fast path. */
   readonly fastPath?: boolean;
   readonly maxConnections?: number;
+  readonly matchCostMax?: number;
   readonly clientWriteDeadlineMillis?: Millis;
   readonly gatewayWriteDeadlineMillis?: Millis;
 }
@@ -276,6 +277,7 @@ export class TestServer {
           : { ...GATEWAY, ...options.gateway, writeDeadlineMillis: gatewayWriteDeadlineMillis },
       leaf: leaf && { ...leaf, writeDeadlineMillis: 10_000 },
       route: options.route === undefined ? null : { ...ROUTE, ...options.route },
+      matchCostMax: options.matchCostMax ?? 32_768,
       cacheSlots: 1_024,
       fastPath: options.fastPath ?? false,
       arenaBytes: 4 * 1024 * 1024,

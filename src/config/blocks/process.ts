@@ -1,8 +1,8 @@
-// The process: admin socket, pid file, ports file, and lame duck mode.
+// The process: admin socket, match cost, pid file, ports file, and lame duck mode.
 
 import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
-import { duration, flag, HOUR_MILLIS, text } from "../schema/kinds.ts";
+import { count, duration, flag, HOUR_MILLIS, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
 
@@ -60,6 +60,11 @@ export const PROCESS = {
       restart: true,
     },
   ),
+  max_match_cost: key(
+    count("units", { min: 1024, max: 2 ** 30 }),
+    "Limits the wildcard shapes and queue groups that one message of an account can meet. One region may use half.",
+    { default: "32Ki" },
+  ),
   pid_file: key(text("a file name", "isthmus.pid"), "File for the process id.", { aliases: ["pidfile"] }),
   ports_file_dir: key(
     text("a folder", "/run/isthmus"),
@@ -88,6 +93,7 @@ export function checkProcess(settings: Settings, locations: Locations): void {
 export function buildProcess(settings: Settings) {
   return {
     fastPath: settings.fast_path,
+    matchCostMax: settings.max_match_cost,
     pidFile: settings.pid_file ?? null,
     /** Null: no admin socket. */
     admin: buildAdmin(settings),

@@ -198,6 +198,7 @@ export class Delivery {
     listed: boolean,
   ): number {
     let count = 0;
+    let long: ReadonlySet<string> | null = null;
     for (let i = 0; i < gateways.length; i++) {
       const target = gateways[i]!;
       if (isDenied(target, frame)) continue;
@@ -209,7 +210,8 @@ export class Delivery {
         this.writer.toGateway(frame, forServers, target, prefix, queues, queues.length);
         continue;
       }
-      const listedBytes = this.#list(frame, queues);
+      long ??= longListOf(frame);
+      const listedBytes = this.#list(frame, queues, long);
       if (listedBytes > 0 || target.plain)
         this.writer.toGateway(frame, forServers, target, prefix, this.#listed, listedBytes);
     }
@@ -218,11 +220,10 @@ export class Delivery {
 
   /** @hot Copies those of the space-separated names that are in the frame's list too. Returns their length in
    *  bytes. */
-  #list(frame: Frame, names: Uint8Array): number {
+  #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
     // Allocates only if no list was this long before.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
     const listed = this.#listed;
-    const long = longListOf(frame);
     let to = 0;
     for (let from = 0; from < names.length; ) {
       let end = from;

@@ -48,6 +48,8 @@ const SOME_HEADERS = 1;
 const ALL_SIZES = 2;
 /** Pending bytes of a peer that are worth a system call when output must be flushed. */
 const FLUSH_BYTES = 8 * 1024;
+/** Matches of this cost take less than half a millisecond. Reading the clock for each would add a fifth. */
+const UNTIMED_COST_MAX = 1_024;
 /** The line prefix is read eight bytes at a time. */
 const PREFIX_SLACK_BYTES = 16;
 
@@ -66,6 +68,8 @@ export class FastPath {
   #account = 0;
   #scope = 0;
   #now: Millis = 0;
+  /** The match cost of the new subjects since the last look at the clock. */
+  #untimedCost = 0;
   /** Number of messages that the fast path forwarded. */
   messages = 0;
 
@@ -221,7 +225,7 @@ export class FastPath {
    *  0 if the message must take the slow path. */
   #share(subject: number, length: number, key: number, keyBytes: number, slot: number): number {
     const table = this.#table;
-    if (table.clearIfDue()) return 0;
+    if (table.clearIfDue() || !this.#hasTimeToMatch()) return 0;
     const { arena, traffic, seed } = this.host;
     const buf = arena.bytes;
     const start = subject - this.memory.layout.ARENA;
@@ -246,6 +250,14 @@ export class FastPath {
       table.insert(slot, this.#scope, account, counter, key, keyBytes, plan);
     }
     return plan;
+  }
+
+  /** @hot A match may take milliseconds, and the session looks at the time only after a slow message. */
+  #hasTimeToMatch(): boolean {
+    this.#untimedCost += 1 + this.host.interest.matchBudget.of(this.#account);
+    if (this.#untimedCost < UNTIMED_COST_MAX) return true;
+    this.#untimedCost = 0;
+    return !this.#from!.isOutOfTime();
   }
 
   /** @hot Reports whether the slow path would pass on this reply of the current source as it is. The plan

@@ -10,6 +10,9 @@ import type { StreamImport } from "./imports.ts";
 export const SHADOWED: number =
   (1 << InterestKind.Client) | (1 << InterestKind.Spoke) | (1 << InterestKind.Hub);
 
+/** The holders of shadow rows, as bits. */
+export const IMPORTERS: number = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
+
 /** The subscription behind a shadow row. */
 export interface Shadow {
   readonly import: StreamImport;
@@ -49,7 +52,9 @@ export class Shadows {
       this.#all[tag] = shadow;
       const as = holder === InterestKind.Hub ? InterestKind.HubImport : InterestKind.Import;
       const pattern = { account: each.exporter, buf: wanted, from: 0, to: wanted.length };
-      made.push({ row: this.interest.add({ ...interest, ...pattern, holder: as, tag }), tag });
+      const added = this.interest.add({ ...interest, ...pattern, holder: as, tag });
+      if (added === 0) this.#release(tag);
+      else made.push({ row: added, tag });
     }
     if (made.length > 0) this.#rows.set(row, made);
   }
@@ -61,9 +66,13 @@ export class Shadows {
     this.#rows.delete(row);
     for (const { row: at, tag } of made) {
       this.interest.remove(at, isSilent);
-      this.#all[tag] = undefined;
-      this.#free.push(tag);
+      this.#release(tag);
     }
+  }
+
+  #release(tag: number): void {
+    this.#all[tag] = undefined;
+    this.#free.push(tag);
   }
 
   weightChanged(row: number, weight: number): void {

@@ -1,5 +1,6 @@
 // What routing uses of the server besides the core that sessions use: connections, subscriptions, imports.
 
+import type { MatchBudget, MatchBudgetHost } from "../../border/match-budget.ts";
 import type { SubscriptionTable } from "../../sessions/client/subscriptions.ts";
 import type { SessionCore } from "../../sessions/common/core.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -12,6 +13,8 @@ import type { SystemSubscriptions } from "./system-subscriptions.ts";
 import type { RouteTable } from "./targets.ts";
 
 export interface RoutingHost extends SessionCore {
+  readonly options: MatchBudgetHost["options"];
+  readonly interest: SessionCore["interest"] & { readonly matchBudget: MatchBudget };
   readonly subscriptions: SubscriptionTable;
   readonly inbounds: Iterable<GatewayInbound>;
   /** Outbound gateways, nearest first. */

@@ -3,7 +3,14 @@
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { RoutingHost } from "./host.ts";
-import { check, type GatewayTarget, type QueueTarget, type Refusal, type Resolving } from "./targets.ts";
+import {
+  check,
+  type GatewayTarget,
+  NONE,
+  type QueueTarget,
+  type Refusal,
+  type Resolving,
+} from "./targets.ts";
 
 /** A subject, and the interest that matches it. */
 export interface SubjectMatch extends Resolving {
@@ -32,7 +39,7 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
       refused.push({ state, rule });
       continue;
     }
-    const own = [...(regionGroups.get(session.id) ?? [])].filter((queue) => !served.has(queue));
+    const own = claim(regionGroups.get(session.id) ?? NONE, served);
     const hasRow = plainRegions.has(session.id);
     const wants = (buf: Uint8Array, from: number, to: number): boolean =>
       session.wants(account, () => textOf(buf, from, to), hasRow);
@@ -42,13 +49,24 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
       continue;
     }
     if (out.tag !== null && check(match, (buf, from, to) => out.hasTag(buf, from, to))) set.isTagged = true;
-    for (const queue of own) served.add(queue);
-    const queues = own.length === 0 ? null : bytesOf(own.map((queue) => host.queues.text(queue)).join(" "));
+    const queues = own.length === 0 ? null : namesOf(own, host);
     gateways.push({ session, state, account: bytesOf(`${host.accounts.text(account)} `), plain, queues });
   }
   set.gateways = gateways;
   set.suppressed = suppressed;
   set.refused = refused;
+}
+
+/** Returns the groups that are not served yet, and adds them to `served`. No closure of addRegions() may
+ *  refer to that set: the checks of a cached target set would keep it alive. */
+function claim(queues: Iterable<number>, served: Set<number>): number[] {
+  const own = [...queues].filter((queue) => !served.has(queue));
+  for (const queue of own) served.add(queue);
+  return own;
+}
+
+function namesOf(queues: readonly number[], host: RoutingHost): Uint8Array {
+  return bytesOf(queues.map((queue) => host.queues.text(queue)).join(" "));
 }
 
 /** True if the region gets every subject for which it has not sent "no interest". */

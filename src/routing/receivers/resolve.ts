@@ -3,6 +3,7 @@
 // a kind, so delivery.ts skips the sender itself.
 
 import { MatchList } from "../../interest/store.ts";
+import { MATCH_UNIT_BYTES } from "../../interest/wasm/interest-layout.ts";
 import { rangeEquals } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { behindPrefixes, isAnsweredInAccount, isSystemSubject } from "../../protocol/subject/reserved.ts";
@@ -14,6 +15,7 @@ import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { RESPONSES_TAG } from "../imports/internal-interest.ts";
+import { IMPORTERS } from "../imports/shadows.ts";
 import { bridgingOf } from "./bridge.ts";
 import type { RoutingHost } from "./host.ts";
 import { isMemberSkipped, isSkipped } from "./origin.ts";
@@ -31,8 +33,9 @@ import {
 } from "./targets.ts";
 
 const DOLLAR = 0x24;
-const IMPORTERS: Holders = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
 const ALL_HOLDERS: Holders = -1;
+/** A set with up to this many patterns and queue groups has no weight in the caches. */
+const USUAL_WEIGHT = 8;
 const NO_NAMES = new Uint8Array(0);
 
 /** The state while one subject is resolved. */
@@ -173,6 +176,8 @@ export class Resolver {
     // Regions in optimistic mode get messages without any matching row.
     if (hasHolder(work.receivers, InterestKind.Gateway)) addRegions(this.host, work);
     if (source === Source.Local && isSystemSubject(buf, from, to)) this.#addSystemServices(work);
+    const nameBytes = set.gateways.reduce((sum, { queues }) => sum + (queues?.length ?? 0), 0);
+    set.weight = Math.max(0, this.#matched.length + Math.floor(nameBytes / MATCH_UNIT_BYTES) - USUAL_WEIGHT);
     return set;
   }
 

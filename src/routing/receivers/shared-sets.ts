@@ -7,6 +7,7 @@
 import { type Generations, inboxEnd } from "../../interest/generation.ts";
 import type { InterestStore, MatchList } from "../../interest/store.ts";
 import { HASH_PRIME } from "../../lib/hash.ts";
+import { CACHED_GROUPS_MAX } from "../../lib/limits.ts";
 import { hasWildcard } from "../../protocol/subject/subject.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import { NONE, type TargetSet } from "./targets.ts";
@@ -36,6 +37,8 @@ export class SharedSets {
   readonly #signature: number[] = [];
   #length = 0;
   #hash = 0;
+  /** The sum of the weights of the sets that were stored since the last clearing. */
+  #weight = 0;
 
   constructor(
     private readonly store: InterestStore,
@@ -60,14 +63,19 @@ export class SharedSets {
   /** Stores the set of the subject for which find() has just returned nothing, if others can share it. */
   put(account: number, set: TargetSet): void {
     if (this.#length === 0) return;
+    if (this.#sets.size >= SIGNATURES_MAX || this.#weight > CACHED_GROUPS_MAX) {
+      this.#sets.clear();
+      this.#weight = 0;
+    }
     const sets = this.#signed(account) ?? [];
     if (sets.length === 0) {
-      if (this.#sets.size >= SIGNATURES_MAX) this.#sets.clear();
       const signature = this.#signature.slice(0, this.#length);
       this.#sets.set(this.#hash, { signature, version: this.generations.ofAccount(account), sets });
     }
     set.isShared = sets.length < VARIANTS_MAX;
-    if (set.isShared) sets.push(set);
+    if (!set.isShared) return;
+    sets.push(set);
+    this.#weight += set.weight;
   }
 
   /** @hot Returns the current sets with the last signature. */

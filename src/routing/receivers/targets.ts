@@ -209,5 +209,7 @@ export class TargetSet {
   isTagged = false;
   /** Other subjects may have the same set; see shared-sets.ts. */
   isShared = false;
+  /** What it counts towards CACHED_GROUPS_MAX; 0 for nearly all subjects. */
+  weight = 0;
   readonly checks: SubjectCheck[] = [];
 }

@@ -11,8 +11,8 @@ export interface ClientHost {
   /** The subscriptions of all clients. */
   readonly subscriptions: SubscriptionTable;
   login(asked: Connect, from: ClientSession): LoginAnswer;
-  /** Adds a subscription to buf[from, to), which is not kept. */
-  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): void;
+  /** Adds a subscription to buf[from, to), which is not kept. Returns false if its match cost is refused. */
+  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): boolean;
   unsubscribed(subscription: Subscription): void;
   /** Removes all subscriptions of the client. None of them gets messages from now on. */
   unsubscribeAll(session: ClientSession): void;

@@ -33,11 +33,10 @@ export function subscribe(session: ClientSession, now: Millis): void {
   const isRoom =
     subscriptions.size < session.limits.subscriptionsMax && session.core.store.hasRoom(session.account);
   const queue = group === null ? 0 : session.groupId(session.account, group, 0, group.length);
-  if (!isRoom || (hasQueue && queue === 0)) {
+  const subscription = subscriptions.make(session, buf, sidFrom, sidTo, queue);
+  if (!isRoom || (hasQueue && queue === 0) || !session.host.subscribed(subscription, buf, from, to, now)) {
     return session.egress.text(`-ERR '${SUBSCRIPTIONS_FULL}'\r\n`);
   }
-  const subscription = subscriptions.make(session, buf, sidFrom, sidTo, queue);
-  session.host.subscribed(subscription, buf, from, to, now);
   subscriptions.add(subscription);
   session.acknowledge();
 }

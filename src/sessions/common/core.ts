@@ -75,9 +75,10 @@ export interface Interest extends InterestRow {
 
 /** The interest of all peers. Changes are also sent to the peers that must know them. */
 export interface SharedInterest {
-  /** Adds a row to the interest store and returns it; see InterestStore.add. */
+  /** Adds a row to the interest store and returns it; see InterestStore.add. Returns 0 if the row is refused,
+   *  because the account's interest would become too costly to match. */
   add(interest: Interest): number;
-  /** The same, unless the owner has a row with this pattern, queue and holder: then returns 0. */
+  /** The same, unless the owner has a row with this pattern, queue and holder: then returns 0 too. */
   addOnce(interest: Interest): number;
   /** Reads the next lines of a gateway's plain interest from the batch reader, and returns how many. Reads
    *  none if each line must be sent to other peers. */

@@ -15,7 +15,7 @@ export class OwnedRows {
   constructor(private readonly core: SessionCore) {}
 
   /** Adds a row, or changes the weight of a known one. `members` counts only for a queue group. "full": the
-   *  peer has `countMax` rows, or the store has no room for the account. */
+   *  peer has `countMax` rows, or the account has no room for this one. */
   add(key: RowKey, members: number, countMax: number): "new" | "known" | "full" {
     const { core } = this;
     const { account, queue } = key;
@@ -26,6 +26,7 @@ export class OwnedRows {
     }
     if (this.count >= countMax || !core.store.hasRoom(account, core.hasAccount(account))) return "full";
     const row = core.interest.add({ ...key, tag: this.count, weight: queue === 0 ? 1 : members });
+    if (row === 0) return "full";
     if (this.count === this.#rows.length) this.#rows = grown(this.#rows, FIRST_LENGTH);
     this.#rows[this.count++] = row;
     return "new";
