@@ -143,7 +143,7 @@ export class SubjectRules {
         const bytes = bytesOf(entry);
         return collides(bytes, 0, bytes.length, buf, from, to);
       });
-      if (entries.length * parts.length * (to - from) > PARTS_BYTES_MAX) return [];
+      if (entries.length * (to - from) > PARTS_BYTES_MAX) return [];
       parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
     }
     return [...new Set(parts)];
