@@ -29,10 +29,10 @@ const numbered = (count: number, text: (i: number) => string): string[] =>
   Array.from({ length: count }, (_, i) => text(i));
 
 /** Patterns with `*` in different places. All of them match `SUBJECT`, followed by any token. */
-const SHAPES = numbered(
-  20_000,
-  (i) => `public.${numbered(15, (bit) => ((i >> bit) & 1 ? "*" : "x")).join(".")}.>`,
-);
+const SHAPES = numbered(20_000, (i) => {
+  const tokens = numbered(i < 2 ** 14 ? 14 : 13, (bit) => ((i >> bit) & 1 ? "*" : "x"));
+  return `public.${tokens.join(".")}.>`;
+});
 const GROUPS = numbered(20_000, (i) => `public.> q${i}`);
 const SUBJECT = `public${".x".repeat(15)}`;
 
