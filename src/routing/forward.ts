@@ -352,7 +352,7 @@ export class Forwarder {
     if (set.clash !== null) set.clash.usedAt = this.host.now();
     const received = this.#mapper.isFixed(frame) ? this.host.frame : frame;
     if (this.fastPath?.offer(from, received, frame, set) !== true && known === undefined)
-      this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set);
+      this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set, set.weight);
     return set;
   }
 
@@ -368,7 +368,7 @@ export class Forwarder {
     const found = this.cache.find(account, source, hash, buf, from, to);
     if (found !== undefined) return found;
     const made = this.#resolver.resolve(account, source, buf, from, to);
-    this.cache.put(account, source, hash, buf, from, to, made);
+    this.cache.put(account, source, hash, buf, from, to, made, made.weight);
     return made;
   }
 }

@@ -13,7 +13,7 @@ import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { InboundMemory } from "./inbound-memory.ts";
 import { offersResumable } from "./options.ts";
-import { limitsKeyOf } from "./region-limits.ts";
+import { limitsKeyOf, sharingRegionOf } from "./region-limits.ts";
 import { rulesOf } from "./rules.ts";
 
 type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
@@ -68,6 +68,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const login = session.login!;
     const { gateway, resumableVersion } = login.asked;
     session.gateway = gateway;
+    session.region = sharingRegionOf(session.options, gateway);
     session.rules = rulesOf(session.options, gateway, session.core);
     session.memory = new InboundMemory(session, session.host.budgets.of(gateway));
     session.startPings(now);
