@@ -201,7 +201,7 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(check!);
   });
 
-  test.skipIf(findNsc() === undefined)("regions with different operators", async () => {
+  testUnless(whyNo("nsc", findNsc()), "regions with different operators", async () => {
     await stage.close();
     stage = new Stage({});
     const page = readPage("docs/guide/different-operators.md");

@@ -3,7 +3,7 @@
 import { INTEREST_KEY } from "../../border/region-budget.ts";
 import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
-import { isValidSubject } from "../../protocol/subject/subject.ts";
+import { hasWhiteSpace, isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Interest, SessionCore } from "../common/core.ts";
 import { InterestKind } from "../common/kind.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
@@ -42,7 +42,15 @@ export class RemoteRows {
 
   /** Adds the interest of the line in the frame, as far as the region's budget has room. */
   add(state: OutboundAccount, queue: number): void {
-    const { buf, subjectFrom, subjectTo } = this.core.frame;
+    const { buf, subjectFrom, subjectTo, queuesFrom, queuesTo } = this.core.frame;
+    // The cluster could read such a name as interest in a subject outside the list.
+    if (
+      state.out.hasAllowList &&
+      (hasWhiteSpace(buf, subjectFrom, subjectTo) || hasWhiteSpace(buf, queuesFrom, queuesTo))
+    ) {
+      state.deniedInterest++;
+      return;
+    }
     const isAllowed = state.out.isOpen || state.out.allowsInterest(buf, subjectFrom, subjectTo);
     if (isAllowed) this.#addAllowed(state, queue);
     else state.deniedInterest++;
