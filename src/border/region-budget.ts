@@ -19,6 +19,9 @@ export interface BudgetOptions {
  *  sidecars advertises four times during its switchover. */
 export const DEFAULT_BUDGET: BudgetOptions = { memoryBytes: 136 * 1024 ** 2, interestBytes: 8 * 1024 ** 3 };
 
+/** The default of a region under an allow list, which is not trusted with the memory of the cluster. */
+export const UNTRUSTED_INTEREST_BYTES = 512 * 1024 ** 2;
+
 export const MEMORY_KEY = "gateway.budget.memory";
 export const INTEREST_KEY = "gateway.budget.interest";
 

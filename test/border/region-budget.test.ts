@@ -66,6 +66,19 @@ test("an entry of gateways replaces single keys of gateway.budget", () => {
   });
 });
 
+test("a region under an allow list has a smaller default for its interest", () => {
+  const entry = (name: string, rules: object) => ({ name, url: `nats://${name}:7222`, ...rules });
+  const gateways = [
+    entry("us", { accounts: { $G: { import: { allow: ["public.>"] } } } }),
+    entry("eu", { deny: ["private.>"] }),
+    entry("ap", { allow: ["public.>"], budget: { interest: "1GB" } }),
+  ];
+  const text = JSON.stringify({ gateway: { name: "east", gateways } });
+  const { remotes } = readConfiguration(text, { file: "a.yaml", environment: {} }).configuration!.gateway!
+    .budgets;
+  expect([...remotes.values()].map(({ interestBytes }) => interestBytes / MIB)).toEqual([512, 8_192, 1_024]);
+});
+
 describe("a large message", () => {
   const memoryBytes = 16 * MIB;
 

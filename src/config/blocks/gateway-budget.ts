@@ -1,6 +1,6 @@
 // The `budget` block of `gateway` and of its entries: what one region may use of this server.
 
-import { type BudgetOptions, DEFAULT_BUDGET } from "../../border/region-budget.ts";
+import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_INTEREST_BYTES } from "../../border/region-budget.ts";
 import { size } from "../schema/kinds.ts";
 import { block, key, type ValueOf } from "../schema/schema.ts";
 
@@ -14,13 +14,14 @@ export const BUDGET = block({
   ),
   interest: key(
     size({ min: MIB, max: TIB }),
-    "The region's interest, as the memory that it takes in a nats-server: about 2KB a subject (default: 8GB).",
+    "Interest, as memory in a nats-server: about 2KB a subject (default: 8GB; under an allow list 512MB).",
   ),
 });
 
-export function budgetOf({ memory, interest }: Partial<ValueOf<typeof BUDGET>>): BudgetOptions {
-  return {
-    memoryBytes: memory ?? DEFAULT_BUDGET.memoryBytes,
-    interestBytes: interest ?? DEFAULT_BUDGET.interestBytes,
-  };
+export function budgetOf(
+  { memory, interest }: Partial<ValueOf<typeof BUDGET>>,
+  isUntrusted: boolean,
+): BudgetOptions {
+  const usual = isUntrusted ? UNTRUSTED_INTEREST_BYTES : DEFAULT_BUDGET.interestBytes;
+  return { memoryBytes: memory ?? DEFAULT_BUDGET.memoryBytes, interestBytes: interest ?? usual };
 }

@@ -1,18 +1,24 @@
 // The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
 
+import type { BudgetOptions } from "../../border/region-budget.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
-import type { GatewayRuleOptions, RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
+import {
+  configuredRules,
+  type GatewayRuleOptions,
+  hasAnyAllowList,
+  type RemoteRuleOptions,
+} from "../../sessions/gateway/rules.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { flag, name } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
 import type { GatewaySettings } from "./gateway.ts";
-import { BUDGET } from "./gateway-budget.ts";
+import { BUDGET, budgetOf } from "./gateway-budget.ts";
 import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
 import { RULES, rulesOf } from "./gateway-subjects.ts";
-import { checkLink, GATEWAY_LINK } from "./link.ts";
+import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
 import { buildTls, REMOTE_TLS } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
 import { knownAccounts } from "./users.ts";
@@ -150,18 +156,32 @@ export function buildRules(entries: readonly RemoteSettings[]): GatewayRuleOptio
   return { others: remotes.get(ALL_OTHERS) ?? null, remotes };
 }
 
-/** An entry for all others replaces the keys of the block in `gateway`, like that of a single remote. */
-export function byRemote<Block extends "link" | "budget", T>(
+/** An entry for all others replaces the keys of the `link` block, like that of a single remote. */
+export function byRemote<T>(
   gateway: GatewaySettings,
   entries: readonly RemoteSettings[],
-  block: Block,
-  build: (settings: NonNullable<RemoteSettings[Block]>) => T,
+  build: (link: LinkSettings) => T,
 ): ByRemote<T> {
-  const others = entries.find(({ name }) => name === ALL_OTHERS);
-  const general = { ...gateway[block], ...others?.[block] } as NonNullable<RemoteSettings[Block]>;
-  const own = entries.filter((entry) => entry.name !== ALL_OTHERS && entry[block] !== undefined);
-  const remotes = own.map((entry) => [entry.name ?? "", build({ ...general, ...entry[block] })] as const);
+  const general = { ...gateway.link, ...entries.find(({ name }) => name === ALL_OTHERS)?.link };
+  const own = entries.filter(({ name, link }) => name !== ALL_OTHERS && link !== undefined);
+  const remotes = own.map(({ name = "", link }) => [name, build({ ...general, ...link })] as const);
   return { others: build(general), remotes: new Map(remotes) };
+}
+
+/** The keys of `gateway.budget` are replaced in the same way. Their defaults depend on the region's rules. */
+export function budgetsOf(
+  gateway: GatewaySettings,
+  entries: readonly RemoteSettings[],
+): ByRemote<BudgetOptions> {
+  const rules = buildRules(entries);
+  const general = { ...gateway.budget, ...entries.find(({ name }) => name === ALL_OTHERS)?.budget };
+  const of = ({ name = "", budget }: RemoteSettings): BudgetOptions =>
+    budgetOf({ ...general, ...budget }, hasAnyAllowList(configuredRules(rules, name)));
+  const named = entries.filter(({ name }) => name !== ALL_OTHERS);
+  return {
+    others: budgetOf(general, hasAnyAllowList(rules.others)),
+    remotes: new Map(named.map((entry) => [entry.name ?? "", of(entry)])),
+  };
 }
 
 /** An entry without `other_operator` has that of the entry for all others. */

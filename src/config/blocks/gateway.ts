@@ -8,10 +8,11 @@ import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../sc
 import { block, CHECKS_AGAIN, key, list } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";
 import type { Settings } from "./config.ts";
-import { BUDGET, budgetOf } from "./gateway-budget.ts";
+import { BUDGET } from "./gateway-budget.ts";
 import { AUTHORIZATION, checkLogin, loginOf } from "./gateway-login.ts";
 import {
   ALL_OTHERS,
+  budgetsOf,
   buildRemote,
   buildRules,
   byRemote,
@@ -88,7 +89,7 @@ export const GATEWAY = block(
     link: key(GATEWAY_LINK, "Priorities, drops, compression and resumption on links to other clusters."),
     budget: key(
       BUDGET,
-      "What each region may use of this server. Regions that are not listed share one budget.",
+      "What each region may use of this server. Regions that are not listed pool their budgets.",
     ),
     gateways: key(
       list(
@@ -222,9 +223,9 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
     connectBackoff: gateway.connect_backoff,
     writeDeadlineMillis: gateway.write_deadline ?? settings.write_deadline,
     pendingMax: gateway.max_pending ?? settings.max_pending,
-    links: byRemote(gateway, entries, "link", linkOf),
-    resumable: byRemote(gateway, entries, "link", resumableOf),
-    budgets: byRemote(gateway, entries, "budget", budgetOf),
+    links: byRemote(gateway, entries, linkOf),
+    resumable: byRemote(gateway, entries, resumableOf),
+    budgets: budgetsOf(gateway, entries),
     interestOnlyThreshold: gateway.interest_only_threshold,
     remotes: remotes.map((remote) => buildRemote(gateway, remote)),
   };

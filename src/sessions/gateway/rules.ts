@@ -276,13 +276,18 @@ export function configuredRules({ others, remotes }: GatewayRuleOptions, gateway
   return configuredFor(remotes, gateway) ?? others;
 }
 
+/** Reports whether these rules have an allow list, in any account and direction. */
+export function hasAnyAllowList(options: RemoteRuleOptions | null): boolean {
+  const all = options === null ? [] : [options, ...(options.accounts?.values() ?? [])];
+  return all.some((each) => [...each.in, ...each.out].some(({ permission }) => permission.allow !== null));
+}
+
 /** Returns the configured rules on which one direction of a remote depends, for comparison. With an allow
  *  list, these are the rules of both directions. */
 export function rulesFor(rules: GatewayRuleOptions, gateway: string, way: "in" | "out"): object {
   const options = configuredRules(rules, gateway);
   const accounts = options?.accounts ?? null;
-  const lists = [options, ...(accounts?.values() ?? [])].flatMap((of) => (of ? [...of.in, ...of.out] : []));
-  const ways = lists.some(({ permission }) => permission.allow !== null) ? (["in", "out"] as const) : [way];
+  const ways = hasAnyAllowList(options) ? (["in", "out"] as const) : [way];
   return ways.map((each) => ({
     all: options?.[each] ?? [],
     accounts: accounts && new Map([...accounts].map(([name, own]) => [name, own[each]])),
