@@ -79,6 +79,12 @@ test("a region under an allow list has a smaller default for its interest", () =
   expect([...remotes.values()].map(({ interestBytes }) => interestBytes / MIB)).toEqual([512, 8_192, 1_024]);
 });
 
+test("regions that are not listed have the sum of their budgets, and more names of one region add none", () => {
+  const server = serverOf({ memoryBytes: 16 * MIB });
+  const roomAfter = (name: string) => server.inbound(name).session.memory.budget.messages.max / MIB;
+  expect(["a/1", "a/2", "b", "c", "us"].map(roomAfter)).toEqual([8, 8, 16, 24, 8]);
+});
+
 describe("a large message", () => {
   const memoryBytes = 16 * MIB;
 

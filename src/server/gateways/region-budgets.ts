@@ -4,6 +4,7 @@
 import type { Refusals } from "../../border/refusals.ts";
 import { MEMORY_KEY, RegionBudget } from "../../border/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { regionOf } from "../../lib/region-name.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { type GatewayOptions, optionsOf } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -26,24 +27,33 @@ export class RegionBudgets {
     private readonly refusals: Refusals,
   ) {}
 
-  /** Returns the budget for a new connection of this gateway. */
+  /** Returns the budget for a new connection of this gateway; "" stands for one that has not logged in. */
   of(gateway: string): RegionBudget {
-    const { options } = this.gateways;
-    const key = limitsKeyOf(options, gateway);
-    let budget = this.#budgets.get(key);
-    if (budget === undefined) {
-      // Other owners of names are sessions and accounts, whose ids are positive.
-      budget = new RegionBudget(key || "*", -1 - this.#budgets.size, this.refusals);
-      budget.configure(optionsOf(options.budgets, key));
-      this.#budgets.set(key, budget);
-    }
+    const key = limitsKeyOf(this.gateways.options, gateway);
+    const known = this.#budgets.get(key);
+    // Other owners of names are sessions and accounts, whose ids are positive.
+    const budget = known ?? new RegionBudget(key || "*", -1 - this.#budgets.size, this.refusals);
+    this.#budgets.set(key, budget);
+    if (known === undefined || gateway !== "") this.#configure(key, budget, gateway);
     return budget;
   }
 
   /** Applies the current options. */
   reconfigure(): void {
-    for (const [key, budget] of this.#budgets)
-      budget.configure(optionsOf(this.gateways.options.budgets, key));
+    for (const [key, budget] of this.#budgets) this.#configure(key, budget, "");
+  }
+
+  /** Regions that are not listed can pose as each other, so they have one budget. It is the sum of theirs, as
+   *  they were connected at the last login or reload. `joining`: the gateway that logs in now. */
+  #configure(key: string, budget: RegionBudget, joining: string): void {
+    const { options, inbounds, outbounds } = this.gateways;
+    const sharing =
+      key === "" ? [...outbounds, ...inbounds].filter(({ memory }) => memory.budget === budget) : [];
+    const regions = new Set([joining, ...sharing.map(({ gateway }) => gateway)].map(regionOf));
+    regions.delete("");
+    const count = Math.max(1, regions.size);
+    const { memoryBytes, interestBytes } = optionsOf(options.budgets, key);
+    budget.configure({ memoryBytes: count * memoryBytes, interestBytes: count * interestBytes });
   }
 
   tick(now: Millis): void {
