@@ -11,6 +11,9 @@
 # With --region, an intermediate authority of that region signs the certificates, and FOLDER/NAME also gets its region.crt.
 # A server that trusts ca.crt accepts all regions; one that trusts region.crt accepts only its own. Keep
 # FOLDER/REGION.ca.key as secret as ca.key.
+#
+# A host that keeps its key to itself sends a signing request. Save it as FOLDER/NAME/tls.csr: the certificate is then for
+# that key, and only for the names of the command line.
 set -euf
 fail() { printf 'certificates.sh: %s\n' "$1" >&2; exit 1; }
 # openssl reports its progress like its errors.
@@ -39,14 +42,15 @@ key="-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 # authority FILE SUBJECT: creates FILE.crt and FILE.key, unless they exist.
 authority() { [ -e "$1.key" ] || quietly openssl req -x509 $key -subj "$2" -days 3650 -keyout "$1.key" -out "$1.crt"; }
 
-# sign AUTHORITY DAYS FILE EXTENSION...: turns $name/request into the certificate $name/FILE.
+# sign AUTHORITY DAYS FILE EXTENSION...: turns $name/request into the certificate $name/FILE, for the key $name/public if that exists.
 sign() {
   by=$1 days=$2 file=$3
   shift 3
   printf '%s\n' "$@" >"$name/extensions"
+  if [ -e "$name/public" ]; then set -- -force_pubkey "$name/public"; else set --; fi
   quietly openssl x509 -req -in "$name/request" -CA "$by.crt" -CAkey "$by.key" -set_serial "0x$(openssl rand -hex 16)" \
-    -days "$days" -extfile "$name/extensions" -out "$name/$file"
-  rm "$name/request" "$name/extensions"
+    -days "$days" -extfile "$name/extensions" -out "$name/$file" "$@"
+  rm -f "$name/request" "$name/extensions" "$name/public"
 }
 
 authority ca /CN=Isthmus
@@ -57,7 +61,8 @@ for names in "$@"; do
   name=${names%%,*}
   [ -s "$name/tls.crt" ] && continue
   mkdir -p "$name"
-  alternatives=DNS:localhost,IP:127.0.0.1
+  alternatives=,DNS:localhost,IP:127.0.0.1
+  [ ! -e "$name/tls.csr" ] || alternatives=
   for host in $(echo "$names" | tr , ' '); do
     case $host in
       *:*) alternatives=$alternatives,IP:$host ;;
@@ -66,7 +71,12 @@ for names in "$@"; do
     esac
   done
   quietly openssl req $key -subj "/CN=$name" -keyout "$name/tls.key" -out "$name/request"
-  sign "$signer" 365 tls.crt "subjectAltName=$alternatives" extendedKeyUsage=serverAuth,clientAuth
+  # Only the public key is taken from a signing request, because its sender chose all else.
+  if [ -e "$name/tls.csr" ]; then
+    rm "$name/tls.key"
+    quietly openssl req -in "$name/tls.csr" -noout -pubkey -out "$name/public"
+  fi
+  sign "$signer" 365 tls.crt "subjectAltName=${alternatives#,}" extendedKeyUsage=serverAuth,clientAuth
   cp ca.crt "$name/"
   [ -n "$region" ] || continue
   # region.crt is self-signed, as a trust anchor must be. The chain in tls.crt has the same key, signed by ca.crt.

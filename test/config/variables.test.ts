@@ -60,8 +60,8 @@ describe("diagnostics", () => {
 
   test("an unset variable is reported once, without diagnostics about a missing value", () => {
     expect(diagnostics("gateway:\n  host: h\n  name: $NAME", source)).toEqual([
-      "isthmus.yaml:3:9 gateway.name: environment variable NAME is not set; write a text that begins " +
-        'with $ in quotes: "$NAME"',
+      "isthmus.yaml:3:9 gateway.name: environment variable NAME is not set; set it, or write a text " +
+        'that begins with $ in quotes: "$NAME"',
     ]);
   });
 

@@ -20,6 +20,8 @@ const SECRETS = {
   GATEWAY_PASSWORD: "gateway-for-the-test",
   ROUTE_PASSWORD: "route-for-the-test",
   WEST_PASSWORD: "west-for-the-test",
+  VENDOR_URL: "nats://east:east-for-the-test@gw.vendor.example.com:7222",
+  VENDOR_PASSWORD: "vendor-for-the-test",
   WEST_URL: "nats://east:east-for-the-test@gw.west.example.com:7222",
 };
 
@@ -47,7 +49,7 @@ test("every part of a configuration on a page is valid, if the test of the pages
   expect(parts.length).toBeGreaterThan(0);
   for (const { page, text } of parts) {
     const whole = text.replace(/^gateway:$/m, "$&\n  name: east");
-    readConfiguration(whole, { file: page, environment: {}, readFile: () => ({ text: "in-a-file" }) });
+    readConfiguration(whole, { file: page, environment: SECRETS, readFile: () => ({ text: "in-a-file" }) });
   }
 });
 

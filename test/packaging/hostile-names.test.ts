@@ -2,6 +2,7 @@
 // name, and no value of a configuration, may run as a command.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -89,4 +90,18 @@ testUnless(whyNoCertificates(), "certificates.sh takes only hosts and regions fo
     expect(run("certificates.sh", "made", name).stderr).toContain("is no list of host names");
     expect(run("certificates.sh", "--region", name, "made").stderr).toContain("a region has only letters");
   }
+});
+
+testUnless(whyNoCertificates(), "certificates.sh takes nothing but the key from a signing request", () => {
+  const names = ["-subj", "/CN=gw-1.east", "-addext", "subjectAltName=DNS:gw-1.east"];
+  const files = ["-keyout", "own.key", "-out", "made/gw.vendor/tls.csr"];
+  write("made/gw.vendor/tls.csr");
+  Bun.spawnSync(["openssl", "req", "-newkey", "rsa:2048", "-nodes", ...names, ...files], { cwd: dir });
+  expect(run("certificates.sh", "made", "gw.vendor").exitCode).toBe(0);
+  const read = (path: string) => readFileSync(join(dir, path));
+  const certificate = new X509Certificate(read("made/gw.vendor/tls.crt"));
+  expect([certificate.subject, certificate.subjectAltName]).toEqual(["CN=gw.vendor", "DNS:gw.vendor"]);
+  expect(certificate.checkPrivateKey(createPrivateKey(read("own.key")))).toBe(true);
+  expect(certificate.verify(new X509Certificate(read("made/ca.crt")).publicKey)).toBe(true);
+  expect(readdirSync(join(dir, "made/gw.vendor")).sort()).toEqual(["ca.crt", "tls.crt", "tls.csr"]);
 });

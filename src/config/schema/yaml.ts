@@ -133,7 +133,7 @@ class YamlFile {
     const name = source.slice(1);
     const found = valueOfVariable(name, kind, this.environment);
     if (found !== null) return { is: "scalar", value: found.value, source, origin: source };
-    const hint = `write a text that begins with $ in quotes: "${source}"`;
+    const hint = `set it, or write a text that begins with $ in quotes: "${source}"`;
     return this.#fail(node, path, `environment variable ${name} is not set; ${hint}`);
   }
 

@@ -21,8 +21,8 @@ export const REMEDIES = {
   "account unmatched":
     "spell it as the other regions do, add it there, or keep it at home: leave it out of accounts in gateway.gateways",
   "account differs":
-    "replace the wrong login (nsc list accounts shows the keys); for a region with another operator, write " +
-    "other_operator: true in its entry",
+    "replace the wrong login (nsc list accounts shows the keys); only if the region has another operator, " +
+    "write other_operator: true in its entry",
   "rules differ":
     "give both servers the same rules in gateway.gateways, and reload; a rollout shows this until it ends",
   "credentials unusable":
