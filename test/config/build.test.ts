@@ -175,7 +175,7 @@ test("a nats-server configuration written as JSON works unchanged", () => {
     pendingMax: 67_108_864,
     links: { others: linkOf(undefined), remotes: new Map() },
     resumable: { others: resumableOf(undefined), remotes: new Map() },
-    budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
+    budgets: { others: DEFAULT_BUDGET, remotes: new Map(["A", "B"].map((name) => [name, DEFAULT_BUDGET])) },
     interestOnlyThreshold: 0,
     remotes: [
       {

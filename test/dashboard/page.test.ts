@@ -327,7 +327,7 @@ describeInBrowser("the page", () => {
     const accounts = { ...options.accounts, names: [...options.accounts.names, ...names] };
     const instance = new MonitoredInstance({ ...options, accounts });
     instance.core.start(instance.now);
-    for (let i = down; i < names.length; i++) instance.hub("hub");
+    for (const name of names.slice(0, -down)) instance.hub("hub", true, { remote_account: name });
     for (const dial of instance.leafDials) instance.core.leafDialFailed(dial, "refused", instance.now);
     const { page } = await open(instance);
     const card = page.locator(".card").filter({ hasText: "Our cluster" });

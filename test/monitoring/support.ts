@@ -272,14 +272,16 @@ export class MonitoredInstance {
     return session;
   }
 
-  /** The oldest pending dial of a hub succeeds. The hub sends its handshake, or nothing without `hello`. */
-  hub(name: string, hello = true): LeafSession {
+  /** The oldest pending dial of a hub succeeds. The hub sends its handshake, or nothing without `hello`.
+   *  `more` is added to its second INFO. */
+  hub(name: string, hello = true, more: object = {}): LeafSession {
     const request = this.leafDials.shift()!;
     const how = { secure: false, webSocket: false, certificate: null };
     const session = this.core.leafDialed(request, { ip: "10.0.0.9", port: 7_422 }, this.now, how);
     if (!hello) return session;
     this.feed(session, `INFO ${JSON.stringify(leafInfo(name))}\r\n`);
-    this.feed(session, `INFO ${JSON.stringify({ ...leafInfo(name), connect_info: true })}\r\nPONG\r\n`);
+    const second = { ...leafInfo(name), connect_info: true, ...more };
+    this.feed(session, `INFO ${JSON.stringify(second)}\r\nPONG\r\n`);
     return session;
   }
 
