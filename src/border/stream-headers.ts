@@ -4,10 +4,14 @@
 
 import { allowsStored } from "../accounts/permissions/named-subjects.ts";
 import type { SubjectFilter } from "../accounts/permissions/permission.ts";
+import { bytesOf, rangeEquals } from "../lib/bytes.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { withHeader } from "../protocol/headers.ts";
 import { ackSubjectAt, behindPrefixes } from "../protocol/subject/reserved.ts";
 import { actsOnStored, HeaderUse, SUBJECT_HEADERS } from "../protocol/subject-headers.ts";
+
+const CRLF = bytesOf("\r\n");
+const BLOCK_END = bytesOf("\r\n\r\n");
 
 /** @hot Reports whether a stream that takes the message would act on a subject outside the allow list. */
 export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
@@ -21,13 +25,26 @@ export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
   return false;
 }
 
+/** Returns the header block with which a message enters under an allow list; null if it keeps its own. */
+export function enteringHeaders(frame: Frame): Uint8Array | null {
+  return frame.headerBytes <= 0 ? null : (headersOfCopy(frame) ?? completedHeaders(frame));
+}
+
+/** Returns the header block with the blank line that it lacks at its end; null if it has one. nats-server
+ *  adds a header in place of the last two bytes, which would lengthen a value that has been checked. */
+function completedHeaders({ buf, payloadFrom, headerBytes }: Frame): Uint8Array | null {
+  const to = payloadFrom + headerBytes;
+  if (rangeEquals(buf, Math.max(payloadFrom, to - BLOCK_END.length), to, BLOCK_END)) return null;
+  const hasLineEnd = rangeEquals(buf, Math.max(payloadFrom, to - CRLF.length), to, CRLF);
+  return Buffer.concat([buf.subarray(payloadFrom, to), hasLineEnd ? CRLF : BLOCK_END]);
+}
+
 /**
  * If the message is a copy of a stored one and has such headers, returns its header block with their values
  * emptied, which nats-server takes for absent. Returns null for any other message. A copy keeps the headers
  * with which it was published, and a mirror would wait forever for a copy that is dropped.
  */
-export function headersOfCopy(frame: Frame): Uint8Array | null {
-  if (frame.headerBytes <= 0) return null;
+function headersOfCopy(frame: Frame): Uint8Array | null {
   const { buf, payloadFrom, replyTo } = frame;
   const { count, uses, isCopy } = frame.subjectHeaders();
   if (count === 0) return null;

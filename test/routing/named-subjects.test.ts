@@ -203,6 +203,22 @@ describe("a header that makes a stream act on other subjects", () => {
   });
 });
 
+test.each([
+  ["NATS/1.0\r\nNats-Rollup:\r\n", "\r\n"],
+  ["NATS/1.0\r\nNats-Msg-Id:", "\r\n\r\n"],
+  ["\r\n", "\r\n"],
+])("under an allow list, the header block %j enters with the end that it lacks", (header, end) => {
+  const region = LINKS["a region"]!;
+  const server = new TestServer({ ...region.options(ALLOW, OPEN), fastPath: true });
+  const [from] = region.connect(server);
+  const open = server.spoke("open", { user: "a", pass: "a" });
+  open.send("LS+ public.x");
+  server.wait(3_000);
+  const usual = Array.from({ length: 4 }, () => line(region.lead, ["", block("a: b")]));
+  from.send(...usual, line(region.lead, ["", header]));
+  expect(open.receivedRaw()).toEndWith(`${line("LMSG", ["", header + end])}\r\n`);
+});
+
 test("a region's message that names a denied subject is counted, and its own subject stays wanted", () => {
   const server = new TestServer(LINKS["a region"]!.options(ALLOW, OPEN));
   const region = server.inbound("B");

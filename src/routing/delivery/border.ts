@@ -2,7 +2,7 @@
 // replies get a tag and responses lose it (src/sessions/gateway/reply-tag.ts). And a region may use only its
 // own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
 
-import { headersOfCopy } from "../../border/stream-headers.ts";
+import { enteringHeaders } from "../../border/stream-headers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Frame } from "../../protocol/frame.ts";
 import {
@@ -73,7 +73,7 @@ export class Border {
     }
     const subject = inbox ?? buf.subarray(subjectFrom, subjectTo);
     const start = rules.hasAllowList ? this.#prefixBytesToDrop(account, subject, now) : 0;
-    const header = rules.hasAllowList ? headersOfCopy(frame) : null;
+    const header = rules.hasAllowList ? enteringHeaders(frame) : null;
     const keepsReply = reply === null && replyFrom === frame.replyFrom;
     if (inbox === null && start === 0 && keepsReply && header === null) return frame;
     const changed = {

@@ -50,6 +50,8 @@ declare function keepsReply(from: u32, to: u32): u32;
 
 const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
 const LF: u32 = 0x0a;
+/** CR LF CR LF, with which a header block ends. */
+const BLOCK_END: u32 = 0x0a0d0a0d;
 /** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol` and `nats-exp` as words, and the bits that make their
  *  letters lower case. */
 const NATS_TRA: u64 = 0x6172742d7374616e;
@@ -81,12 +83,13 @@ const LOWER_M: u32 = 0x6d;
 const HYPHEN: u32 = 0x2d;
 
 /** Reports whether a header may act on other subjects. Such messages take the slow path. It must find every
- *  line that src/protocol/subject-headers.ts counts. */
+ *  line that src/protocol/subject-headers.ts counts, and every block that lacks its end. */
 // @ts-ignore: decorator
 @inline
 function mayNameSubject(line: u32): bool {
   const from = load<u32>(line, LINE_END) - 2 - load<u32>(line, LINE_SIZE);
   const end = from + load<u32>(line, LINE_HEADER_BYTES);
+  if (end - from < 4 || load<u32>(end - 4) != BLOCK_END) return true;
   for (let at = from; at + 8 < end; at += 16) {
     let ends = <u32>i8x16.bitmask(i8x16.eq(v128.load(at), i8x16.splat(<i8>LF)));
     for (; ends != 0; ends &= ends - 1) {

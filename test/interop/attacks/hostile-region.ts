@@ -38,9 +38,9 @@ export class HostileRegion {
     return this.#links![0].text;
   }
 
-  /** `header`: lines without the last CRLF. */
-  publish(subject: string, reply: string, body = "", header?: string): void {
-    const block = header === undefined ? "" : `NATS/1.0\r\n${header}\r\n\r\n`;
+  /** `header`: lines without the last CRLF. `end` follows them. */
+  publish(subject: string, reply: string, body = "", header?: string, end = "\r\n\r\n"): void {
+    const block = header === undefined ? "" : `NATS/1.0\r\n${header}${end}`;
     const sizes = block === "" ? [body.length] : [block.length, block.length + body.length];
     const words = [block === "" ? "RMSG" : "HMSG", ACCOUNT, subject, reply, ...sizes];
     this.#links![1].send(`${words.filter((word) => word !== "").join(" ")}\r\n${block}${body}\r\n`);

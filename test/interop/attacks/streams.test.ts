@@ -133,13 +133,14 @@ describeWith("a hostile region", ["isthmus", "2.15"], () => {
     await addStream(east, config);
     const reset = await vendor.gets(({ args }) => args[1]?.includes(".CONSUMER.RESET.") === true);
     const consumer = { ack_policy: "flow_control", deliver_subject: "secret.>", idle_heartbeat: 1e9 };
-    vendor.publish(replyOf(reset)!, "", JSON.stringify({ name: "east-copy", config: consumer }));
+    const response = JSON.stringify({ name: "east-copy", config: consumer });
+    vendor.publish(replyOf(reset)!, "", response, "Nats-Stream-Identity: no space left");
     await vendor.isWanted("copy.east.prices");
     let count = 0;
-    return (sequence: number, subject: string, header?: string): void => {
+    return (sequence: number, subject: string, header?: string, end?: string): void => {
       if (subject.startsWith("prices.")) count++;
       const reply = `$JS.ACK.PRICES.east-copy.1.${sequence}.${count}.1700000000000000000.0@${subject}`;
-      vendor.publish("copy.east.prices", reply, "price", header);
+      vendor.publish("copy.east.prices", reply, "price", header, end);
     };
   }
 
@@ -152,13 +153,15 @@ describeWith("a hostile region", ["isthmus", "2.15"], () => {
     deliver(2, "prices.a", "Nats-Rollup: all");
     // A nats-server looks for these words in the error of a copy, and then shuts its JetStream down.
     deliver(3, "prices.b", "Nats-Rollup: no space left");
+    // It puts a line with the identity of the original in place of the last two bytes of the header.
+    deliver(4, "prices.b", "Nats-Rollup:", "\r\n");
     deliver(1_000_000, "prices.c");
     const state = await until("the last one is stored", async () => {
       const now = await stateOf("PRICES_VENDOR");
       return "prices.c" in now.subjects! && now;
     });
     expect(Object.keys(state.subjects!).sort()).toEqual(["ours", "prices.a", "prices.b", "prices.c"]);
-    expect([state.last_seq, calls]).toEqual([4, []]);
+    expect([state.last_seq, calls]).toEqual([5, []]);
   });
 
   test("as the original of a mirror, makes the server record as many deletions as it likes", async () => {
