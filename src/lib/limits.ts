@@ -150,8 +150,8 @@ export const CONTROL_SLACK_BYTES = 256 * KIB;
  *  few. Each takes up to 250 bytes. Without it, every cached subject could hold thousands of them. */
 export const CACHED_GROUPS_MAX = 262_144;
 
-/** Maximum length of a region's pattern that is wider than its allow list, times the entries that it
- *  overlaps. It is stored once for each of them, in one step. A longer one is ignored. */
+/** Maximum length of a pattern that is wider than an allow list, times the entries that it overlaps. It is
+ *  stored or advertised once for each of them, in one step. A longer one counts as those whole entries. */
 export const PARTS_BYTES_MAX = 256 * KIB;
 
 /** Maximum bytes of interest lines added to an output buffer before the socket accepts more: two thousand

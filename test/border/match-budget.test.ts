@@ -221,10 +221,11 @@ test("subjects with thousands of queue groups cannot fill the caches", () => {
 test("a long pattern is not stored once for each of many entries of an allow list", () => {
   const list = [{ name: "rule", permission: { allow: numbered(100, (i) => `t${i}.>`), deny: [] } }];
   const rules = { ...ALLOW, others: { ...ALLOW.others, in: list, out: list } };
-  const { region, rows } = serverOf({ gateway: { rules } });
+  const { server, account, region, rows } = serverOf({ gateway: { rules } });
   const peer = region("B");
+  const entry = bytesOf("t7.>");
   peer.send(`RS+ $G *${".x".repeat(5_000)}`);
-  expect(rows()).toBe(0);
-  peer.send(`RS+ $G *${".x".repeat(100)}`);
-  expect(rows()).toBe(100);
+  expect([rows(), server.core.store.node(account, entry, 0, entry.length) !== 0]).toEqual([100, true]);
+  peer.send(`RS+ $G *${".x".repeat(100)}`, `RS- $G *${".x".repeat(5_000)}`);
+  expect([rows(), server.core.store.node(account, entry, 0, entry.length) !== 0]).toEqual([100, false]);
 });

@@ -134,19 +134,20 @@ export class SubjectRules {
     return this.rules.every(({ filter }) => filter.allowsInterest(buf, from, to));
   }
 
-  /** Returns the parts of a pattern that the allow lists contain; null if they contain all of it. A pattern
-   *  whose parts would exceed PARTS_BYTES_MAX has none. */
+  /** Returns the parts of a pattern that the allow lists contain; null if they contain all of it. If the
+   *  parts would exceed PARTS_BYTES_MAX, the entries that the pattern overlaps take their place. */
   allowedParts(buf: Uint8Array, from: number, to: number): string[] | null {
     if (this.rules.every(({ filter }) => filter.allowsAll(buf, from, to))) return null;
-    let parts = [textOf(buf, from, to)];
-    for (const { filter } of this.rules) {
-      const entries = (filter.toPermission().allow ?? [">"]).filter((entry) => {
+    const lists = this.rules.map(({ filter }) =>
+      (filter.toPermission().allow ?? [">"]).filter((entry) => {
         const bytes = bytesOf(entry);
         return collides(bytes, 0, bytes.length, buf, from, to);
-      });
-      if (entries.length * (to - from) > PARTS_BYTES_MAX) return [];
+      }),
+    );
+    const isLong = lists.some((entries) => entries.length * (to - from) > PARTS_BYTES_MAX);
+    let parts = [isLong ? ">" : textOf(buf, from, to)];
+    for (const entries of lists)
       parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
-    }
     return [...new Set(parts)];
   }
 

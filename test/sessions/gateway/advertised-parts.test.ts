@@ -20,8 +20,8 @@ const PATTERNS = [
 ];
 const QUEUES = ["", "workers"];
 
-function serverOf(interestOnlyThreshold = 0): TestServer {
-  const rules = [{ name: "rule", permission: { allow: ALLOW, deny: [] } }];
+function serverOf(interestOnlyThreshold = 0, allow = ALLOW): TestServer {
+  const rules = [{ name: "rule", permission: { allow, deny: [] } }];
   const others = { in: rules, out: [], accounts: null, accountsName: "" };
   return new TestServer({ gateway: { rules: { others, remotes: new Map() }, interestOnlyThreshold } });
 }
@@ -92,4 +92,14 @@ test.each(["remove", "withdraw"] as const)("the group of a switchover has the pa
   expect(shared()).toEqual(["public.patients.bob shared", "public.x.y shared"]);
   region.session.advertiseAs(account, group, end);
   expect(shared()).toEqual([]);
+});
+
+test("a pattern whose parts would be too long gets its messages, as the entries that it overlaps", () => {
+  const entries = Array.from({ length: 2_000 }, (_, at) => `device.${at}.>`);
+  const server = serverOf(0, [...entries, "other.>"]);
+  const [client, region, known] = [server.client(), server.inbound("B"), new Set<string>()];
+  client.send(`SUB device.*.${"telemetry.".repeat(14)}> 1`);
+  expect(learn(known, region.received())).toEqual(entries.map((entry) => `${entry} `).sort());
+  client.send("UNSUB 1");
+  expect(learn(known, region.received())).toEqual([]);
 });
