@@ -55,7 +55,7 @@ export class AccountIdentities implements IdentityEvents {
   /** The last identity with which an account could cross. It outlasts the account, as its state on gateway
    *  connections does. */
   readonly #last = new Map<string, AccountIdentity>();
-  /** Only for accounts that we have and share, so a region cannot make it grow. */
+  /** Only for accounts that we share, and have or had, so a region cannot make it grow. */
   readonly #ofRegions = new WeakMap<GatewayInbound, Map<string, AccountIdentity>>();
   /** It outlasts the peer: a failover must not let an account in that was kept out. */
   readonly #ofPeer = new Map<string, Statement>();
@@ -182,7 +182,9 @@ export class AccountIdentities implements IdentityEvents {
     this.#ofRegions.set(session, known);
     if (identity === "removed") return void known.delete(name);
     const isNew = !known.has(name);
-    if (isNew && !(this.#own.has(name) && this.#shares(session.gateway, name))) return;
+    // A removed account stays open on this connection, and may return before the region repeats its identity.
+    const isOurs = this.#own.has(name) || this.#last.has(name);
+    if (isNew && !(isOurs && this.#shares(session.gateway, name))) return;
     known.set(name, identity);
     // That server has ignored our identity if it did not have the account then.
     const back = isNew
@@ -206,9 +208,15 @@ export class AccountIdentities implements IdentityEvents {
     const state = session.accounts.state(account);
     const mustClose = isChanged ? !this.#admits(session, name) : differ(this.#own.get(name), theirs);
     if (mustClose && !state.in.isClosed) return closeForChange(session, name);
-    if (state.in === UNCONFIRMED) state.in = this.rulesOf(session, account);
+    const opens = state.in === UNCONFIRMED && this.#admits(session, name);
+    if (opens) {
+      state.in = session.rules.in(account);
+      state.ruleHits = state.in.noHits;
+    }
     // Does nothing if the account is closed, or has sent its snapshot.
     session.switchAccount(account, "account-added");
+    // A switchover has begun while the account was closed.
+    if (opens && state.group !== 0) session.advertiseAs(account, state.group, "add");
   }
 
   // ---- what the other servers say ----

@@ -79,6 +79,40 @@ test("an account is closed until both identities are known, in either order", ()
   expect(late.crosses()).toEqual([true, true]);
 });
 
+test("once the account is open, a denied message is counted under the rule that denies it", () => {
+  const { server, logIn, connect } = sidecar();
+  logIn(RIGHT);
+  const { inbound } = connect("us");
+  inbound.send(says("ACC", RIGHT), "RMSG ACC secret 0", "");
+  const { ruleHits } = inbound.session.accounts.state(server.core.accounts.idOf("ACC"));
+  expect([...ruleHits.byRule()]).toEqual([["rule", 1]]);
+});
+
+test.each([
+  [["add"], ["RS+ ACC public.a shared 1"]],
+  [["add", "remove"], []],
+] as const)("an account that opens after the steps %j of a switchover sends %j", (steps, lines) => {
+  const { server, logIn, connect } = sidecar();
+  logIn(RIGHT);
+  const { inbound } = connect("B");
+  const [account, group] = [server.core.accounts.idOf("ACC"), server.core.queues.intern("shared")];
+  for (const what of steps) inbound.session.advertiseAs(account, group, what);
+  inbound.send(says("ACC", RIGHT));
+  expect(inbound.received().filter((line) => line.includes("shared"))).toEqual([...lines]);
+});
+
+test("an account that opens at a successor has no queue groups before the successor announces them", () => {
+  const { server, logIn, connect } = sidecar();
+  logIn(RIGHT);
+  server.client({ user: "a", pass: "a" }).send("SUB jobs workers 1");
+  const [group, id] = [Buffer.from("shared"), server.core.queues.intern("shared")];
+  const phase = { prefix: group, isExclusive: true, isSilent: true };
+  server.core.switchoverGroups.set(server.core.accounts.idOf("ACC"), { group, id, phase });
+  const { inbound } = connect("B");
+  inbound.send(says("ACC", RIGHT));
+  expect(inbound.received().filter((line) => line.includes("workers"))).toEqual([]);
+});
+
 test("an account without a key crosses by its name, and so does each of another operator", () => {
   const { logIn, connect } = sidecar();
   logIn(RIGHT);
@@ -163,6 +197,22 @@ test("a new tenant sends no interest on a connection that was opened for the old
   inbound.send(says("ACC", RIGHT), says("ACC", "removed"));
   expect(inbound.session.closing).toBeNull();
   logIn(WRONG);
+  expect(inbound.session.closing).toBe("Account Mismatch");
+});
+
+test("an account that returns does not cross to a region that has given its name to a new tenant", () => {
+  const { server, logIn, connect } = sidecar(["ACC"]);
+  logIn(RIGHT);
+  const { inbound } = connect("B");
+  inbound.send(says("ACC", RIGHT));
+  const { options } = server.core;
+  const accounts = { ...options.accounts, names: ["$G"], users: [] };
+  server.core.reconfigure({ ...options, accounts, leaf: { ...options.leaf!, remotes: [] } });
+  server.settle();
+  inbound.send(says("ACC", "removed"), says("ACC", WRONG));
+  server.core.reconfigure(options);
+  server.wait(1_500);
+  logIn(RIGHT);
   expect(inbound.session.closing).toBe("Account Mismatch");
 });
 

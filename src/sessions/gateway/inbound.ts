@@ -209,9 +209,15 @@ export class GatewayInbound extends ProtocolSession {
     if (state.in.isClosed) return;
     if (this.#transition(account, state, "Switch") !== "snapshot") return;
     // Other servers of the cluster may have had groups in the account before this connection was there.
-    if (cause === "account-added" && this.core.store.queueGroups(account) > 0)
-      this.#interestSender.add(account, "queues", state.in);
+    if (cause === "account-added") this.#addQueueGroups(account);
     this.#sendSnapshot(account, state, cause);
+  }
+
+  /** A successor announces its groups later. Until then it would drop the jobs that they draw. */
+  #addQueueGroups(account: number): void {
+    const { in: rules } = this.accounts.state(account);
+    if (this.core.store.queueGroups(account) > 0 && !rules.isClosed && !this.#isSilent(account))
+      this.#interestSender.add(account, "queues", rules);
   }
 
   override get isSnapshotSent(): boolean {
@@ -223,8 +229,10 @@ export class GatewayInbound extends ProtocolSession {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);
     const isAdded = what === "add" || what === "announce";
-    if (state.in.isClosed || (!isAdded && (state.group === 0 || state.leavesGroup))) return;
-    state.group = group;
+    if (!isAdded && (state.group === 0 || state.leavesGroup)) return;
+    // A closed account only remembers the group, in case it opens meanwhile.
+    state.group = state.in.isClosed && !isAdded ? 0 : group;
+    if (state.in.isClosed) return;
     state.leavesGroup = !isAdded;
     if (what === "announce") this.#sendResponsePatterns(true, account, 0);
     this.#sendResponsePatterns(isAdded, account, group);
@@ -359,12 +367,7 @@ export class GatewayInbound extends ProtocolSession {
    *  start.
    *  Source: gateway.md §1.2, §3.4, §3.6. */
   announceAll(): void {
-    for (const account of this.core.ownAccounts) {
-      const { in: rules } = this.accounts.state(account);
-      // A successor announces its groups later. Until then it would drop the jobs that they draw.
-      if (this.core.store.queueGroups(account) > 0 && !rules.isClosed && !this.#isSilent(account))
-        this.#interestSender.add(account, "queues", rules);
-    }
+    for (const account of this.core.ownAccounts) this.#addQueueGroups(account);
     this.#interestSender.pump();
     this.announceGateways();
     const waits = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
