@@ -1,12 +1,15 @@
 // One memory area for received bytes and for output buffers. Messages are copied inside it with copyWithin,
 // which is twice as fast as a copy between two buffers.
 
+import { freeBytes } from "./bytes.ts";
 import { BLOCK_BYTES, BLOCK_POOL_BYTES, INPUT_BYTES } from "./limits.ts";
 
 /** Bytes after the receive window, so that parsers can read slightly ahead and find the end mark. */
 const GUARD_BYTES = 64;
 /** Share of the pool for each block size, in eighths. */
 const EIGHTHS = [2, 3, 3] as const;
+/** The base of a block that the pool had no room for, and that has a buffer of its own. */
+const OWN_BUFFER = -2;
 
 /** Returns the start and the number of the blocks of each size, for a pool of `poolBytes` bytes. */
 function blocksOf(poolBytes: number): { from: number; count: number }[] {
@@ -27,7 +30,7 @@ export function arenaBytes(poolBytes = BLOCK_POOL_BYTES): number {
 /** A part of a buffer with bytes to send: buf[from, to), with room up to `limit`. */
 export interface ArenaBlock {
   buf: Uint8Array;
-  /** Start of the block in the arena, needed to return it; -1 for a buffer outside the arena. */
+  /** Start of the block in the arena, needed to return it; negative for a buffer outside the arena. */
   base: number;
   from: number;
   to: number;
@@ -61,7 +64,7 @@ export class Arena {
     const base = size <= bytes ? this.#free[at]!.pop() : undefined;
     if (base === undefined) {
       block.buf = new Uint8Array(Math.max(size, bytes));
-      block.base = -1;
+      block.base = OWN_BUFFER;
       block.limit = block.buf.length;
       block.from = block.to = 0;
       return;
@@ -71,8 +74,9 @@ export class Arena {
     block.limit = base + bytes;
   }
 
-  /** Returns a block from `acquire` to the pool. */
+  /** Returns a block from `acquire` to the pool, or frees its own buffer. */
   release(block: ArenaBlock): void {
+    if (block.base === OWN_BUFFER && block.buf.length > 0) freeBytes(block.buf);
     if (block.base < 0) return;
     const bytes = block.limit - block.base;
     this.#free[(BLOCK_BYTES as readonly number[]).indexOf(bytes)]!.push(block.base);

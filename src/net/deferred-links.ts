@@ -62,7 +62,8 @@ export class DeferredLinks {
       // A few lines of a peer that has logged in do not queue behind the floods of others.
       const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
       const hasTime = now < until || (isShort && !link.mustWait);
-      if (hasTime && !this.#isStalled(link, now)) this.#drain(link, millis);
+      // A closed link only frees its input, which no budget counts any more.
+      if (link.isClosed || (hasTime && !this.#isStalled(link, now))) this.#drain(link, millis);
     }
   }
 

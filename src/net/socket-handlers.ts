@@ -9,8 +9,7 @@ import type { Driver } from "./driver.ts";
 import type { Link } from "./link/link.ts";
 
 /** Bun gives each read a new buffer. From this size on it is freed after use: a fast peer would otherwise
- *  leave hundreds of megabytes between two garbage collections. Sessions and resumable links copy what they
- *  keep. */
+ *  leave hundreds of megabytes between two garbage collections. Whoever gets a chunk copies what it keeps. */
 const FREED_BYTES = 64 * 1024;
 
 /** Handlers for Bun.listen, Bun.connect and upgradeTLS. Each socket has its Link as data. */
@@ -24,11 +23,10 @@ export function socketHandlers(driver: Driver, beforeSession: () => void = () =>
     data: (socket: Socket<Link>, chunk: Uint8Array) => {
       const link = socket.data;
       driver.wake();
-      const isCopied = link.input === null || link.carried !== null;
       link.data(chunk);
       driver.flushLarge();
       driver.received(link, chunk.length);
-      if (isCopied && chunk.length >= FREED_BYTES) freeBytes(chunk);
+      if (chunk.length >= FREED_BYTES) freeBytes(chunk);
     },
     drain: (socket: Socket<Link>) => {
       socket.data.drained();

@@ -38,12 +38,12 @@ test("blocks of the pool are after the receive window and do not overlap", () =>
 test("requests over the block size or with an empty pool get separate memory", () => {
   const arena = new Arena(POOL_BYTES);
   const huge = taken(arena, LARGE_BLOCK_BYTES + 1, 0);
-  expect([huge.base, huge.limit, huge.buf === arena.bytes]).toEqual([-1, LARGE_BLOCK_BYTES + 1, false]);
+  expect([huge.base < 0, huge.limit, huge.buf === arena.bytes]).toEqual([true, LARGE_BLOCK_BYTES + 1, false]);
   const before = countBlocks(arena);
   arena.release(huge);
   expect(countBlocks(arena)).toEqual(before);
   for (let i = 0; i < before[0]!; i++) taken(arena, 1, 0);
-  expect(taken(arena, 1, 0)).toMatchObject({ base: -1, from: 0, to: 0, limit: BLOCK_BYTES[0] });
+  expect(taken(arena, 1, 0)).toMatchObject({ base: -2, from: 0, to: 0, limit: BLOCK_BYTES[0] });
 });
 
 test("a smaller block is used if all large ones are taken and it is sufficient", () => {
@@ -54,7 +54,7 @@ test("a smaller block is used if all large ones are taken and it is sufficient",
     .map((size) => taken(arena, size, large))
     .map(({ limit, base }) => limit - base);
   expect(sizes).toEqual([middle, middle]);
-  expect(taken(arena, middle + 1, large).base).toBe(-1);
+  expect(taken(arena, middle + 1, large).base).toBeLessThan(0);
 });
 
 test("a block that is released twice is added to the pool once", () => {
@@ -89,5 +89,5 @@ test("a request that prefers a large block gets a smaller one if all of them are
     Array.from({ length: [larges, middles, smalls][i]! }, () => bytes),
   );
   expect(sizes).toEqual(expected);
-  expect(taken(arena, 100, 1e9).base).toBe(-1);
+  expect(taken(arena, 100, 1e9).base).toBeLessThan(0);
 });

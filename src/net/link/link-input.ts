@@ -34,7 +34,7 @@ export abstract class LinkInput {
   /** Shared by all links of a driver; null: only the number of lines is limited. */
   inputBudget: InputBudget | null = null;
   /** Takes the input instead of the session, for what precedes the NATS protocol; null: the session gets
-   *  it. */
+   *  it. The chunk is valid until it returns. */
   input: ((chunk: Uint8Array) => void) | null = null;
   /** The transport is paused, and new input is deferred, until drain() has processed the old. */
   hasDeferredInput = false;

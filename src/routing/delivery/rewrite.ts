@@ -2,7 +2,7 @@
 // frame that was read.
 
 import { CR, LF, SP } from "../../lib/ascii.ts";
-import { copyBytes } from "../../lib/bytes.ts";
+import { copyBytes, freeBytes } from "../../lib/bytes.ts";
 import { writeDecimal } from "../../lib/decimal.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -18,9 +18,11 @@ export interface Rewritten {
 
 /** Bytes for spaces, two numbers and line ends. */
 const LINE_BYTES = 48;
+/** A larger buffer is kept only until a message comes that does not need it. */
+const KEPT_BYTES = 2 * 1024 * 1024;
 
-/** Writes the message of `from` into `frame`, whose buffer is replaced if it is too small. `seed` is the seed
- *  of the subject hashes. */
+/** Writes the message of `from` into `frame`, whose buffer may be replaced. `seed` is the seed of the
+ *  subject hashes. */
 export function rewrite(
   frame: Frame,
   from: Frame,
@@ -32,7 +34,11 @@ export function rewrite(
   const size = from.size - oldHeader + newHeader;
   const queuesBytes = from.queuesTo - from.queuesFrom;
   const needed = LINE_BYTES + queuesBytes + subject.length + reply.length + size;
-  if (frame.buf.length < needed) frame.buf = new Uint8Array(needed);
+  const isLarge = frame.buf.length > KEPT_BYTES;
+  if (frame.buf.length < needed || (isLarge && needed <= KEPT_BYTES)) {
+    if (isLarge) freeBytes(frame.buf);
+    frame.buf = new Uint8Array(needed);
+  }
   const { buf } = frame;
   frame.written++;
   frame.account = account;

@@ -4,7 +4,7 @@
 // backlog comes too late, and the peer closes the connection as stale.
 
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
-import { bytesOf, freeBytes } from "../../lib/bytes.ts";
+import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LaneQueue } from "./lanes/lane-queue.ts";
 
@@ -281,8 +281,7 @@ export class Egress implements ArenaBlock {
       const block = this.#sealed[i]!;
       lanes.add(block.buf, block.from, block.to);
       this.#sealedBytes -= block.to - block.from;
-      if (block.base < 0) freeBytes(block.buf);
-      else this.arena.release(block);
+      this.arena.release(block);
     }
     this.#sealed.length = kept;
     lanes.trim(this.pendingMax * DROPPED_OVER - this.#unsortedBytes);

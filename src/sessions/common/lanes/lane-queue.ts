@@ -2,6 +2,7 @@
 // accounts with messages of one priority share the link by weight. Messages of one account and lane stay in
 // order, and so do those of one publisher on one subject.
 
+import { freeBytes } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { Count, makeCounters } from "../../../lib/counters.ts";
 import type { NameTable } from "../../../lib/intern.ts";
@@ -266,7 +267,10 @@ export class LaneQueue {
   /** Whether `size` more bytes fit behind `to`. A message that is larger than a batch is sent alone. */
   #hasRoom(to: number, size: number): boolean {
     const wanted = Math.max(this.#batchBytes, size);
-    if (to === 0 && this.#batch.length !== wanted) this.#batch = new Uint8Array(wanted);
+    if (to === 0 && this.#batch.length !== wanted) {
+      if (this.#batch.length > BATCH_BYTES_MAX) freeBytes(this.#batch);
+      this.#batch = new Uint8Array(wanted);
+    }
     return to + size <= this.#batch.length;
   }
 
