@@ -2,7 +2,7 @@
 // that they may send. The reasons are in docs/develop/decisions/0050-one-budget-for-each-region.md.
 
 import type { Millis } from "../lib/clock.ts";
-import { REPLY_MAPPING_MILLIS } from "../lib/limits.ts";
+import { REPLY_MAPPING_MILLIS, SERVER_LINE_BYTES } from "../lib/limits.ts";
 import { Allowance } from "./allowance.ts";
 import { InterestCharge } from "./interest-charge.ts";
 import type { Refusals } from "./refusals.ts";
@@ -14,22 +14,31 @@ export interface BudgetOptions {
   readonly interestBytes: number;
 }
 
-/** Half of this memory holds the largest message. With its garbage and the allocator's reserve, the process
- *  grows by about twice the memory. The interest has room for a million subscriptions, which a pair of
- *  sidecars advertises four times during its switchover. */
-export const DEFAULT_BUDGET: BudgetOptions = { memoryBytes: 136 * 1024 ** 2, interestBytes: 8 * 1024 ** 3 };
+/** The memory allows messages of 64 MiB, and a burst of a million subscriptions that waits for each of ten
+ *  servers. The interest has room for a million subscriptions, which a pair of sidecars advertises four times
+ *  during its switchover. */
+export const DEFAULT_BUDGET: BudgetOptions = { memoryBytes: 1024 ** 3, interestBytes: 8 * 1024 ** 3 };
 
-/** The default of a region under an allow list, which is not trusted with the memory of the cluster. */
-export const UNTRUSTED_INTEREST_BYTES = 512 * 1024 ** 2;
+/** The default of a region under an allow list, which is not trusted with our memory or that of the cluster.
+ *  It allows messages of 8 MiB, the largest max_payload that nats-server recommends. */
+export const UNTRUSTED_BUDGET: BudgetOptions = {
+  memoryBytes: 128 * 1024 ** 2,
+  interestBytes: 512 * 1024 ** 2,
+};
 
 export const MEMORY_KEY = "gateway.budget.memory";
 export const INTEREST_KEY = "gateway.budget.interest";
 
 /** Parts of the memory. Connections may use what tables leave of the half that is not for messages. */
 const MESSAGES_PART = 1 / 2;
-const TABLES_PART = 1 / 4;
+const TABLES_PART = 1 / 16;
+/** The largest payload. A message is copied up to four times on its way, in steps that cannot be divided. */
+const PAYLOAD_PART = 1 / 16;
 /** The part of the interest that is for long subjects. A few megabytes of them would otherwise take all. */
 const LONG_PART = 1 / 128;
+
+/** What a resumable link may hold: its zstd contexts, its buffers, and the input of one read. */
+const LINK_BYTES = 4 * 1024 ** 2;
 
 export class RegionBudget {
   /** Messages that have begun to arrive, with their full size. */
@@ -63,9 +72,22 @@ export class RegionBudget {
     this.admitWaiting();
   }
 
+  /** Maximum size of one message, with its line. */
+  get messageBytesMax(): number {
+    return this.#memoryBytes * PAYLOAD_PART + SERVER_LINE_BYTES;
+  }
+
   /** Maximum bytes that the connections may hold besides messages and tables. */
   get connectionBytesMax(): number {
     return this.#memoryBytes - this.messages.max - Math.min(this.tables.used, this.tables.max);
+  }
+
+  /** Returns false, and reports it, if the region cannot have this many resumable links. Measuring them at
+   *  the next tick would be too late: a few kilobytes on each fill its zstd window. */
+  admitsLinks(count: number, now: Millis): boolean {
+    if (count * LINK_BYTES <= this.connectionBytesMax) return true;
+    this.refuse("connections", MEMORY_KEY, now);
+    return false;
   }
 
   /** Gives free room to the messages that wait for it. */

@@ -5,6 +5,7 @@
 import { allowsStored } from "../accounts/permissions/named-subjects.ts";
 import type { SubjectFilter } from "../accounts/permissions/permission.ts";
 import { bytesOf, rangeEquals } from "../lib/bytes.ts";
+import { UNTRUSTED_HEADER_BYTES_MAX } from "../lib/limits.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { withHeader } from "../protocol/headers.ts";
 import { ackSubjectAt, behindPrefixes } from "../protocol/subject/reserved.ts";
@@ -13,9 +14,11 @@ import { actsOnStored, HeaderUse, SUBJECT_HEADERS } from "../protocol/subject-he
 const CRLF = bytesOf("\r\n");
 const BLOCK_END = bytesOf("\r\n\r\n");
 
-/** @hot Reports whether a stream that takes the message would act on a subject outside the allow list. */
+/** @hot Reports whether a stream that takes the message would act on a subject outside the allow list. It
+ *  assumes so of headers that are too large to read. */
 export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
   if (frame.headerBytes <= 0) return false;
+  if (frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX) return true;
   const { count, bounds, uses } = frame.subjectHeaders();
   for (let i = 0; i < count; i++) {
     if (!actsOnStored(uses[i]!)) continue;
@@ -27,7 +30,8 @@ export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
 
 /** Returns the header block with which a message enters under an allow list; null if it keeps its own. */
 export function enteringHeaders(frame: Frame): Uint8Array | null {
-  return frame.headerBytes <= 0 ? null : (headersOfCopy(frame) ?? completedHeaders(frame));
+  if (frame.headerBytes <= 0 || frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX) return null;
+  return headersOfCopy(frame) ?? completedHeaders(frame);
 }
 
 /** Returns the header block with the blank line that it lacks at its end; null if it has one. nats-server

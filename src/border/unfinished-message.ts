@@ -31,7 +31,7 @@ export class UnfinishedMessage {
   keeps(bytes: number, now: Millis): boolean {
     const { budget } = this;
     if (bytes <= UNRESERVED_MESSAGE_BYTES) return true;
-    if (this.#state === "late" || (this.#state === "none" && bytes > budget.messages.max)) {
+    if (this.#state === "late" || (this.#state === "none" && bytes > budget.messageBytesMax)) {
       budget.refuse("messages", MEMORY_KEY, now);
       this.end();
       return false;

@@ -65,6 +65,11 @@ export const UNRESERVED_MESSAGE_BYTES = 64 * KIB;
  *  connection of a resumable link. */
 export const MESSAGE_WAIT_MILLIS = 8_000;
 
+/** Maximum size in bytes of the headers of a message from a region under an allow list. They are checked and
+ *  rewritten in one step, which takes up to 60 ms for a megabyte. JetStream stores at most 64 KiB, and
+ *  adds some to a copy. */
+export const UNTRUSTED_HEADER_BYTES_MAX = 72 * KIB;
+
 /** Maximum number of gateway names of one listed region, such as `west/1`. Each gets its own copy of a
  *  message. A pair needs two, and more while its servers are replaced under new names. */
 export const REGION_NAMES_MAX = 8;

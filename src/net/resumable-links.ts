@@ -93,7 +93,7 @@ export class ResumableLinks {
     const { owner } = request;
     const { id, exists, received } = opening;
     const entry = this.#entries.get(id);
-    if (!exists && entry === undefined && received === 0 && this.#hasRoomFor(session)) {
+    if (!exists && entry === undefined && received === 0 && this.#hasRoomFor(session, request)) {
       this.#add(link, session, id, owner, request).accepted(link, received);
       return;
     }
@@ -105,7 +105,9 @@ export class ResumableLinks {
     session.close("Not Resumed");
   }
 
-  #hasRoomFor({ kind }: Session): boolean {
+  #hasRoomFor({ kind }: Session, { login, admits }: Accepting): boolean {
+    if (admits !== undefined)
+      return admits([...this.#entries.values()].filter((entry) => entry.login === login).length + 1);
     if (kind !== Kind.Leaf || this.#entries.size < LEAF_LINKS_MAX) return true;
     const leafs = [...this.#entries.values()].filter(({ session }) => session.kind === Kind.Leaf);
     return leafs.length < LEAF_LINKS_MAX;

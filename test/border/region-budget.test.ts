@@ -1,14 +1,15 @@
 // The budget of a region: what its connections together may make this server store.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
-import { type BudgetOptions, DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
+import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../src/border/region-budget.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { hash6 } from "../../src/lib/digest.ts";
 import { MESSAGE_WAIT_MILLIS, REPLY_MAPPING_MILLIS, SERVER_PAYLOAD_BYTES } from "../../src/lib/limits.ts";
 import { ownReport } from "../../src/monitoring/problems/own-report.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import { SubjectHeaders } from "../../src/protocol/subject-headers.ts";
 import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
 import { complete, start, TestServer, url } from "../support/test-server.ts";
 
@@ -66,7 +67,7 @@ test("an entry of gateways replaces single keys of gateway.budget", () => {
   });
 });
 
-test("a region under an allow list has a smaller default for its interest", () => {
+test("a region under an allow list has a smaller default", () => {
   const entry = (name: string, rules: object) => ({ name, url: `nats://${name}:7222`, ...rules });
   const gateways = [
     entry("us", { accounts: { $G: { import: { allow: ["public.>"] } } } }),
@@ -77,6 +78,7 @@ test("a region under an allow list has a smaller default for its interest", () =
   const { remotes } = readConfiguration(text, { file: "a.yaml", environment: {} }).configuration!.gateway!
     .budgets;
   expect([...remotes.values()].map(({ interestBytes }) => interestBytes / MIB)).toEqual([512, 8_192, 1_024]);
+  expect([...remotes.values()].map(({ memoryBytes }) => memoryBytes / MIB)).toEqual([128, 1_024, 128]);
 });
 
 test("regions that are not listed have the sum of their budgets, and more names of one region add none", () => {
@@ -88,13 +90,19 @@ test("regions that are not listed have the sum of their budgets, and more names 
 describe("a large message", () => {
   const memoryBytes = 16 * MIB;
 
+  /** Leaves room for this many messages of 1 MiB. */
+  function fill(server: TestServer, free: number): void {
+    for (const peer of times(7 - free, () => server.inbound("us"))) peer.sendRaw(begin(MIB));
+  }
+
   test("waits for the room that other connections of its region use, but not for that of other regions", () => {
     const server = serverOf({ memoryBytes });
+    fill(server, 2);
     const peers = ["us/1", "us/2", "us/2", "us/1", "eu"].map((name) => server.inbound(name));
-    for (const peer of peers) peer.sendRaw(begin(3 * MIB));
+    for (const peer of peers) peer.sendRaw(begin(MIB));
     const waiting = () => peers.map(({ session }) => session.awaitsRoom);
     expect(waiting()).toEqual([false, false, true, true, false]);
-    peers[0]!.sendRaw(rest(3 * MIB) + begin(3 * MIB));
+    peers[0]!.sendRaw(rest(MIB) + begin(MIB));
     expect(waiting()).toEqual([true, false, false, true, false]);
     peers[1]!.disconnect();
     expect(waiting()).toEqual([true, false, false, false, false]);
@@ -103,16 +111,16 @@ describe("a large message", () => {
 
   test("is dropped when it has waited too long, and its connection goes on", () => {
     const server = serverOf({ memoryBytes });
-    const [first, second] = times(2, () => server.inbound("us"));
-    for (const peer of [first!, second!]) peer.answersPings = false;
-    first!.sendRaw(begin(7 * MIB));
-    second!.sendRaw(begin(2 * MIB));
+    fill(server, 0);
+    const second = server.inbound("us");
+    second.answersPings = false;
+    second.sendRaw(begin(MIB));
     server.wait(MESSAGE_WAIT_MILLIS + 2_000);
     server.core.tick(server.now);
-    second!.sendRaw("x");
-    second!.sendRaw(`${rest(2 * MIB - 1)}RMSG ACC a 1\r\nx\r\n`);
-    const { counters, awaitsRoom } = second!.session;
-    expect([second!.ended, awaitsRoom]).toEqual([null, false]);
+    second.sendRaw("x");
+    second.sendRaw(`${rest(MIB - 1)}RMSG ACC a 1\r\nx\r\n`);
+    const { counters, awaitsRoom } = second.session;
+    expect([second.ended, awaitsRoom]).toEqual([null, false]);
     expect([counters[Count.Dropped], counters[Count.InMessages]]).toEqual([1, 1]);
     expect(reasons(server)).toEqual([
       'region "us" has reached gateway.budget.memory: 1 messages were refused',
@@ -123,6 +131,17 @@ describe("a large message", () => {
     const peer = serverOf().inbound("us");
     peer.sendRaw(begin(SERVER_PAYLOAD_BYTES));
     expect(peer.session.memory.message.reservedBytes).toBeGreaterThan(SERVER_PAYLOAD_BYTES);
+  });
+
+  test("of more than 8 MiB is skipped at once within the defaults under an allow list", () => {
+    const server = serverOf(UNTRUSTED_BUDGET);
+    const reserved = [8 * MIB, 9 * MIB].map((bytes) => {
+      const peer = server.inbound("us");
+      peer.sendRaw(begin(bytes));
+      return Math.floor(peer.session.memory.message.reservedBytes / MIB);
+    });
+    expect(reserved).toEqual([8, 0]);
+    expect(reasons(server)[0]).toContain("gateway.budget.memory: 1 messages were refused");
   });
 
   test.each([
@@ -142,6 +161,30 @@ describe("a large message", () => {
   });
 });
 
+test.each([false, true])(
+  "headers over 72 KiB are denied unread under an allow list; fast path: %p",
+  (fastPath) => {
+    const rules = { others: null, remotes: new Map([["us", allowing("public.>")]]) };
+    const remotes = ["eu", "us"].map((name) => ({ name, urls: [url(name)] }));
+    const server = new TestServer({ gateway: { remotes, rules }, fastPath });
+    const client = server.client({ user: "a", pass: "a" });
+    client.send("SUB public.a 1");
+    const messageOf = (bytes: number, lines = "") => {
+      const block = `NATS/1.0\r\n${lines}a: ${"x".repeat(bytes - 17 - lines.length)}\r\n\r\n`;
+      return `HMSG ACC public.a ${bytes} ${bytes}\r\n${block}\r\n`;
+    };
+    const [us, eu] = [server.inbound("us"), server.inbound("eu")];
+    const delivered = () => client.session.counters[Count.OutMessages];
+    for (let i = 0; i < 5; i++) us.sendRaw(messageOf(72 * 1024));
+    using reads = spyOn(SubjectHeaders.prototype, "read");
+    us.sendRaw(messageOf(72 * 1024 + 1) + messageOf(200_000, "Nats-Stream: S\r\nNats-Rollup: all\r\n"));
+    expect(reads).not.toHaveBeenCalled();
+    eu.sendRaw(messageOf(200_000));
+    server.core.forwarder.flushCounters();
+    expect([delivered(), us.session.accounts.state(server.account("ACC")).ruleHits.total]).toEqual([6, 2]);
+  },
+);
+
 test("the connection that leaves most lines unread is closed when all together hold too much", () => {
   const server = serverOf({ memoryBytes: 2 * MIB });
   const peers = [server.inbound("us"), server.inbound("us"), server.inbound("eu")];
@@ -152,6 +195,44 @@ test("the connection that leaves most lines unread is closed when all together h
   server.core.tick(server.now);
   server.settle();
   expect(peers.map(({ ended }) => ended)).toEqual([null, "Over Budget", null]);
+});
+
+test("a burst of our subscriptions that waits for each server of a region closes none of them", () => {
+  const server = serverOf();
+  const peers = times(3, () => server.inbound("us"));
+  for (const peer of peers) peer.readableBytes = 0;
+  server
+    .client({ user: "a", pass: "a" })
+    .send(...times(10_000, (at) => `SUB ${"x".repeat(3_000)}.${at} ${at}`));
+  server.core.tick(server.now);
+  expect(peers[0]!.session.egress.pendingBytes).toBeGreaterThan(28 * MIB);
+  expect(peers.map(({ session }) => session.closing)).toEqual([null, null, null]);
+});
+
+test("PONGs that a region has read do not count when our messages wait for it later", () => {
+  const server = serverOf({ memoryBytes: MIB });
+  const us = wanting(server, "us");
+  us.send("RS+ ACC a");
+  us.sendRaw("PING\r\n".repeat(100_000));
+  server.core.tick(server.now);
+  us.readableBytes = 0;
+  server.client({ user: "a", pass: "a" }).send("PUB a 900000", "x".repeat(900_000));
+  server.core.tick(server.now);
+  expect(us.session.egress.pendingBytes).toBeGreaterThan(900_000);
+  expect(us.session.closing).toBeNull();
+});
+
+test("our messages that wait for a region count under all but two of its names", () => {
+  const server = serverOf({ memoryBytes: 2 * MIB });
+  const peers = ["us/1", "us/2", "us/3", "us/4", "eu/1", "eu/2"].map((name) => wanting(server, name));
+  for (const peer of peers) {
+    peer.send("RS+ ACC a");
+    peer.readableBytes = 0;
+  }
+  server.client({ user: "a", pass: "a" }).send("PUB a 600000", "x".repeat(600_000));
+  server.core.tick(server.now);
+  const closed = peers.filter(({ session }) => session.closing !== null);
+  expect(closed.map(({ session }) => [session.region, session.closing])).toEqual([["us", "Over Budget"]]);
 });
 
 describe("interest", () => {
@@ -282,7 +363,7 @@ describe("an account that this server does not have", () => {
   });
 
   test("is kept as far as the budget has room, which the accounts of this server do not need", () => {
-    const server = serverOf({ memoryBytes: MIB });
+    const server = serverOf({ memoryBytes: 4 * MIB });
     const us = wanting(server, "us");
     us.send(...times(1_000, (at) => `RS+ X${at} a`), start("us", "ACC2"), "RS+ ACC2 a");
     const kept = [...us.session.accounts.keys()].length - 2;
@@ -306,7 +387,7 @@ describe("an account that this server does not have", () => {
   });
 
   test("gets A- as far as the budget of all connections has room to remember it", () => {
-    const server = serverOf({ memoryBytes: MIB });
+    const server = serverOf({ memoryBytes: 4 * MIB });
     const peers = times(2, () => server.inbound("us"));
     const answers = peers.map((peer) => {
       peer.send(...times(1_500, (at) => `RMSG X${at} a 0\r\n`));

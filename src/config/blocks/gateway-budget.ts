@@ -1,6 +1,6 @@
 // The `budget` block of `gateway` and of its entries: what one region may use of this server.
 
-import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_INTEREST_BYTES } from "../../border/region-budget.ts";
+import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../border/region-budget.ts";
 import { size } from "../schema/kinds.ts";
 import { block, key, type ValueOf } from "../schema/schema.ts";
 
@@ -10,7 +10,7 @@ const TIB = 1_024 ** 4;
 export const BUDGET = block({
   memory: key(
     size({ min: 16 * MIB, max: TIB }),
-    "Memory for the region's connections. Half of it is for messages that are arriving (default: 136MB).",
+    "Memory for its connections; a message may have 1/16 of it (default: 1GB; under an allow list 128MB).",
   ),
   interest: key(
     size({ min: MIB, max: TIB }),
@@ -22,6 +22,6 @@ export function budgetOf(
   { memory, interest }: Partial<ValueOf<typeof BUDGET>>,
   isUntrusted: boolean,
 ): BudgetOptions {
-  const usual = isUntrusted ? UNTRUSTED_INTEREST_BYTES : DEFAULT_BUDGET.interestBytes;
-  return { memoryBytes: memory ?? DEFAULT_BUDGET.memoryBytes, interestBytes: interest ?? usual };
+  const usual = isUntrusted ? UNTRUSTED_BUDGET : DEFAULT_BUDGET;
+  return { memoryBytes: memory ?? usual.memoryBytes, interestBytes: interest ?? usual.interestBytes };
 }

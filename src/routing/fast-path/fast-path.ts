@@ -7,6 +7,7 @@ import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
+import { UNTRUSTED_HEADER_BYTES_MAX } from "../../lib/limits.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import { isJetStreamApi, isPrefixedSpace, mayBeServers } from "../../protocol/subject/reserved.ts";
@@ -99,7 +100,9 @@ export class FastPath {
     const state = from.accounts.state(account);
     this.#writeServer(account);
     const start = window.from;
-    const taken = this.#run(from, account, window, now, this.#prefixBytes);
+    // The slow path checks the size of headers.
+    const payloadMax = state.in.hasAllowList ? UNTRUSTED_HEADER_BYTES_MAX : window.payloadMax;
+    const taken = this.#run(from, account, window, now, this.#prefixBytes, 0, SOME_HEADERS, payloadMax);
     state.messages += taken;
     state.bytes += this.#table.runPayloadBytes;
     state.wireBytes += window.from - start;
@@ -197,11 +200,11 @@ export class FastPath {
     prefix: number,
     self = 0,
     headers = SOME_HEADERS,
+    payloadMax = window.payloadMax,
   ): number {
     const { code, layout } = this.memory;
     const at = window.from + layout.ARENA;
     const end = window.to + layout.ARENA;
-    const { payloadMax } = window;
     const lineMax = Math.min(window.lineMax, LINE_BYTES_MAX);
     this.#from = from;
     this.#account = account;

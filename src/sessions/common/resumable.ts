@@ -62,5 +62,7 @@ export type ResumableRequest = { readonly options: () => ResumableOptions } & (
       /** Resumable links of one login share the limits of links that are disconnected. Absent: the same as
        *  `owner`. */
       readonly login?: string;
+      /** Whether the login may have this many links, with the new one. */
+      readonly admits?: (links: number) => boolean;
     }
 );

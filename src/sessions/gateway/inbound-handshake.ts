@@ -75,7 +75,8 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     if (resumableVersion === 0 || !offersResumable(session.options.resumable)) return;
     const options = (): ResumableOptions => session.host.resumableOptions(gateway);
     const entry = `gateway ${limitsKeyOf(session.options, gateway)}`;
-    session.requestResumable({ side: "acceptor", owner: ownerOf(login), login: entry, options });
+    const admits = (links: number): boolean => session.memory.budget.admitsLinks(links, session.core.now());
+    session.requestResumable({ side: "acceptor", owner: ownerOf(login), login: entry, options, admits });
   }
 
   readInfo(now: Millis): void {

@@ -11,8 +11,10 @@ export class OutboundMemory {
   /** The keys of the limits that have refused interest. A peer sends its interest only once, so this
    *  connection lacks it until it ends. */
   readonly reachedKeys = new Set<string>();
-  /** Bytes of all PONGs that were written. */
+  /** Upper bound of the bytes of PONGs that the peer has not taken. */
   pongBytes = 0;
+  /** Whether our messages count too. If not, only `max_pending` and `resume.max_bytes` limit them. */
+  isBacklogCharged = false;
 
   constructor(
     private readonly session: GatewayOutbound,
@@ -22,12 +24,19 @@ export class OutboundMemory {
     this.tables = new Charge(budget.tables);
   }
 
+  /** Bytes that the peer has not taken or acknowledged. */
+  get backlogBytes(): number {
+    const { egress, resumable } = this.session;
+    return egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
+  }
+
   /** Bytes that the peer makes the connection hold besides its charges: an incomplete line, and PONGs that it
-   *  does not take. Our messages have the limits `max_pending` and `resume.max_bytes`. */
+   *  does not take, or its whole backlog. */
   get heldBytes(): number {
-    const { reader, egress, resumable } = this.session;
-    const output = egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
-    return reader.heldBytes + Math.min(output, this.pongBytes);
+    const { backlogBytes } = this;
+    // Otherwise the PONGs of months would be counted as soon as our messages wait.
+    this.pongBytes = Math.min(backlogBytes, this.pongBytes);
+    return this.session.reader.heldBytes + (this.isBacklogCharged ? backlogBytes : this.pongBytes);
   }
 
   /** Reports interest that is not stored. `what` is a plural. */

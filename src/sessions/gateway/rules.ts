@@ -162,13 +162,16 @@ export class SubjectRules {
   ruleAgainstNamed(frame: Frame): number {
     if (this.isOpen || this.closed !== null) return -1;
     const isEntering = this.tag?.way === "in";
-    // The report of a trace names accounts, clients and subscriptions that are behind the boundary.
-    const isProbe = isEntering && frame.headerBytes > 0 && frame.subjectHeaders().traceBits !== 0;
-    for (let i = 0; i < this.rules.length; i++) {
+    // First, because it refuses headers that are too large for the other checks.
+    for (let i = 0; isEntering && i < this.rules.length; i++) {
       const { filter } = this.rules[i]!;
-      if (isEntering && filter.hasAllowList && (isProbe || actsOutside(filter, frame))) return i;
-      if (!allowsNamedSubjects(filter, frame, !isEntering)) return i;
+      if (!filter.hasAllowList) continue;
+      if (actsOutside(filter, frame)) return i;
+      // The report of a trace names accounts, clients and subscriptions that are behind the boundary.
+      if (frame.headerBytes > 0 && frame.subjectHeaders().traceBits !== 0) return i;
     }
+    for (let i = 0; i < this.rules.length; i++)
+      if (!allowsNamedSubjects(this.rules[i]!.filter, frame, !isEntering)) return i;
     return -1;
   }
 

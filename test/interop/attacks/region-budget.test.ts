@@ -109,14 +109,14 @@ describeWith("the budget of a region", ["2.15"], () => {
     }
     const isOver = async () =>
       peakMebibytes(sidecar) - before > GROWTH_MEBIBYTES_MAX ||
-      (await problemsOf(sidecar)).includes("gateway.budget.memory: 3 messages were refused");
+      (await problemsOf(sidecar)).includes("gateway.budget.memory: 4 messages were refused");
     await until("the messages without room are refused", isOver, WAIT_MILLIS);
     expect(peakMebibytes(sidecar) - before).toBeLessThan(GROWTH_MEBIBYTES_MAX);
     expect(links.filter((link) => link.closed)).toEqual([]);
   });
 
   test.each([
-    ["many large messages at once wait for each other", { budget: { memory: "32MB" } }, 3, 3, 8 * MIB],
+    ["many large messages at once wait for each other", { allow: ["large"] }, 8, 4, 8 * MIB],
     ["a message of 64 MiB passes within the defaults", {}, 1, 0, 64 * MIB],
   ])("loses nothing: %s", async (_, entry, plain, compressed, bytes) => {
     const { port } = await start(entry);

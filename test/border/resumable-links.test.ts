@@ -1,0 +1,30 @@
+// The resumable links of a region are charged to its budget when they begin.
+
+import { expect, test } from "bun:test";
+import { UNTRUSTED_BUDGET } from "../../src/border/region-budget.ts";
+import { openFrame } from "../../src/net/resumable/frame.ts";
+import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
+import { DrivenServer, MemorySocket } from "../net/driven-server.ts";
+import { url } from "../support/test-server.ts";
+
+const MIB = 1024 * 1024;
+const remotes = ["B", "C"].map((name) => ({ name, urls: [url(name.toLowerCase())] }));
+
+test("a region gets no more resumable links than its memory holds, before they fill their zstd windows", () => {
+  const budgets = { others: UNTRUSTED_BUDGET, remotes: new Map() };
+  const resumable = {
+    others: { ...PLAIN_LINK, resumeMillisMax: 1_000, keptBytesMax: MIB },
+    remotes: new Map(),
+  };
+  const hub = new DrivenServer({ gateway: { remotes, budgets, resumable } });
+  const isOpen = ["C", ...Array<string>(20).fill("B"), "C"].map((gateway, i) => {
+    const session = hub.server.core.acceptGateway({ ip: "10.0.0.1", port: 1 }, hub.server.now);
+    const socket = new MemorySocket(hub.driver, session);
+    socket.send(`CONNECT ${JSON.stringify({ gateway, name: `ID${i}`, isthmus_resumable: 1 })}\r\n`);
+    hub.settle();
+    socket.send(openFrame({ id: String(i).padStart(32, "0"), exists: false, received: 0 }));
+    hub.settle();
+    return session.closing === null;
+  });
+  expect(isOpen).toEqual([...Array(17).fill(true), ...Array(4).fill(false), true]);
+});
