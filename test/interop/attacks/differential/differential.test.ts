@@ -84,11 +84,14 @@ async function compare(world: World, kind: Kind, path: Path, hasFraming: boolean
   expect(some(left())).toEqual([]);
 }
 
-/** What Isthmus shows to neither observer: a response that follows its routing prefix, and the interest in a
- *  reply that has lost that prefix. */
+/** What Isthmus shows to neither observer: a response that follows its routing prefix, also one that the
+ *  receiver shows under the subject behind its acknowledgement, and the interest in a reply that has lost
+ *  that prefix. */
 function isRouting(seen: string, lines: readonly Line[]): boolean {
   const isReply = seen.endsWith(" ") && lines.some(({ text }) => text.includes(PREFIX + seen.slice(0, -1)));
-  return seen.startsWith(PREFIX) || isReply;
+  const [subject, reply] = seen.split(" ");
+  const isStored = lines.some(({ isRouted, text }) => isRouted && text.includes(`${reply}@${subject}`));
+  return seen.startsWith(PREFIX) || isReply || isStored;
 }
 
 function topicOf({ removal }: Line): Topic {

@@ -15,6 +15,8 @@ export interface Line {
   /** Only names were changed, and no blank or LF is in them. A nats-server could have forwarded such a line
    *  for one of its clients, so it must not close the connection. */
   readonly isFramed: boolean;
+  /** The subject has a routing prefix. */
+  readonly isRouted: boolean;
   /** What the receiver must show, so that refusing everything does not pass; null: it may be refused. */
   readonly expected: string | null;
 }
@@ -140,6 +142,7 @@ export class Lines {
       text: write(form) + (isMessage ? `${header}${id}\r\n` : ""),
       removal: removal === "" ? "" : write(removal),
       isFramed,
+      isRouted: subject?.startsWith(PREFIX) === true,
       expected: isHarmless ? shown : null,
     };
   }
