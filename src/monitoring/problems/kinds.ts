@@ -47,7 +47,9 @@ export const REMEDIES = {
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
   "message too large":
     "give all clusters and accounts the same max_payload, with room for the header that a service import adds",
-  "over budget": "find out why it needs so much; if that is legitimate, raise the key that the reason names",
+  "over budget":
+    "find out why it needs so much; if that is legitimate, raise the key that the reason names, " +
+    "in the region's entry of gateways if that has a budget",
   "imports unknown":
     "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
     "subscribe to _ISTHMUS.>",
