@@ -18,5 +18,5 @@ testUnless(why, "the linter finds nothing in the workflows", async () => {
 
 test("the changelog has the section from which the release takes its notes", async () => {
   const changelog = await Bun.file(join(REPO_ROOT, "CHANGELOG.md")).text();
-  expect(/^## (\S+)/m.exec(changelog)![1]).toBe(PRODUCT_VERSION);
+  expect(/^## (\d\S+)/m.exec(changelog)![1]).toBe(PRODUCT_VERSION);
 });
