@@ -29,11 +29,14 @@ export const UNTRUSTED_BUDGET: BudgetOptions = {
 export const MEMORY_KEY = "gateway.budget.memory";
 export const INTEREST_KEY = "gateway.budget.interest";
 
-/** Parts of the memory. Connections may use what tables leave of the half that is not for messages. */
-const MESSAGES_PART = 1 / 2;
+/** Parts of the memory. Connections may use what tables leave of their half. The other half is for the copies
+ *  of the messages that are arriving. */
+const CONNECTIONS_PART = 1 / 2;
 const TABLES_PART = 1 / 16;
 /** The largest payload. A message is copied up to four times on its way, in steps that cannot be divided. */
 const PAYLOAD_PART = 1 / 16;
+/** How many messages of that size may arrive at the same time. */
+const LARGEST_AT_ONCE = 2;
 /** The part of the interest that is for long subjects. A few megabytes of them would otherwise take all. */
 const LONG_PART = 1 / 128;
 
@@ -65,7 +68,7 @@ export class RegionBudget {
   /** What is in use stays, also above a lower limit. */
   configure({ memoryBytes, interestBytes }: BudgetOptions): void {
     this.#memoryBytes = memoryBytes;
-    this.messages.max = memoryBytes * MESSAGES_PART;
+    this.messages.max = LARGEST_AT_ONCE * this.messageBytesMax;
     this.tables.max = memoryBytes * TABLES_PART;
     this.longInterest.max = interestBytes * LONG_PART;
     this.usualInterest.max = interestBytes - this.longInterest.max;
@@ -79,7 +82,7 @@ export class RegionBudget {
 
   /** Maximum bytes that the connections may hold besides messages and tables. */
   get connectionBytesMax(): number {
-    return this.#memoryBytes - this.messages.max - Math.min(this.tables.used, this.tables.max);
+    return this.#memoryBytes * CONNECTIONS_PART - Math.min(this.tables.used, this.tables.max);
   }
 
   /** Returns false, and reports it, if the region cannot have this many resumable links. Measuring them at

@@ -83,7 +83,7 @@ test("a region under an allow list has a smaller default", () => {
 
 test("regions that are not listed have the sum of their budgets, and more names of one region add none", () => {
   const server = serverOf({ memoryBytes: 16 * MIB });
-  const roomAfter = (name: string) => server.inbound(name).session.memory.budget.messages.max / MIB;
+  const roomAfter = (name: string) => server.inbound(name).session.memory.budget.connectionBytesMax / MIB;
   expect(["a/1", "a/2", "b", "c", "us"].map(roomAfter)).toEqual([8, 8, 16, 24, 8]);
 });
 
@@ -92,7 +92,7 @@ describe("a large message", () => {
 
   /** Leaves room for this many messages of 1 MiB. */
   function fill(server: TestServer, free: number): void {
-    for (const peer of times(7 - free, () => server.inbound("us"))) peer.sendRaw(begin(MIB));
+    for (const peer of times(2 - free, () => server.inbound("us"))) peer.sendRaw(begin(MIB));
   }
 
   test("waits for the room that other connections of its region use, but not for that of other regions", () => {
@@ -131,6 +131,14 @@ describe("a large message", () => {
     const peer = serverOf().inbound("us");
     peer.sendRaw(begin(SERVER_PAYLOAD_BYTES));
     expect(peer.session.memory.message.reservedBytes).toBeGreaterThan(SERVER_PAYLOAD_BYTES);
+  });
+
+  test("on each of 200 connections reserves 128 MiB in all within the defaults", () => {
+    const server = serverOf();
+    const peers = times(200, () => server.inbound("us"));
+    for (const peer of peers) peer.sendRaw(begin(8 * MIB));
+    const reserving = peers.filter(({ session }) => session.memory.message.reservedBytes > 0);
+    expect(reserving.length).toBe(16);
   });
 
   test("of more than 8 MiB is skipped at once within the defaults under an allow list", () => {
