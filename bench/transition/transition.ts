@@ -52,7 +52,7 @@ async function sampled(system: System, { kind, spec }: Case): Promise<Answer> {
   const loadPort = (await load.ask({ ask: "listen", old: kind === "receive" && spec.live })) as number;
   const names = Array.from({ length: kind === "churn" ? 1 : spec.accounts }, (_, at) => accountName(at));
   const accounts = Object.fromEntries(names.map((user) => [user, { users: [{ user, password: "bench" }] }]));
-  // The repeated lists name 100,000 accounts that the server does not have, more than the default budget holds.
+  // The repeated lists name 100,000 accounts that the server does not have: more than a budget holds.
   const own = { budget: { memory: "8GB" }, ...(kind === "threshold" && { interest_only_threshold: 1_000 }) };
   const gateway = system.isNats ? {} : own;
   const { process, ports } = await startGateway(world, system, loadPort, { accounts, gateway });

@@ -48,8 +48,7 @@ export const REMEDIES = {
   "message too large":
     "give all clusters and accounts the same max_payload, with room for the header that a service import adds",
   "over budget":
-    "find out why it needs so much; if that is legitimate, raise the key that the reason names, " +
-    "in the region's entry of gateways if that has a budget",
+    "if it needs so much for a good reason, raise the named key: in the region's entry, if that has a budget",
   "imports unknown":
     "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
     "subscribe to _ISTHMUS.>",
