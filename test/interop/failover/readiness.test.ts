@@ -6,6 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isthmus } from "../../lab/admin.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
+import type { Gatewayz } from "../../lab/monitoring/gatewayz.ts";
 import { Operator } from "../../lab/operator.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -218,6 +220,9 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     const box = world.member("east", 1);
     await isReady(box);
     await box.stop();
+    const isDialed = async (): Promise<boolean> =>
+      "west" in ((await monitor<Gatewayz>(world.member("east", 0), "gatewayz")).inbound_gateways ?? {});
+    await until("west has dialed the other box", isDialed, 30_000);
     await box.reconfigured(wrongGatewayPassword);
     await says(box, /^missing what ".*" has: region west \(.*Authorization Violation/);
   });
