@@ -321,7 +321,9 @@ describeUnless(
       expect(during.mebibytes - before.mebibytes).toBeLessThan(attack.mebibytesMax);
       const isGivenBack = (): boolean => server!.readings().descriptors <= before.descriptors + 2;
       await until("all descriptors are given back", isGivenBack, 20_000);
-      expect(server.readings().mebibytes - before.mebibytes).toBeLessThan(attack.mebibytesMax);
+      const isCollected = (): boolean =>
+        server!.readings().mebibytes - before.mebibytes < attack.mebibytesMax;
+      await until("the garbage of the attack is collected", isCollected, 20_000);
       await until("a new client is let in", async () => {
         (await Pinger.at(server!.ports.client, USER)).stop();
         return true;
