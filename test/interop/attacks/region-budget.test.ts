@@ -94,7 +94,8 @@ describeWith("the budget of a region", ["2.15"], () => {
         listen: at(port),
         gateways: [{ name: "us", urls: [`nats://${at(us.port)}`], authorization: login, ...entry }],
       },
-      leafnodes: { remotes: [{ urls: [`nats-leaf://${leaf}`] }] },
+      // Room for all messages of a test, however late the nats-server reads them.
+      leafnodes: { max_pending: 128 * MIB, remotes: [{ urls: [`nats-leaf://${leaf}`] }] },
     });
     return { hub, sidecar, port, outbound: await us.dialed(WAIT_MILLIS) };
   }
