@@ -49,8 +49,6 @@ const TOO_MANY: u32 = -1;
 const NAMES_BYTES_MAX: u32 = 65536 - 16;
 
 let rest: u32 = 0;
-/** How many more groups the current call may visit. */
-let groupsLeft: i32 = 0;
 
 /**
  * Applies interest lines of one account from `from` on, for one owner, and returns where it stopped. NAME has
@@ -157,10 +155,12 @@ export function writeAllLines(account: u32, head: u32, classes: u32, room: u32):
 function write(node: u32, head: u32, classes: u32, room: u32): u32 {
   const end: u32 = LINES + room;
   let at: u32 = LINES;
-  for (groupsLeft = GROUPS_AT_A_TIME; node != 0 && at < end && groupsLeft > 0; groupsLeft--) {
+  for (let left = GROUPS_AT_A_TIME; node != 0 && at < end && left > 0; left--) {
+    let group = firstGroup(node);
+    for (; group != 0 && !isWanted(group, classes); left--) group = get(group + GROUP_NEXT);
     const subject = (node + NODE_BYTES) << 2;
     const length = get(node + NODE_LENGTH);
-    if (head + length <= NAMES_BYTES_MAX && isWanted(node, classes) && !isMapped(subject, length)) {
+    if (group != 0 && head + length <= NAMES_BYTES_MAX && !isMapped(subject, length)) {
       store<u32>(at, ADDED);
       at = copied(HEAD, head, at + VERB_BYTES);
       at = copied(subject, length, at);
@@ -175,13 +175,9 @@ function write(node: u32, head: u32, classes: u32, room: u32): u32 {
 
 // @ts-ignore: decorator
 @inline
-function isWanted(node: u32, classes: u32): bool {
-  for (let group = firstGroup(node); group != 0; group = get(group + GROUP_NEXT)) {
-    const key = get(group + GROUP_KEY);
-    if (key <= <u32>CLASS_MASK && (classes & (1 << key)) != 0) return true;
-    groupsLeft--;
-  }
-  return false;
+function isWanted(group: u32, classes: u32): bool {
+  const key = get(group + GROUP_KEY);
+  return key <= <u32>CLASS_MASK && (classes & (1 << key)) != 0;
 }
 
 /** Must give the same result as isPrefixedSpace of src/protocol/subject/reserved.ts. */
