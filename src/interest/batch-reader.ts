@@ -110,7 +110,9 @@ export class InterestBatchReader {
     const { code, words } = this.#memory;
     const from = this.#at;
     const head = words[NAME_LENGTH]! + 1;
-    this.#at = code.applyLines(this.account, head, from, this.#end, cls, owner, Math.min(room, ROOM_MAX));
+    // A call of WebAssembly is slower with a floating-point argument.
+    const limit = Math.min(room, ROOM_MAX) | 0;
+    this.#at = code.applyLines(this.account, head, from, this.#end, cls, owner, limit);
     return this.#at - from;
   }
 

@@ -209,16 +209,16 @@ export class RemoteInterest {
   readonly accountOf = (buf: Uint8Array, from: number, to: number, isCounted = true): number => {
     const { accounts } = this.core;
     const { memory } = this.session;
+    const isClosed = this.rules.closes(buf, from, to);
+    if (!isClosed && this.#costOf(to - from) <= memory.budget.tables.room) {
+      const account = accounts.internBytes(buf, from, to, memory.budget.id);
+      if (account === 0) this.session.warnOfLimit("accounts");
+      return account;
+    }
     const known = accounts.find(buf, from, to);
     if (known !== 0 && (this.core.hasAccount(known) || this.accounts.has(known))) return known;
-    if (this.rules.closes(buf, from, to)) return 0;
-    if (this.#costOf(to - from) > memory.budget.tables.room) {
-      if (isCounted) memory.refuse("lines for unknown accounts", MEMORY_KEY);
-      return 0;
-    }
-    const account = known || accounts.internBytes(buf, from, to, memory.budget.id);
-    if (account === 0) this.session.warnOfLimit("accounts");
-    return account;
+    if (!isClosed && isCounted) memory.refuse("lines for unknown accounts", MEMORY_KEY);
+    return 0;
   };
 
   /** The same for a line that line() reads again if its account is refused. */
