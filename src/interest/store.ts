@@ -146,7 +146,7 @@ export class InterestStore extends InterestRecords {
     this.last = this.memory.code.remove(row) === 1;
   }
 
-  /** Sets who is told when the match cost of a payer changes. It returns false to refuse an increase. */
+  /** Sets the callback for changes of a payer's match cost. It returns false to refuse an increase. */
   set onCharge(charge: InterestMemory["charge"]) {
     this.memory.charge = charge;
   }

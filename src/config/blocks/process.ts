@@ -62,7 +62,7 @@ export const PROCESS = {
   ),
   max_match_cost: key(
     count("units", { min: 1024, max: 2 ** 30 }),
-    "Limits the wildcard shapes and queue groups that one message of an account can meet. One region may use half.",
+    "Limits the wildcard shapes and queue groups that are tested for one message. A region may use half.",
     { default: "32Ki" },
   ),
   pid_file: key(text("a file name", "isthmus.pid"), "File for the process id.", { aliases: ["pidfile"] }),
