@@ -18,6 +18,7 @@ export const LAYERS: string[][] = [
   ["routing"],
   ["sessions/client", "sessions/gateway", "sessions/leaf", "sessions/route"],
   ["sessions/common"],
+  ["wan"],
   ["border"],
   ["interest"],
   ["accounts"],

@@ -16,7 +16,6 @@ import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
-import { ONE_LANE } from "../../src/sessions/common/lanes/options.ts";
 import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { SessionTransport } from "../../src/sessions/common/transport.ts";
@@ -26,6 +25,7 @@ import type { DialRequest } from "../../src/sessions/gateway/remotes.ts";
 import type { LeafListenOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LeafDialRequest } from "../../src/sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
+import { ONE_LANE } from "../../src/wan/lanes/options.ts";
 import { configuration } from "../config/support.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5, 678);

@@ -2,8 +2,8 @@
 // why.
 
 import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
-import type { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { Losses } from "../../wan/lanes/losses.ts";
 
 /** Maximum number of counts of dropped messages for one link; the largest are shown. */
 const DROPPED_MAX = 100;

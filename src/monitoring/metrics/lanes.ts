@@ -1,9 +1,9 @@
 // Metrics of the lanes in which messages wait for a slow link: what waits, how old it is, and what was
 // dropped.
 
-import type { Losses } from "../../sessions/common/lanes/losses.ts";
-import type { LinkOptions } from "../../sessions/common/lanes/options.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { Losses } from "../../wan/lanes/losses.ts";
+import type { LinkOptions } from "../../wan/lanes/options.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, withLabels } from "./text.ts";
 

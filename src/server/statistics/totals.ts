@@ -8,7 +8,6 @@ import { Ring } from "../../lib/ring.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { CompressibleSession } from "../../sessions/common/compressible-session.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
-import { Losses } from "../../sessions/common/lanes/losses.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
@@ -17,6 +16,7 @@ import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
+import { Losses } from "../../wan/lanes/losses.ts";
 import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
 import { type Closed, EndedSession } from "./ended.ts";
 

@@ -6,7 +6,7 @@
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import type { LaneQueue } from "./lanes/lane-queue.ts";
+import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
 
 const NOTHING = new Uint8Array(0);
 /** A new block is sized for this many times the bytes written since the buffer was last empty. */

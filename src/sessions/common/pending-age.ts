@@ -2,7 +2,7 @@
 // bytes are pending, so that bytes need no timestamps.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { LaneQueue } from "./lanes/lane-queue.ts";
+import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
 
 /** Number of recorded positions: an age is exact to about a sixteenth of the oldest one. */
 const MARKS_MAX = 32;

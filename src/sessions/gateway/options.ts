@@ -5,7 +5,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
-import type { LinkOptions } from "../common/lanes/options.ts";
+import type { LinkOptions } from "../../wan/lanes/options.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
 import { parseServerUrl, type ServerUrl } from "../common/server-url.ts";
 import type { GatewayRuleOptions } from "./rules.ts";

@@ -1,8 +1,8 @@
 // Options of leaf node connections, inbound and outbound, as plain values.
 
 import type { Millis } from "../../lib/clock.ts";
+import type { LinkOptions } from "../../wan/lanes/options.ts";
 import type { CompressionOptions } from "../common/compression.ts";
-import type { LinkOptions } from "../common/lanes/options.ts";
 import type { ResumableOptions } from "../common/resumable.ts";
 import type { ServerUrl } from "../common/server-url.ts";
 

@@ -2,11 +2,11 @@
 // accounts with messages of one priority share the link by weight. Messages of one account and lane stay in
 // order, and so do those of one publisher on one subject.
 
-import { freeBytes } from "../../../lib/bytes.ts";
-import type { Millis } from "../../../lib/clock.ts";
-import { Count, makeCounters } from "../../../lib/counters.ts";
-import type { NameTable } from "../../../lib/intern.ts";
-import { routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
+import { freeBytes } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { Count, makeCounters } from "../../lib/counters.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { Lane } from "./lane.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";

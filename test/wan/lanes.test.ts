@@ -3,20 +3,15 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { Arena } from "../../../src/lib/arena.ts";
-import type { Millis } from "../../../src/lib/clock.ts";
-import { Count } from "../../../src/lib/counters.ts";
-import { NameTable } from "../../../src/lib/intern.ts";
-import { DirtyList, Egress, type Encoder, OFFERED_BYTES_MAX } from "../../../src/sessions/common/egress.ts";
-import { LaneQueue } from "../../../src/sessions/common/lanes/lane-queue.ts";
-import {
-  DEFAULT_LANE,
-  type LaneOptions,
-  type LinkOptions,
-  ONE_LANE,
-} from "../../../src/sessions/common/lanes/options.ts";
-import { countBlocks } from "../../support/blocks.ts";
-import { bytes, joined, latin } from "../../support/bytes.ts";
+import { Arena } from "../../src/lib/arena.ts";
+import type { Millis } from "../../src/lib/clock.ts";
+import { Count } from "../../src/lib/counters.ts";
+import { NameTable } from "../../src/lib/intern.ts";
+import { DirtyList, Egress, type Encoder, OFFERED_BYTES_MAX } from "../../src/sessions/common/egress.ts";
+import { LaneQueue } from "../../src/wan/lanes/lane-queue.ts";
+import { DEFAULT_LANE, type LaneOptions, type LinkOptions, ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { countBlocks } from "../support/blocks.ts";
+import { bytes, joined, latin } from "../support/bytes.ts";
 
 const POOL_BYTES = 4 * 1024 * 1024;
 const HEAD_BYTES = 4;

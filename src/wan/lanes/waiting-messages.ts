@@ -1,8 +1,8 @@
 // Messages that wait for a slow link, oldest first, each with its size and the time since when it waits.
 
-import { copyBytes, freeBytes } from "../../../lib/bytes.ts";
-import type { Millis } from "../../../lib/clock.ts";
-import { grown } from "../../../lib/grown.ts";
+import { copyBytes, freeBytes } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { grown } from "../../lib/grown.ts";
 
 /** Size of the first buffer, and of the largest one that holds several messages. They are not in the arena,
  *  whose blocks would be missing for links without a backlog. */

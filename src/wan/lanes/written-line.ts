@@ -1,8 +1,8 @@
 // Reads the lines that this server has written for another server: which account and subject a message has,
 // and where it ends. The fast path and the slow path write them, so lanes need neither of the two to help.
 
-import { LF, SP, ZERO } from "../../../lib/ascii.ts";
-import { assert } from "../../../lib/assert.ts";
+import { LF, SP, ZERO } from "../../lib/ascii.ts";
+import { assert } from "../../lib/assert.ts";
 
 const R = 0x52;
 const L = 0x4c;

@@ -1,7 +1,7 @@
 // The periods in which a link sent nothing. Messages do not grow older meanwhile, so that none is lost when
 // the link stalls, or when its connection is replaced.
 
-import type { Millis } from "../../../lib/clock.ts";
+import type { Millis } from "../../lib/clock.ts";
 
 /** Shorter periods count as waiting. */
 const STALL_MILLIS: Millis = 2_000;

@@ -1,6 +1,6 @@
 // Options of the lanes in which messages wait for a slow link, as plain values.
 
-import type { Millis } from "../../../lib/clock.ts";
+import type { Millis } from "../../lib/clock.ts";
 
 export interface LaneOptions {
   readonly name: string;

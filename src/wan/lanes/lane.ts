@@ -1,7 +1,7 @@
 // One lane: which messages belong to it, and how many of them wait.
 
-import { SubjectList } from "../../../accounts/permissions/subject-list.ts";
-import type { Millis } from "../../../lib/clock.ts";
+import { SubjectList } from "../../accounts/permissions/subject-list.ts";
+import type { Millis } from "../../lib/clock.ts";
 import type { LaneOptions } from "./options.ts";
 import type { Backlog } from "./turns.ts";
 

@@ -1,6 +1,6 @@
 // Counts the messages that were dropped while they waited for a slow link, by lane, account and cause.
 
-import type { Millis } from "../../../lib/clock.ts";
+import type { Millis } from "../../lib/clock.ts";
 
 /** max_age: waited too long. max_pending: too many bytes waited. closed: still waited when the connection
  *  ended. unconfirmed: sent, but not acknowledged when the resumable link ended; some may have arrived. */
