@@ -4,6 +4,7 @@
 import type { Millis } from "../lib/clock.ts";
 import { REPLY_MAPPING_MILLIS, SERVER_LINE_BYTES } from "../lib/limits.ts";
 import { Allowance } from "./allowance.ts";
+import { ClusterBacklog } from "./cluster-backlog.ts";
 import { InterestCharge } from "./interest-charge.ts";
 import type { Refusals } from "./refusals.ts";
 import type { UnfinishedMessage } from "./unfinished-message.ts";
@@ -12,18 +13,25 @@ export interface BudgetOptions {
   readonly memoryBytes: number;
   /** As InterestCharge counts them. */
   readonly interestBytes: number;
+  /** The region is under an allow list, for any account and in either direction. */
+  readonly isUntrusted: boolean;
 }
 
 /** The memory allows messages of 64 MiB, and a burst of a million subscriptions that waits for each of ten
  *  servers. The interest has room for a million subscriptions, which a pair of sidecars advertises four times
  *  during its switchover. */
-export const DEFAULT_BUDGET: BudgetOptions = { memoryBytes: 1024 ** 3, interestBytes: 8 * 1024 ** 3 };
+export const DEFAULT_BUDGET: BudgetOptions = {
+  memoryBytes: 1024 ** 3,
+  interestBytes: 8 * 1024 ** 3,
+  isUntrusted: false,
+};
 
 /** The default of a region under an allow list, which is not trusted with our memory or that of the cluster.
  *  It allows messages of 8 MiB, the largest max_payload that nats-server recommends. */
 export const UNTRUSTED_BUDGET: BudgetOptions = {
   memoryBytes: 128 * 1024 ** 2,
   interestBytes: 512 * 1024 ** 2,
+  isUntrusted: true,
 };
 
 export const MEMORY_KEY = "gateway.budget.memory";
@@ -33,6 +41,11 @@ export const INTEREST_KEY = "gateway.budget.interest";
  *  of the messages that are arriving. */
 const CONNECTIONS_PART = 1 / 2;
 const TABLES_PART = 1 / 16;
+/** The limit for our messages on one connection. Under an allow list it is the 32 MiB that a consumer of
+ *  JetStream may send before it waits for flow control. */
+export const PENDING_PART = 1 / 4;
+/** Its messages that our cluster has not read yet. */
+const CLUSTER_BACKLOG_PART = 1 / 8;
 /** The largest payload. A message is copied up to four times on its way, in steps that cannot be divided. */
 const PAYLOAD_PART = 1 / 16;
 /** How many messages of that size may arrive at the same time. */
@@ -52,6 +65,8 @@ export class RegionBudget {
   readonly longInterest = new Allowance();
   /** Messages that wait for room, the oldest first. */
   readonly waiting = new Set<UnfinishedMessage>();
+  readonly clusterBacklog = new ClusterBacklog();
+  isUntrusted = false;
   #memoryBytes = 0;
   /** The replies of this period, and those of the period before. */
   readonly #replies = [new InterestCharge(this), new InterestCharge(this)];
@@ -66,7 +81,9 @@ export class RegionBudget {
   ) {}
 
   /** What is in use stays, also above a lower limit. */
-  configure({ memoryBytes, interestBytes }: BudgetOptions): void {
+  configure({ memoryBytes, interestBytes, isUntrusted }: BudgetOptions): void {
+    this.isUntrusted = isUntrusted;
+    this.clusterBacklog.max = memoryBytes * CLUSTER_BACKLOG_PART;
     this.#memoryBytes = memoryBytes;
     this.messages.max = LARGEST_AT_ONCE * this.messageBytesMax;
     this.tables.max = memoryBytes * TABLES_PART;

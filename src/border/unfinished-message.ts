@@ -3,7 +3,7 @@
 // slows its sender down.
 
 import type { Millis } from "../lib/clock.ts";
-import { MESSAGE_WAIT_MILLIS, UNRESERVED_MESSAGE_BYTES } from "../lib/limits.ts";
+import { INPUT_PAUSE_MILLIS, UNRESERVED_MESSAGE_BYTES } from "../lib/limits.ts";
 import { Charge } from "./allowance.ts";
 import { MEMORY_KEY, type RegionBudget } from "./region-budget.ts";
 
@@ -39,7 +39,7 @@ export class UnfinishedMessage {
     if (this.#state !== "none") return true;
     this.#state = "waits";
     this.#bytes = bytes;
-    this.#waitsUntil = now + MESSAGE_WAIT_MILLIS;
+    this.#waitsUntil = now + INPUT_PAUSE_MILLIS;
     budget.waiting.add(this);
     this.retry();
     return true;

@@ -26,14 +26,20 @@ export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole =
     "",
     ...narrowTable([REGION_HEADS, ...regions.map((region) => regionCells(region, problems))], columns),
     ...unknownLines(regions, columns),
+    ...lossLines(found, columns, isWhole),
   ];
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
   return isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, problems.length, draw);
 }
 
-export function summaryOf({ problems }: Statusz): string {
-  return problems.length === 0 ? "no problems" : many(problems.length, "problem");
+export function summaryOf({ problems, losses = [] }: Statusz): string {
+  const summary = problems.length === 0 ? "no problems" : many(problems.length, "problem");
+  const dropped = losses.reduce((sum, { messages }) => sum + messages, 0);
+  return dropped === 0 ? summary : `${summary} now, ${many(dropped, "message")} dropped since the start`;
 }
+
+/** Number of peers whose losses the first screen shows. */
+const LOSSES_MAX = 2;
 
 const REGION_HEADS = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
 
@@ -58,6 +64,20 @@ function unknownLines(regions: readonly RegionStatus[], columns: number): string
   return [...Map.groupBy(silent, ({ unknown }) => unknown)].flatMap(([why, group]) =>
     wrapped(`? ${group.map(({ name }) => name).join(", ")}: ${why}`, columns, ""),
   );
+}
+
+/** Says what this server has dropped since its start. */
+function lossLines({ losses = [], now }: Statusz, columns: number, isWhole: boolean): string[] {
+  const shown = isWhole ? losses : losses.slice(0, LOSSES_MAX);
+  const lines = shown.flatMap(({ about, messages, causes, accounts, last }) => {
+    const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
+    const ago = duration(Math.max(1_000, timeOf(now)! - timeOf(last)!));
+    const what = `${many(messages, "message")}${whose} to ${about}`;
+    return wrapped(`dropped: ${what} (${Object.keys(causes).join(", ")}), the last ${ago} ago`, columns, "");
+  });
+  const more = losses.length - shown.length;
+  if (more > 0) lines.push(`dropped: messages to ${more} more, which isthmus status --all shows`);
+  return lines.length === 0 ? [] : ["", ...lines];
 }
 
 /** Shows `limit` problems, and names the rest. Problems with the same remedy stand together. */

@@ -60,10 +60,10 @@ export const ROUTE_INTEREST_MAX = 16_000_000;
 /** A message from a region of up to this many bytes needs no room in the region's budget, and never waits. */
 export const UNRESERVED_MESSAGE_BYTES = 64 * KIB;
 
-/** Maximum time in milliseconds for which a larger one waits for room; then it is dropped. After 10 s its
- *  sender would close the connection: that is nats-server's write_deadline, and the silence that ends the
- *  connection of a resumable link. */
-export const MESSAGE_WAIT_MILLIS = 8_000;
+/** Maximum time in milliseconds for which a connection is not read, because a larger message waits for room
+ *  or a full link takes nothing; then messages are dropped. After 10 s the sender would close the connection:
+ *  that is nats-server's write_deadline, and the silence that ends the connection of a resumable link. */
+export const INPUT_PAUSE_MILLIS = 8_000;
 
 /** Maximum size in bytes of the headers of a message from a region under an allow list. They are checked and
  *  rewritten in one step, which takes up to 60 ms for a megabyte. JetStream stores at most 64 KiB, and

@@ -62,8 +62,10 @@ export class DeferredLinks {
       // A few lines of a peer that has logged in do not queue behind the floods of others.
       const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
       const hasTime = now < until || (isShort && !link.mustWait);
+      // A link that awaits room keeps its place, so that the sources of a full link take turns.
+      const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link, now);
       // A closed link only frees its input, which no budget counts any more.
-      if (link.isClosed || (hasTime && !this.#isStalled(link, now))) this.#drain(link, millis);
+      if (link.isClosed || mayRead) this.#drain(link, millis);
     }
   }
 

@@ -345,6 +345,7 @@ export class Driver implements TurnHost {
     link.inputBudget = this.inputBudget;
     link.outputBudget = this.outputBudget;
     session.isOutOfTime = this.inputBudget.isOver;
+    session.source.canPause = () => link.transport.pause !== undefined;
     session.linkBytes = () => link.heldBytes;
     this.#serverLinks.add(link, session);
     this.#links.set(session.egress, link);

@@ -33,7 +33,13 @@ import type { RoutingHost } from "./receivers/host.ts";
 import { isForAny, isNamed } from "./receivers/queue-list.ts";
 import { othersWant, plainTarget, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
 import { Resolver } from "./receivers/resolve.ts";
-import { countOmitted, isUnreachable, type Sender, TargetSet } from "./receivers/targets.ts";
+import {
+  countOmitted,
+  isUnreachable,
+  isUntrustedRegion,
+  type Sender,
+  TargetSet,
+} from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { type TracePublisher, Tracer } from "./trace/tracer.ts";
 
@@ -78,7 +84,7 @@ export class Forwarder {
     // The fast path uses the same random state.
     this.delivery = new Delivery(
       new SeededRandom(host.random.uint32(), fastPathMemory?.randomState),
-      new MessageWriter(),
+      new MessageWriter(host.backpressure),
       host.clashes,
     );
     this.fastPath =
@@ -345,6 +351,8 @@ export class Forwarder {
    *  must happen before the delivery: that may change the interest. */
   #targets(from: Sender, source: Source, frame: Frame): TargetSet {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    if (frame.replyTo > frame.replyFrom && !isUntrustedRegion(from))
+      this.host.inboxes.remember(account, buf, frame.replyFrom, frame.replyTo, from.lastActivity);
     // A mapping of the account drops the message.
     if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);

@@ -35,6 +35,8 @@ import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
+import { Backpressure } from "../wan/backpressure.ts";
+import { Inboxes } from "../wan/lanes/inboxes.ts";
 import { LaneQueue } from "../wan/lanes/lane-queue.ts";
 import type { LinkOptions } from "../wan/lanes/options.ts";
 import { ConfiguredUsers } from "./auth/configured-users.ts";
@@ -76,6 +78,8 @@ export class Core implements PeerContext, RoutingHost {
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
   readonly refusals = new Refusals();
+  readonly backpressure = new Backpressure();
+  readonly inboxes: Inboxes;
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */
   readonly operator: Operator | null;
@@ -124,6 +128,7 @@ export class Core implements PeerContext, RoutingHost {
       this.fastPathMemory?.subjectGenerations,
     );
     this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.generations.bump(id));
+    this.inboxes = new Inboxes(this.seed);
     this.replyWindow = new ReplyWindow(this.seed);
     this.queues = new NameTable(this.seed, QUEUE_COUNT_MAX);
     this.subscriptions = new SubscriptionTable(this.store);
@@ -383,7 +388,7 @@ export class Core implements PeerContext, RoutingHost {
     link: LinkOptions | null = null,
     namesAccounts = false,
   ): Connection {
-    const lanes = link && new LaneQueue(this.accounts, link, () => this.now(), namesAccounts);
+    const lanes = link && new LaneQueue(this, link, namesAccounts);
     const egress = new Egress(this.arena, this.dirties, pendingMax, lanes);
     return { id: this.nextId(), egress, remote, transport, log: this.world.log, now };
   }

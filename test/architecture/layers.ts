@@ -9,6 +9,7 @@ export const LAYERS: string[][] = [
   ["dashboard"],
   ["appliance"],
   ["monitoring"],
+  ["status"],
   ["monitoring-api"],
   ["config"],
   ["net"],

@@ -6,7 +6,7 @@ import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../src/
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { hash6 } from "../../src/lib/digest.ts";
-import { MESSAGE_WAIT_MILLIS, REPLY_MAPPING_MILLIS, SERVER_PAYLOAD_BYTES } from "../../src/lib/limits.ts";
+import { INPUT_PAUSE_MILLIS, REPLY_MAPPING_MILLIS, SERVER_PAYLOAD_BYTES } from "../../src/lib/limits.ts";
 import { ownReport } from "../../src/monitoring/problems/own-report.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { SubjectHeaders } from "../../src/protocol/subject-headers.ts";
@@ -63,7 +63,7 @@ test("an entry of gateways replaces single keys of gateway.budget", () => {
   const { configuration } = readConfiguration(text, { file: "a.yaml", environment: {} });
   expect(configuration.gateway!.budgets).toEqual({
     others: { ...DEFAULT_BUDGET, memoryBytes: 32 * MIB },
-    remotes: new Map([["us", { memoryBytes: 32 * MIB, interestBytes: 2 * MIB }]]),
+    remotes: new Map([["us", { memoryBytes: 32 * MIB, interestBytes: 2 * MIB, isUntrusted: false }]]),
   });
 });
 
@@ -115,7 +115,7 @@ describe("a large message", () => {
     const second = server.inbound("us");
     second.answersPings = false;
     second.sendRaw(begin(MIB));
-    server.wait(MESSAGE_WAIT_MILLIS + 2_000);
+    server.wait(INPUT_PAUSE_MILLIS + 2_000);
     server.core.tick(server.now);
     second.sendRaw("x");
     second.sendRaw(`${rest(MIB - 1)}RMSG ACC a 1\r\nx\r\n`);
@@ -217,21 +217,8 @@ test("a burst of our subscriptions that waits for each server of a region closes
   expect(peers.map(({ session }) => session.closing)).toEqual([null, null, null]);
 });
 
-test("PONGs that a region has read do not count when our messages wait for it later", () => {
-  const server = serverOf({ memoryBytes: MIB });
-  const us = wanting(server, "us");
-  us.send("RS+ ACC a");
-  us.sendRaw("PING\r\n".repeat(100_000));
-  server.core.tick(server.now);
-  us.readableBytes = 0;
-  server.client({ user: "a", pass: "a" }).send("PUB a 900000", "x".repeat(900_000));
-  server.core.tick(server.now);
-  expect(us.session.egress.pendingBytes).toBeGreaterThan(900_000);
-  expect(us.session.closing).toBeNull();
-});
-
-test("our messages that wait for a region count under all but two of its names", () => {
-  const server = serverOf({ memoryBytes: 2 * MIB });
+test("our messages that wait for a region count under each of its names", () => {
+  const server = serverOf({ memoryBytes: 4 * MIB });
   const peers = ["us/1", "us/2", "us/3", "us/4", "eu/1", "eu/2"].map((name) => wanting(server, name));
   for (const peer of peers) {
     peer.send("RS+ ACC a");
@@ -241,6 +228,26 @@ test("our messages that wait for a region count under all but two of its names",
   server.core.tick(server.now);
   const closed = peers.filter(({ session }) => session.closing !== null);
   expect(closed.map(({ session }) => [session.region, session.closing])).toEqual([["us", "Over Budget"]]);
+});
+
+test("a flood of our events for a region that does not read stays within its budget, and closes nothing", () => {
+  const server = serverOf({ memoryBytes: 4 * MIB });
+  const us = wanting(server, "us");
+  us.send("RS+ ACC a");
+  us.readableBytes = 0;
+  const client = server.client({ user: "a", pass: "a" });
+  for (let i = 0; i < 500; i++) client.send("PUB a 10000", "x".repeat(10_000));
+  server.wait(100);
+  expect(us.session.egress.pendingBytes).toBeWithin(MIB, 2 * MIB);
+  expect(us.session.closing).toBeNull();
+});
+
+test("a larger max_pending raises the default memory of a trusted region only", () => {
+  const gateways = [{ name: "us", url: "nats://us:7222", allow: ["public.>"] }];
+  const text = JSON.stringify({ gateway: { name: "east", max_pending: "1GB", gateways } });
+  const options = readConfiguration(text, { file: "a.yaml", environment: {} }).configuration.gateway!;
+  const { others, remotes } = options.budgets;
+  expect([others.memoryBytes / MIB, remotes.get("us")!.memoryBytes / MIB]).toEqual([16_384, 128]);
 });
 
 describe("interest", () => {

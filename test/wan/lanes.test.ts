@@ -8,6 +8,7 @@ import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { NameTable } from "../../src/lib/intern.ts";
 import { DirtyList, Egress, type Encoder, OFFERED_BYTES_MAX } from "../../src/sessions/common/egress.ts";
+import { Inboxes } from "../../src/wan/lanes/inboxes.ts";
 import { LaneQueue } from "../../src/wan/lanes/lane-queue.ts";
 import { DEFAULT_LANE, type LaneOptions, type LinkOptions, ONE_LANE } from "../../src/wan/lanes/options.ts";
 import { countBlocks } from "../support/blocks.ts";
@@ -53,7 +54,11 @@ class Link {
   constructor(options: LinkOptions, pendingMax = 1e9) {
     const names = new NameTable(1, 1_000);
     for (const name of ACCOUNTS) names.intern(name);
-    this.lanes = new LaneQueue(names, options, () => this.now, true);
+    this.lanes = new LaneQueue(
+      { accounts: names, inboxes: new Inboxes(1), now: () => this.now },
+      options,
+      true,
+    );
     this.egress = new Egress(this.arena, new DirtyList(), pendingMax, this.lanes);
   }
 
@@ -244,8 +249,8 @@ describe("behind a slow link", () => {
     }
     while (link.egress.sentBytes < OFFERED_BYTES_MAX + 500_000) link.take(10_000);
     const sent = { ...offered };
-    for (const { sender, messages } of link.lanes.lanes[0]!.backlogs)
-      sent[sender.account as keyof typeof sent] -= messages.bytes;
+    for (const { sender, bytes } of link.lanes.lanes[0]!.backlogs)
+      sent[sender.account as keyof typeof sent] -= bytes;
     expect(sent.TWO / sent.ONE).toBeCloseTo(3, 0);
     expect(sent.SIX / sent.ONE).toBeCloseTo(1, 0);
   });
@@ -255,8 +260,7 @@ describe("behind a slow link", () => {
     const offered = { ONE: 0, TWO: 0 };
     for (let i = 0; i < 4_000; i++) offered.TWO += link.send("TWO", "a", i, 1_000);
     const waiting = (account: string): number =>
-      [...link.lanes.lanes[0]!.backlogs].find(({ sender }) => sender.account === account)?.messages.bytes ??
-      0;
+      [...link.lanes.lanes[0]!.backlogs].find(({ sender }) => sender.account === account)?.bytes ?? 0;
     for (let i = 0; link.egress.sentBytes < OFFERED_BYTES_MAX + 3_000_000; i++) {
       if (waiting("ONE") === 0) offered.ONE += link.send("ONE", "a", i, 50_000);
       link.take(100_000);

@@ -6,11 +6,13 @@ import { block, key, type ValueOf } from "../schema/schema.ts";
 
 const MIB = 1_024 ** 2;
 const TIB = 1_024 ** 4;
+/** The default memory is this many times the default `max_pending`. */
+const BACKLOGS = 16;
 
 export const BUDGET = block({
   memory: key(
     size({ min: 16 * MIB, max: TIB }),
-    "Memory for its connections; a message may have 1/16 of it (default: 1GB; under an allow list 128MB).",
+    "Memory for its connections; 1/16 for a message (default: 1GB or 16 × max_pending; under an allow list 128MB).",
   ),
   interest: key(
     size({ min: MIB, max: TIB }),
@@ -18,10 +20,13 @@ export const BUDGET = block({
   ),
 });
 
+/** A larger `max_pending` raises the default of a trusted region, so that its backlogs still fit. */
 export function budgetOf(
   { memory, interest }: Partial<ValueOf<typeof BUDGET>>,
   isUntrusted: boolean,
+  pendingMax: number,
 ): BudgetOptions {
   const usual = isUntrusted ? UNTRUSTED_BUDGET : DEFAULT_BUDGET;
-  return { memoryBytes: memory ?? usual.memoryBytes, interestBytes: interest ?? usual.interestBytes };
+  const memoryBytes = memory ?? Math.max(usual.memoryBytes, isUntrusted ? 0 : pendingMax * BACKLOGS);
+  return { memoryBytes, interestBytes: interest ?? usual.interestBytes, isUntrusted };
 }

@@ -172,14 +172,15 @@ export function byRemote<T>(
 export function budgetsOf(
   gateway: GatewaySettings,
   entries: readonly RemoteSettings[],
+  pendingMax: number,
 ): ByRemote<BudgetOptions> {
   const rules = buildRules(entries);
   const general = { ...gateway.budget, ...entries.find(({ name }) => name === ALL_OTHERS)?.budget };
   const of = ({ name = "", budget }: RemoteSettings): BudgetOptions =>
-    budgetOf({ ...general, ...budget }, hasAnyAllowList(configuredRules(rules, name)));
+    budgetOf({ ...general, ...budget }, hasAnyAllowList(configuredRules(rules, name)), pendingMax);
   const named = entries.filter(({ name }) => name !== ALL_OTHERS);
   return {
-    others: budgetOf(general, hasAnyAllowList(rules.others)),
+    others: budgetOf(general, hasAnyAllowList(rules.others), pendingMax),
     remotes: new Map(named.map((entry) => [entry.name ?? "", of(entry)])),
   };
 }

@@ -79,7 +79,7 @@ export const GATEWAY = block(
     ),
     max_pending: key(
       size(EGRESS),
-      "Maximum size of a gateway's send buffer; further messages are dropped (default: max_pending).",
+      "Backlog at which senders are paused and events dropped; at most budget.memory / 4 (default: max_pending).",
     ),
     interest_only_threshold: key(
       count("subjects", { min: 0, max: 1_000_000 }),
@@ -204,6 +204,7 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const entries = [...new Map(gateway.gateways?.map((remote) => [remote.name, remote])).values()];
   const remotes = entries.filter((remote) => remote.name !== name && remote.name !== ALL_OTHERS);
   const hasCredentials = settings.leafnodes?.remotes?.some(({ credentials }) => credentials !== undefined);
+  const pendingMax = gateway.max_pending ?? settings.max_pending;
   return {
     name,
     listen: listenAddress(gateway),
@@ -222,10 +223,10 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
     connectRetries: gateway.connect_retries,
     connectBackoff: gateway.connect_backoff,
     writeDeadlineMillis: gateway.write_deadline ?? settings.write_deadline,
-    pendingMax: gateway.max_pending ?? settings.max_pending,
+    pendingMax,
     links: byRemote(gateway, entries, linkOf),
     resumable: byRemote(gateway, entries, resumableOf),
-    budgets: budgetsOf(gateway, entries),
+    budgets: budgetsOf(gateway, entries, pendingMax),
     interestOnlyThreshold: gateway.interest_only_threshold,
     remotes: remotes.map((remote) => buildRemote(gateway, remote)),
   };

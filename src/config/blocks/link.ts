@@ -20,7 +20,7 @@ const PENDING = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 /** Each message is compared with all of them. */
 const LANES_MAX = 32;
 
-/** Time after which a message is dropped, unless the configuration has another one. */
+/** Time after which an event is dropped, unless the configuration has another one. */
 const MAX_AGE_MILLIS = 10_000;
 
 const DROPS = ["oldest", "newest"] as const;
@@ -44,10 +44,13 @@ function lane<const K extends object>(more: K) {
       count("steps", PRIORITY),
       "Lanes with a higher priority are sent first. All other messages have the priority 0.",
     ),
-    max_age: key(duration(AGE), "Like max_age of the link, for this lane (default: that of the link)."),
+    max_age: key(
+      duration(AGE),
+      "Time after which any message is dropped, also a request, also on a cut link (default: the link's, for events).",
+    ),
     max_pending: key(
       size(PENDING),
-      "Maximum size of the waiting messages of this lane (default: only max_pending of all lanes).",
+      "Size above which any message of this lane is dropped, also a request (default: no limit of its own).",
     ),
     drop: key(drops(), "The messages that are dropped over max_pending: oldest or newest.", {
       default: "oldest",
@@ -68,7 +71,7 @@ const LANES_EXAMPLE = '[{name: alarms, subjects: ["alarms.>"], priority: 10}]';
 
 const MAX_AGE = key(
   duration(AGE),
-  "Time after which a waiting message is dropped and counted; 0: never (default: 10s).",
+  "Time after which an event is dropped, but no request, response or JetStream message; 0: never (default: 10s).",
 );
 
 /** The socket takes up to 64 kB at once, behind which protocol lines must wait no more than a second. */
@@ -171,6 +174,7 @@ export function linkOf(written: LinkSettings | undefined): LinkOptions {
       accounts,
       priority,
       maxAgeMillis: max_age ?? maxAgeMillis,
+      hasOwnMaxAge: max_age !== undefined,
       pendingMax: max_pending ?? 0,
       drops: drop,
     }),

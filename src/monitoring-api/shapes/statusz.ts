@@ -11,6 +11,21 @@ export interface Statusz {
   readonly regions: readonly RegionStatus[];
   /** Those of our own region, then those of the others; in both parts the critical ones first. */
   readonly problems: readonly RegionProblem[];
+  /** What this server has dropped since its start, the latest first; absent if nothing. */
+  readonly losses?: readonly LinkLosses[];
+}
+
+/** The messages that were dropped while they waited for the links to one peer. */
+export interface LinkLosses {
+  /** The region, leaf node, hub or server of the cluster. */
+  readonly about: string;
+  readonly messages: number;
+  /** Numbers of messages by max_age, max_pending, closed and unconfirmed; only those above 0. */
+  readonly causes: Readonly<Record<string, number>>;
+  /** The few accounts that have lost most. */
+  readonly accounts: readonly string[];
+  /** When the last message was dropped. */
+  readonly last: string;
 }
 
 export interface RegionStatus {

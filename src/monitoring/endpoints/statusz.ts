@@ -9,12 +9,15 @@ import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/s
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { dateText, rttText } from "../common/format.ts";
+import { lossesOf } from "../../status/losses.ts";
+import { dateText, rttText, timeText } from "../common/format.ts";
 import { problemsOfRegions, reportsByRegion, type ServerReport } from "../problems/all-regions.ts";
 import { type ProblemSource, problemsOfServer } from "../problems/problems.ts";
 
 export function statusz(source: ProblemSource): Statusz {
-  return statusOf(source.core, problemsOfServer(source));
+  const { core } = source;
+  const losses = lossesOf(core, (at) => timeText(core.world.clock, at));
+  return { ...statusOf(core, problemsOfServer(source)), ...(losses.length === 0 ? {} : { losses }) };
 }
 
 /** `problems`: those of this server. */

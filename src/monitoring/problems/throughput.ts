@@ -12,6 +12,9 @@ import type { Found } from "./kinds.ts";
 
 export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, bottlenecks, tooSlow];
 
+/** Requests that wait for this long have usually timed out. */
+const LONG_WAIT_MILLIS: Millis = 10_000;
+
 type LinkSession = GatewayOutbound | GatewayInbound | LeafSession;
 
 type Whose = { readonly account?: string; readonly about: string };
@@ -63,18 +66,24 @@ function symptomOf({ cause, retransmitted }: Bottleneck, congestionControl: stri
   return `loses ${(retransmitted * 100).toFixed(1)} % of its packets, which slows ${congestionControl}`;
 }
 
-/** Links that drop messages, because these come faster than the link takes them. */
+/** Links that drop messages or let them wait for long, because these come faster than the link takes them. */
 function* tooSlow(core: Core): Iterable<Found> {
   for (const session of senders(core)) {
-    const period = session.egress.lanes?.lossPeriod;
-    if (period === undefined || period.since === null) continue;
+    const { lanes } = session.egress;
+    if (lanes === null) continue;
+    const { since, messages } = lanes.lossPeriod;
+    // A link that takes nothing has a problem of another kind.
+    const waitedMillis = lanes.awaitedBytes === 0 || lanes.isStalled ? 0 : lanes.ageMillis();
+    if (since === null && waitedMillis < LONG_WAIT_MILLIS) continue;
     const whose = whoseLink(core, session);
+    const effect =
+      since === null ? `they wait for ${Math.round(waitedMillis / 1_000)} s` : `${messages} were dropped`;
     yield {
       kind: "link too slow",
       ...whose,
-      reason: `the link to ${whose.about} is slower than messages come: ${period.messages} were dropped`,
+      reason: `the link to ${whose.about} is slower than messages come: ${effect}`,
       code: "Link Too Slow",
-      since: timeText(core.world.clock, period.since),
+      ...(since === null ? {} : { since: timeText(core.world.clock, since) }),
     };
   }
 }

@@ -113,9 +113,12 @@ export abstract class LinkInput {
     return this.session?.isLowPriority ?? false;
   }
 
-  /** Whether the input stays paused until the session has memory for it. */
+  /** Whether the input stays paused until the session has room for it. After the transport's end it does not:
+   *  little is left, and the session must learn of the end. */
   get awaitsRoom(): boolean {
-    return this.session?.awaitsRoom === true && this.transport.pause !== undefined;
+    return (
+      this.session?.awaitsRoom === true && this.transport.pause !== undefined && this.closeReason === null
+    );
   }
 
   /** Bytes of deferred input, and of the transport's own buffers. */

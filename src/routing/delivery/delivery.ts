@@ -99,7 +99,7 @@ export class Delivery {
     const count = members.length + (imported?.length ?? 0);
     const elsewhere = routes.length === 0 ? 0 : weightOf(routes, except);
     const start = count + elsewhere <= 1 ? 0 : below(this.random, count + elsewhere);
-    if (start >= count && elsewhere > 0) return this.#chooseServer(queue.name, routes, elsewhere, except);
+    if (start >= count && elsewhere > 0) return this.#chooseServer(queue.name, routes, except);
     for (let i = 0; i < count; i++) {
       const at = (start + i) % count;
       const other = at < members.length ? null : imported![at - members.length]!;
@@ -109,21 +109,24 @@ export class Delivery {
       this.writer.toClient(frame, other === null ? forClients : viewAs(forClients, other.subject), member);
       return true;
     }
-    if (elsewhere > 0) return this.#chooseServer(queue.name, routes, elsewhere, except);
-    const weight = weightOf(queue.leafs, except);
-    return weight > 0 && this.#chooseServer(queue.name, queue.leafs, weight, except);
+    const { name, leafs } = queue;
+    if (this.#chooseServer(name, routes, except) || this.#chooseServer(name, leafs, except)) return true;
+    // All links are full. Their lanes pause the sender, or count the message as dropped.
+    return this.#chooseServer(name, routes, except, true) || this.#chooseServer(name, leafs, except, true);
   }
 
-  /** Chooses a route or leaf node at random, by weight. `sum` is the result of weightOf(). */
+  /** Chooses a route or leaf node at random, by weight. Returns false if none can take the message. */
   #chooseServer(
     name: Uint8Array,
     members: readonly ServerMember[],
-    sum: number,
     from: Origin | null,
+    mayBeFull = false,
   ): boolean {
+    const sum = weightOf(members, from, mayBeFull);
+    if (sum === 0) return false;
     let left = -1;
     for (const member of members) {
-      if (!takes(member, from)) continue;
+      if (!takes(member, from, mayBeFull)) continue;
       // Like the fast path, it draws no number if only one member can take the message.
       if (left < 0) left = member.weight === sum ? 0 : below(this.random, sum);
       left -= member.weight;
@@ -271,14 +274,14 @@ function isEcho(frame: Frame, view: MessageView, session: LeafSession | RouteSes
 }
 
 /** The sum of the weights of the members that can take the message. */
-function weightOf(members: readonly ServerMember[], from: Origin | null): number {
+function weightOf(members: readonly ServerMember[], from: Origin | null, mayBeFull = false): number {
   let sum = 0;
-  for (const member of members) if (takes(member, from)) sum += member.weight;
+  for (const member of members) if (takes(member, from, mayBeFull)) sum += member.weight;
   return sum;
 }
 
-function takes(member: ServerMember, from: Origin | null): boolean {
-  return !member.target.session.egress.full && !isMemberSkipped(member, from);
+function takes(member: ServerMember, from: Origin | null, mayBeFull: boolean): boolean {
+  return (mayBeFull || !member.target.session.egress.full) && !isMemberSkipped(member, from);
 }
 
 /** Adds the group to those for which the server gets the message. */

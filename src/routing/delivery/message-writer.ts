@@ -9,6 +9,7 @@ import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { Backpressure } from "../../wan/backpressure.ts";
 import { isWanted } from "../receivers/origin.ts";
 import { addVolume, type GatewayTarget, type LeafTarget, type RouteTarget } from "../receivers/targets.ts";
 import { leaving } from "./border.ts";
@@ -21,6 +22,8 @@ const NOTHING = new Uint8Array(0);
 export class MessageWriter {
   /** The message is only traced: other accounts and internal subscriptions do not get it. */
   traceOnly = false;
+
+  constructor(private readonly backpressure: Backpressure) {}
 
   /** @hot */
   toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
@@ -51,6 +54,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     addVolume(target.sent, 1, bytesFor(session, frame));
+    this.backpressure.written(session);
   }
 
   toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
@@ -68,6 +72,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     if (session.answers !== null) grant(session.answers, frame, view);
+    this.backpressure.written(session);
   }
 
   /** `prefix` goes before the reply. The line names the groups queues[0, queuesBytes). */
@@ -91,6 +96,7 @@ export class MessageWriter {
     counters[Count.OutBytes]! += bytesFor(session, frame);
     state.messages++;
     state.bytes += bytesFor(session, frame);
+    this.backpressure.written(session);
   }
 }
 

@@ -7,6 +7,7 @@ import { find, findShared, seedOf } from "./cache-table";
 import { deliver, deliverToOne, deliverWhole, MARK_BYTES } from "./deliver";
 import {
   CHECKS_REPLY,
+  HAS_CUSTOM_REPLY,
   HAS_GROUPS,
   HAS_SUBJECT,
   KEY,
@@ -47,6 +48,10 @@ export { lookAhead } from "./look-ahead";
 /** Returns 0 if the slow path would change the reply from `from` to `to`, or stop its message. */
 @external("host", "keepsReply")
 declare function keepsReply(from: u32, to: u32): u32;
+
+/** The reply from `from` to `to` has a custom prefix, by which the lanes must recognise its responses. */
+@external("host", "sawCustomReply")
+declare function sawCustomReply(from: u32, to: u32): void;
 
 const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
 const LF: u32 = 0x0a;
@@ -169,6 +174,7 @@ export function deliverLines(last: u32, scope: u32, except: u32, flushFrom: u32)
     const replyBytes = load<u32>(line, LINE_SIZES) - namesBytes - reply;
     const isChecked = flags & (REFUSES_SERVER_REPLY | (planFlags & CHECKS_REPLY));
     if (isChecked && !keepsReply(reply, reply + replyBytes - 1)) break;
+    if (flags & HAS_CUSTOM_REPLY) sawCustomReply(reply, reply + replyBytes - 1);
     const targets = <u32>load<u16>(plan, PLAN_TARGETS);
     const next = load<u32>(line, LINE_END);
     const size = load<u32>(line, LINE_SIZE);

@@ -20,7 +20,7 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { RoutingHost } from "../receivers/host.ts";
 import type { Resolver } from "../receivers/resolve.ts";
-import { isUnreachable, type Sender, type TargetSet } from "../receivers/targets.ts";
+import { isUnreachable, isUntrustedRegion, type Sender, type TargetSet } from "../receivers/targets.ts";
 import { BAR, CacheTable } from "./cache-table.ts";
 import type { FastPathMemory } from "./memory.ts";
 import { OutputBuffers } from "./output-buffers.ts";
@@ -83,6 +83,10 @@ export class FastPath {
     memory.share = (subject, length, key, keyBytes, slot) =>
       this.#share(subject, length, key, keyBytes, slot);
     memory.keepsReply = (from, to) => this.#keepsReply(from - memory.layout.ARENA, to - memory.layout.ARENA);
+    memory.sawCustomReply = (from, to) => {
+      if (!isUntrustedRegion(this.#from!))
+        host.inboxes.remember(this.#account, memory.bytes, from, to, this.#now);
+    };
     memory.words[memory.layout.SEED >> 2] = host.seed;
     this.#outputs = new OutputBuffers(memory);
     this.#table = new CacheTable(memory, this.#outputs, generations, () => host.now());
@@ -211,7 +215,7 @@ export class FastPath {
     this.#scope = this.#scopeFor(from, account);
     this.#now = now;
     const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax);
-    this.#outputs.release();
+    this.#outputs.release(from.source);
     const messages = this.#table.runMessages;
     if (messages > 0) {
       window.passed(to - layout.ARENA);

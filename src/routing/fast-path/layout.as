@@ -131,6 +131,8 @@ export const HAS_GROUPS: u32 = 8;
 export const CHECKS_REPLY: u32 = 16;
 /** The prefixes of the targets end with a mapped subject, which replaces that of the message. */
 export const HAS_SUBJECT: u32 = 32;
+/** The reply of the line begins with neither `_` nor `$`. */
+export const HAS_CUSTOM_REPLY: u32 = 64;
 
 export const OUTPUT_LIMIT: u32 = 4;
 export const OUTPUT_MESSAGES: u32 = 8;

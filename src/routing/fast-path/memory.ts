@@ -109,6 +109,7 @@ export class FastPathMemory {
 
   /** See fast-path.as. */
   keepsReply: (from: number, to: number) => boolean = () => false;
+  sawCustomReply: (from: number, to: number) => void = () => {};
 
   private constructor(module: WebAssembly.Module, arenaBytes: number) {
     // The layout is only known from an instance, and an instance needs its memory first. So the first
@@ -118,6 +119,7 @@ export class FastPathMemory {
       share: ((subject, length, key, keyBytes, slot) =>
         this.share(subject, length, key, keyBytes, slot)) as Share,
       keepsReply: (from: number, to: number) => (this.keepsReply(from, to) ? 1 : 0),
+      sawCustomReply: (from: number, to: number) => this.sawCustomReply(from, to),
     };
     const layout = layoutOf(new WebAssembly.Instance(module, { env: { memory: memoryOf(1) }, host }));
     const memory = memoryOf(Math.ceil((layout.ARENA + arenaBytes) / PAGE_BYTES));

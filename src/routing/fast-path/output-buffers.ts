@@ -4,6 +4,7 @@
 import { Count } from "../../lib/counters.ts";
 import { LARGE_BLOCK_BYTES } from "../../lib/limits.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { MessageSource } from "../../wan/source.ts";
 import type { FastPathMemory } from "./memory.ts";
 
 export class OutputBuffers {
@@ -55,7 +56,7 @@ export class OutputBuffers {
   }
 
   /** @hot Returns all held blocks and counts what was written. */
-  release(): void {
+  release(source: MessageSource): void {
     const { words, layout } = this.memory;
     const held = this.#held;
     for (let i = 0; i < held.length; i++) {
@@ -63,6 +64,7 @@ export class OutputBuffers {
       const at = (layout.OUTPUTS + number * layout.OUTPUT_BYTES) >> 2;
       this.#sessions[number]!.egress.to = words[at]! - layout.ARENA;
       this.#count(number);
+      source.deliveredTo(this.#sessions[number]!);
     }
     held.length = 0;
   }

@@ -6,6 +6,7 @@ import type { Frame } from "../../protocol/frame.ts";
 import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { Backpressure } from "../../wan/backpressure.ts";
 import type { MessageView } from "../delivery/message-view.ts";
 import { MessageWriter } from "../delivery/message-writer.ts";
 import type { GatewayTarget, LeafTarget, RouteTarget } from "../receivers/targets.ts";
@@ -30,8 +31,9 @@ export class TraceWriter extends MessageWriter {
   constructor(
     private readonly trace: Trace,
     private readonly names: TraceNames,
+    backpressure: Backpressure,
   ) {
-    super();
+    super(backpressure);
     this.traceOnly = trace.only;
   }
 

@@ -34,7 +34,7 @@ export class Tracer {
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
     };
-    deliver(new Delivery(host.random, new TraceWriter(trace, names), host.clashes));
+    deliver(new Delivery(host.random, new TraceWriter(trace, names, host.backpressure), host.clashes));
     host.system.traced(trace);
   }
 }

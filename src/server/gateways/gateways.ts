@@ -17,6 +17,7 @@ import {
   type GatewayOptions,
   offersResumable,
   optionsOf,
+  pendingMaxOf,
   urlKey,
 } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -111,7 +112,12 @@ export class Gateways implements GatewayHost {
   /** The connection is open, TLS handshake included. */
   dialed({ remote: name, url }: DialRequest, socket: OpenSocket): GatewayOutbound {
     const { core, options, remotes } = this;
-    const connection = core.connection(socket, options.pendingMax, optionsOf(options.links, name), true);
+    const connection = core.connection(
+      socket,
+      pendingMaxOf(options, name),
+      optionsOf(options.links, name),
+      true,
+    );
     const session = new GatewayOutbound(connection, name, url, options, core, this);
     const known = remotes.all.get(name);
     if (known?.state === "dialing" && known.next === null && known.uses(url)) remotes.opened(known, session);

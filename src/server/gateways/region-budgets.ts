@@ -52,26 +52,17 @@ export class RegionBudgets {
     const regions = new Set([joining, ...sharing.map(({ gateway }) => gateway)].map(regionOf));
     regions.delete("");
     const count = Math.max(1, regions.size);
-    const { memoryBytes, interestBytes } = optionsOf(options.budgets, key);
-    budget.configure({ memoryBytes: count * memoryBytes, interestBytes: count * interestBytes });
+    const { memoryBytes, interestBytes, isUntrusted } = optionsOf(options.budgets, key);
+    budget.configure({ memoryBytes: count * memoryBytes, interestBytes: count * interestBytes, isUntrusted });
   }
 
   tick(now: Millis): void {
     for (const budget of this.#budgets.values()) budget.tick(now);
     const { inbounds, outbounds } = this.gateways;
-    for (const names of Map.groupBy(outbounds, ({ gateway }) => regionOf(gateway)).values())
-      chargeFurtherBacklogs(names);
     const open = [...outbounds, ...inbounds].filter(({ gateway, ended }) => gateway !== "" && !ended);
     for (const [budget, sessions] of Map.groupBy(open, ({ memory }) => memory.budget))
       closeLargest(budget, sessions, now);
   }
-}
-
-/** Each name of a region gets its own copy of our messages. The two largest backlogs are free, because a pair
- *  of sidecars can have two. */
-function chargeFurtherBacklogs(names: GatewayOutbound[]): void {
-  names.sort((one, other) => other.memory.backlogBytes - one.memory.backlogBytes);
-  for (const [at, { memory }] of names.entries()) memory.isBacklogCharged = at >= 2;
 }
 
 /** Closes the connections that hold most, until the others are within the budget. Lines that a peer does not

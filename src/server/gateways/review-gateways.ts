@@ -13,6 +13,7 @@ import {
   type GatewayOptions,
   isRemoved,
   optionsOf,
+  pendingMaxOf,
   urlKey,
 } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -43,7 +44,7 @@ export function reviewGateways(
   for (const session of sessions.values()) {
     if (session instanceof GatewayInbound) reviewLogin(logins.passwords, gateways, session, before);
     else if (!(session instanceof GatewayOutbound)) continue;
-    session.setLimits(after.pendingMax, after.pingMillis, after.pingMax, now);
+    session.setLimits(pendingMaxOf(after, session.gateway), after.pingMillis, after.pingMax, now);
     session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
     const isForgotten = session instanceof GatewayOutbound && remotes.remoteOf(session) === undefined;
     if (isForgotten || isRemoved(before, after, session.gateway) || reconnects(session, change))

@@ -13,6 +13,8 @@ import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
+import type { Backpressure } from "../../wan/backpressure.ts";
+import type { Inboxes } from "../../wan/lanes/inboxes.ts";
 import type { InterestKind } from "./kind.ts";
 import type { ReplyKeys } from "./reply-keys.ts";
 import type { Session } from "./session.ts";
@@ -27,6 +29,8 @@ export interface SessionCore {
   readonly filters: SharedFilters;
   readonly s2Buffers: S2Buffers;
   readonly refusals: Refusals;
+  readonly backpressure: Backpressure;
+  readonly inboxes: Inboxes;
   /** Seed of the subject hashes. */
   readonly seed: number;
   readonly accounts: NameTable;

@@ -6,7 +6,9 @@
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import type { Backlog } from "../../wan/lanes/backlog.ts";
 import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
+import { SURPLUS } from "../../wan/lanes/limits.ts";
 
 const NOTHING = new Uint8Array(0);
 /** A new block is sized for this many times the bytes written since the buffer was last empty. */
@@ -14,9 +16,6 @@ const GROWTH = 8;
 /** Messages that wait longer than this move to the lanes. A fast link that is always busy has none, and pays
  *  nothing for them. */
 const UNSORTED_MILLIS = 20;
-/** Lanes drop messages over this many times the limit. Above the limit itself, queue groups choose others, so
- *  that they lose none. */
-const DROPPED_OVER = 1.25;
 /** When a socket with TLS has taken a part of a block, it may have encrypted this much more of it. It must
  *  then be offered the same bytes again. */
 export const OFFERED_BYTES_MAX = 64 * 1024;
@@ -254,7 +253,7 @@ export class Egress implements ArenaBlock {
     if (lanes.bytes === 0) {
       if (this.#unsortedBytes === 0) return;
       this.#updateFull();
-      const now = lanes.now();
+      const now = lanes.host.now();
       if (this.sentBytes >= this.#seenPosition) {
         this.#seenPosition = this.position;
         this.#seenAt = now;
@@ -268,6 +267,23 @@ export class Egress implements ArenaBlock {
     this.#sealed.push({ buf, base: -1, from: 0, to: buf.length, limit: buf.length });
     this.#sealedBytes = buf.length;
     this.#isFirstFixed = true;
+  }
+
+  /** Lets messages grow older in the lanes while nothing is written or flushed. Call it at each tick. */
+  age(now: Millis): void {
+    if (this.lanes === null || this.pendingBytes === 0) return;
+    this.#useLanes(this.lanes, false);
+    this.lanes.expireInStall(now);
+  }
+
+  /** Returns the backlog of the message that was just written, if it is awaited and more than `limit` bytes
+   *  of such messages may be waiting; else null. */
+  sortAwaitedOver(limit: number): Backlog | null {
+    const { lanes } = this;
+    if (lanes === null || lanes.awaitedBytes + this.#unsortedBytes <= limit) return null;
+    lanes.lastAwaited = null;
+    this.#sort(lanes);
+    return lanes.lastAwaited;
   }
 
   /** Moves everything to the lanes that the transport cannot have begun to send. */
@@ -284,7 +300,7 @@ export class Egress implements ArenaBlock {
       this.arena.release(block);
     }
     this.#sealed.length = kept;
-    lanes.trim(this.pendingMax * DROPPED_OVER - this.#unsortedBytes);
+    lanes.trim(this.pendingMax, this.#unsortedBytes);
     this.#updateFull();
     const lineEnd = this.sentBytes + this.#unsortedBytes + lanes.lineBytes;
     this.#lineEnd = Math.min(this.#lineEnd, lineEnd);
@@ -364,7 +380,7 @@ export class Egress implements ArenaBlock {
     if (this.to > this.from) {
       this.#seal();
       this.#updateFull();
-      if (this.lanes !== null && this.pendingBytes > this.pendingMax * DROPPED_OVER) this.#sort(this.lanes);
+      if (this.lanes !== null && this.pendingBytes > this.pendingMax * (1 + SURPLUS)) this.#sort(this.lanes);
     } else if (this.limit > 0) this.arena.release(this);
     this.arena.acquire(this, size, wanted);
     this.#observedTo = this.to;

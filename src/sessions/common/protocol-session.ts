@@ -71,13 +71,21 @@ export abstract class ProtocolSession extends Session {
       const op = reader.next();
       if (op === Op.Starved) return this.enforcePendingMax();
       if (this.isTraced) this.trace(op, this.core.frame);
-      if (op === Op.Message) {
-        this.onMessage(now);
-        this.#tryFastPath(now);
-      } else if (op === Op.Ambiguous) this.dropInvalid(this.core.frame.size >= 0);
+      if (op === Op.Message) this.#forward(now);
+      else if (op === Op.Ambiguous) this.dropInvalid(this.core.frame.size >= 0);
       else this.onLine(op, now);
       this.stopIfOutOfTime();
     }
+  }
+
+  /** @hot Handles the message in the frame, and those behind it that the fast path takes. */
+  #forward(now: Millis): void {
+    const { backpressure } = this.core;
+    backpressure.source = this.source;
+    this.onMessage(now);
+    backpressure.source = null;
+    if (this.source.wasPaused && this.linesLeft !== Infinity) this.linesLeft = 0;
+    else this.#tryFastPath(now);
   }
 
   /** The line just read has an invalid subject, reply or queue group. The connection stays: a nats-server

@@ -6,15 +6,15 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
 import { errorLine } from "../../protocol/fault.ts";
-import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
-import type { Op } from "../../protocol/op.ts";
+import { MessageSource } from "../../wan/source.ts";
 import type { CloseReason } from "./close.ts";
 import type { Egress } from "./egress.ts";
 import type { HeldInput } from "./held-input.ts";
 import { Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
 import { LinkProgress } from "./link-progress.ts";
+import type { Observer } from "./observer.ts";
 import { PendingAge } from "./pending-age.ts";
 import type { ResumableState } from "./resumable.ts";
 import { RoutedReplies } from "./routed-replies.ts";
@@ -45,14 +45,6 @@ export interface PingOptions {
 
 /** For calls of receive() whose bytes are already in the reader. */
 const NOTHING = new Uint8Array(0);
-
-/** Sees the traffic of one connection in both directions. Arguments are valid until the call returns. */
-export interface Observer {
-  /** A frame was read. */
-  read(op: Op, frame: Frame): void;
-  /** Whole lines with their payloads were written, before compression. */
-  written(lines: Uint8Array): void;
-}
 
 export abstract class Session {
   abstract readonly kind: Kind;
@@ -93,6 +85,9 @@ export abstract class Session {
   readonly pendingAge = new PendingAge();
   /** Only gateways and leaf nodes are checked. */
   readonly progress = new LinkProgress();
+  /** The peer is a region or leaf node under an allow list, so its backlog pauses no source. */
+  isUntrusted = false;
+  readonly source = new MessageSource();
   /** Input has low priority: it is read in chunks, and other connections get their turn in between. */
   readonly isLowPriority: boolean = false;
   /** The entry of `gateway.gateways` whose connections share their time in a turn; "*" for all regions that
@@ -155,9 +150,9 @@ export abstract class Session {
     return reads ? (this.reader?.room ?? -1) : -1;
   }
 
-  /** Whether the caller should pass no more input for now, because there is no memory for it. */
+  /** Whether the caller should pass no more input for now, because there is no room for its messages. */
   get awaitsRoom(): boolean {
-    return false;
+    return this.closing === null && this.source.isPaused;
   }
 
   /** The caller has put this many bytes there. */
@@ -233,6 +228,7 @@ export abstract class Session {
 
   /** Records what only monitoring and the log need. Must be called several times a second. */
   observeOutput(now: Millis): void {
+    this.egress.age(now);
     this.pendingAge.record(this.egress, now);
     if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;

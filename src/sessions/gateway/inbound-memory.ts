@@ -25,6 +25,9 @@ export class InboundMemory {
   ) {
     this.message = new UnfinishedMessage(budget);
     this.tables = new Charge(budget.tables);
+    session.isUntrusted = budget.isUntrusted;
+    session.source.isShared = true;
+    session.source.clusterBacklog = budget.clusterBacklog;
   }
 
   /** Bytes that the connection holds besides its charges. Its output has no messages, only lines. */

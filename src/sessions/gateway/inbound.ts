@@ -96,7 +96,7 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   override get awaitsRoom(): boolean {
-    return this.memory.message.waits;
+    return this.memory.message.waits || super.awaitsRoom;
   }
 
   protected override fastPath(now: Millis): number {

@@ -1,6 +1,6 @@
 // Options of gateway connections, as plain values.
 
-import type { BudgetOptions } from "../../border/region-budget.ts";
+import { type BudgetOptions, PENDING_PART } from "../../border/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
@@ -45,7 +45,7 @@ export interface GatewayOptions {
   /** Dial rounds after which an implicit remote is removed. */
   readonly connectRetries: number;
   readonly connectBackoff: boolean;
-  /** Maximum pending bytes for one remote; further messages are dropped and counted. */
+  /** The limit of a link's backlog in bytes, unless the region's budget is smaller; see pendingMaxOf. */
   readonly pendingMax: number;
   readonly links: ByRemote<LinkOptions>;
   /** The resumable links that carry links to other Isthmus servers. */
@@ -61,6 +61,11 @@ export interface ByRemote<T> {
 
 export function optionsOf<T>({ others, remotes }: ByRemote<T>, remote: string): T {
   return configuredFor(remotes, remote) ?? others;
+}
+
+/** The limit of the backlog for this gateway, in bytes. */
+export function pendingMaxOf({ pendingMax, budgets }: GatewayOptions, gateway: string): number {
+  return Math.min(pendingMax, optionsOf(budgets, gateway).memoryBytes * PENDING_PART);
 }
 
 /** Whether the identities of accounts are compared with that gateway. The peer has our operator. */

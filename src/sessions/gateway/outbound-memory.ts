@@ -11,10 +11,6 @@ export class OutboundMemory {
   /** The keys of the limits that have refused interest. A peer sends its interest only once, so this
    *  connection lacks it until it ends. */
   readonly reachedKeys = new Set<string>();
-  /** Upper bound of the bytes of PONGs that the peer has not taken. */
-  pongBytes = 0;
-  /** Whether our messages count too. If not, only `max_pending` and `resume.max_bytes` limit them. */
-  isBacklogCharged = false;
 
   constructor(
     private readonly session: GatewayOutbound,
@@ -22,21 +18,14 @@ export class OutboundMemory {
   ) {
     this.interest = new InterestCharge(budget);
     this.tables = new Charge(budget.tables);
+    session.isUntrusted = budget.isUntrusted;
   }
 
-  /** Bytes that the peer has not taken or acknowledged. */
-  get backlogBytes(): number {
-    const { egress, resumable } = this.session;
-    return egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
-  }
-
-  /** Bytes that the peer makes the connection hold besides its charges: an incomplete line, and PONGs that it
-   *  does not take, or its whole backlog. */
+  /** Bytes that the connection holds besides its charges: an incomplete line, and the output that the peer
+   *  has not taken or acknowledged. */
   get heldBytes(): number {
-    const { backlogBytes } = this;
-    // Otherwise the PONGs of months would be counted as soon as our messages wait.
-    this.pongBytes = Math.min(backlogBytes, this.pongBytes);
-    return this.session.reader.heldBytes + (this.isBacklogCharged ? backlogBytes : this.pongBytes);
+    const { reader, egress, resumable } = this.session;
+    return reader.heldBytes + egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
   }
 
   /** Reports interest that is not stored. `what` is a plural. */

@@ -209,7 +209,6 @@ export class GatewayOutbound extends ProtocolSession {
       case Op.Broken:
         return this.closeForFault(this.reader.fault);
       case Op.Ping:
-        this.memory.pongBytes += PONG_LINE.length;
         return this.egress.bytes(PONG_LINE);
       case Op.Pong:
         return this.#pong(now);

@@ -159,6 +159,7 @@ export class LeafAccepted extends LeafSession {
     this.answers = responses && new ResponsePermissions(responses, () => this.core.now());
     this.groups = new SubscribeFilter(login.subscribe ?? EVERYTHING);
     this.out = this.groups.plain.alsoDenying({ deny: asked.denyPub });
+    this.isUntrusted = this.out.hasAllowList;
     this.host.replaceDuplicate(this);
     this.welcome(login);
     this.handshakeDone(now);

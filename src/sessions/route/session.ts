@@ -99,6 +99,7 @@ export class RouteSession extends CompressibleSession {
     super(connection, options, core, ROUTE);
     this.share = new PoolShare(core.accounts, options.dedicated, options.poolSize, solicited?.slot ?? 0);
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
+    this.source.isShared = true;
     this.in = new SubjectFilter(options.import);
     this.out = new SubjectFilter(options.export);
     this.interest = new RouteInterest(core, host, this);

@@ -1,46 +1,40 @@
 // Orders what waits for a slow link: protocol lines first, then messages by the priority of their lanes. The
 // accounts with messages of one priority share the link by weight. Messages of one account and lane stay in
-// order, and so do those of one publisher on one subject.
+// order, and so do those of one publisher on one subject. Events are dropped when they are too old or too
+// many. Awaited messages (see inboxes.ts) are dropped only by the keys of their own lane, and when
+// ../backpressure.ts cannot pause their source.
 
-import { freeBytes } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { NameTable } from "../../lib/intern.ts";
+import { INPUT_PAUSE_MILLIS } from "../../lib/limits.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { Backlog, type WaitingAccount } from "./backlog.ts";
+import { Batch } from "./batch.ts";
+import type { Inboxes } from "./inboxes.ts";
 import { Lane } from "./lane.ts";
+import { eventBytesMax, isAccountOver, OVERLOADED, SURPLUS } from "./limits.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
-import { Stalls } from "./stalls.ts";
-import { type Backlog, LaneSender, Turns } from "./turns.ts";
+import { STALL_MILLIS, Stalls } from "./stalls.ts";
+import { LaneSender, Turns } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
-/** The transport gets as many bytes at a time as the link sends in this time: what is more urgent waits no
- *  longer than for these. Each batch costs a system call, which a fast link with a backlog would pay for
- *  every few messages. */
-const BATCH_MILLIS: Millis = 5;
-const BATCH_BYTES_MIN = 4 * 1024;
-const BATCH_BYTES_MAX = 32 * 1024;
-/** How often the batches follow the rate of the link. */
-const RATE_MILLIS: Millis = 20;
-
-/** When a message is too old, some will be lost whatever is sent. So new messages are sent instead of old
- *  ones: until nothing waits, those of the same account and lane may only wait for this part of the maximum
- *  age. */
-const OVERLOADED = 0.1;
-
-/** What the queue knows of an account while its messages wait. */
-interface Account {
-  readonly name: string;
-  /** The lanes that its messages may belong to, in the order of the configuration. */
-  readonly lanes: readonly Lane[];
-  readonly backlogs: Map<Lane, Backlog>;
-  readonly senders: Map<Turns, LaneSender>;
+/** What the lanes use of their server. */
+export interface LaneHost {
+  readonly accounts: Pick<NameTable, "find" | "text" | "hold" | "release">;
+  readonly inboxes: Inboxes;
+  now(): Millis;
 }
 
 export class LaneQueue {
   /** Bytes of all lines and messages that wait here. */
   bytes = 0;
+  /** The part of `bytes` that awaited messages have. */
+  awaitedBytes = 0;
+  /** The backlog of the message that was added last; null if that was an event. */
+  lastAwaited: Backlog | null = null;
   readonly losses = new Losses();
   readonly lossPeriod = new LossPeriod(this.losses);
   /** The counters of the connection, which include dropped messages. */
@@ -55,22 +49,20 @@ export class LaneQueue {
   /** By priority, highest first. */
   #turns: readonly Turns[] = [];
   #weights: LinkOptions["weights"] = new Map();
-  readonly #accounts = new Map<number, Account>();
+  #awaitsAll = false;
+  readonly #accounts = new Map<number, WaitingAccount>();
   #lines = new WaitingMessages();
   readonly #line = new WrittenLine();
-  #batch = new Uint8Array(0);
-  #batchBytes = BATCH_BYTES_MIN;
-  /** What the transport was given since then. */
-  #rateBytes = 0;
-  #rateSince: Millis = 0;
+  readonly #batch = new Batch();
+  /** The sequence number of the last message. */
+  #number = 0;
   /** When the transport last took bytes. */
   #movedAt: Millis = 0;
   readonly #stalls = new Stalls();
 
   constructor(
-    private readonly names: Pick<NameTable, "find" | "text" | "hold" | "release">,
+    readonly host: LaneHost,
     options: LinkOptions,
-    readonly now: () => Millis,
     /** Messages name their account, as between gateways. */
     private readonly namesAccounts: boolean,
   ) {
@@ -93,14 +85,25 @@ export class LaneQueue {
     return count;
   }
 
+  /** Whether the link has taken nothing for so long that no source may wait for it any more. */
+  get isStalled(): boolean {
+    return this.host.now() - this.#movedAt >= INPUT_PAUSE_MILLIS;
+  }
+
+  /** Whether more than `limit` bytes of awaited messages wait, and this account is one of the causes. */
+  isOverLimit(account: number, limit: number): boolean {
+    return isAccountOver(this.#accounts.get(account)?.awaitedBytes ?? 0, this.awaitedBytes, limit);
+  }
+
   /** The age of the oldest message that waits here, or in one lane. */
   ageMillis(lanes: readonly Lane[] = this.#lanes): Millis {
-    const now = this.now();
+    const now = this.host.now();
     return Math.max(0, ...lanes.map((lane) => now - lane.oldestSince(now)));
   }
 
   /** Applies other lanes and weights, also to what waits already. */
-  configure({ lanes, weights, rateMax = 0 }: LinkOptions): void {
+  configure({ lanes, weights, rateMax = 0, awaitsAll = false }: LinkOptions): void {
+    this.#awaitsAll = awaitsAll;
     this.rateMax = rateMax;
     const backlogs = this.#lanes.flatMap((lane) => [...lane.backlogs]);
     this.#lanes = lanes.map((lane) => new Lane(lane));
@@ -109,40 +112,45 @@ export class LaneQueue {
     this.#weights = weights;
     const held = [...this.#accounts.keys()];
     this.#accounts.clear();
-    for (const { messages } of backlogs) this.#addAgain(messages);
+    this.bytes = this.lineBytes;
+    this.awaitedBytes = 0;
+    for (const backlog of backlogs) this.#addAgain(backlog);
     for (const account of held) this.#release(account);
   }
 
-  #addAgain(messages: WaitingMessages): void {
-    while (messages.count > 0) {
+  #addAgain(backlog: Backlog): void {
+    while (backlog.count > 0) {
+      const messages = backlog.withOldest;
       const { nextSince, nextBytes } = messages;
       const buf = new Uint8Array(nextBytes);
       messages.take(buf, 0);
-      this.bytes -= nextBytes;
-      this.#line.read(buf, 0, this.namesAccounts);
-      this.#backlogFor(buf, nextBytes).messages.add(buf, 0, nextBytes, nextSince);
-      this.bytes += nextBytes;
+      this.#addSince(buf, 0, nextBytes, nextSince);
     }
   }
 
   /** Adds the whole lines and messages buf[from, to). */
   add(buf: Uint8Array, from: number, to: number): void {
-    const line = this.#line;
-    const now = this.now();
+    const now = this.host.now();
     if (this.bytes === 0) this.#movedAt = now;
+    this.#addSince(buf, from, to, now);
+  }
+
+  #addSince(buf: Uint8Array, from: number, to: number, since: Millis): void {
+    const line = this.#line;
     // Where the messages begin that `into` has noted, and whose bytes it still needs.
     let first = from;
     let into = this.#lines;
     for (let at = from; at < to; at = line.end) {
       line.read(buf, at, this.namesAccounts);
       const size = line.end - at;
-      const next = line.isMessage ? this.#backlogFor(buf, size).messages : this.#lines;
+      const next = line.isMessage ? this.#queueFor(buf, size, since) : this.#lines;
       if (next !== into) {
         if (at > first) into.copy(buf, first, at);
         first = at;
         into = next;
       }
-      next.note(size, now);
+      this.#number = (this.#number + 1) | 0;
+      next.note(size, this.#number, since);
       this.bytes += size;
     }
     if (to > first) into.copy(buf, first, to);
@@ -157,23 +165,36 @@ export class LaneQueue {
   }
 
   /** Returns where the message belongs that `#line` describes, and counts it there. */
-  #backlogFor(buf: Uint8Array, size: number): Backlog {
-    const { accountFrom, accountTo } = this.#line;
-    const id = this.namesAccounts ? this.names.find(buf, accountFrom, accountTo) : this.account;
+  #queueFor(buf: Uint8Array, size: number, now: Millis): WaitingMessages {
+    const { accountFrom, accountTo, subjectFrom, subjectTo, hasReplyOrStatus } = this.#line;
+    const { accounts, inboxes } = this.host;
+    const id = this.namesAccounts ? accounts.find(buf, accountFrom, accountTo) : this.account;
     const account = this.#accounts.get(id) ?? this.#newAccount(id);
     const lane = this.#laneOf(account, buf);
     const backlog = account.backlogs.get(lane) ?? this.#newBacklog(account, lane);
-    if (backlog.messages.count === 0) {
+    if (backlog.count === 0) {
       backlog.sender.begin(backlog);
       lane.backlogs.add(backlog);
     }
+    const isAwaited =
+      this.#awaitsAll || hasReplyOrStatus || inboxes.has(id, buf, subjectFrom, subjectTo, now);
+    this.lastAwaited = isAwaited ? backlog : null;
     lane.messages++;
-    lane.bytes += size;
-    return backlog;
+    this.#count(backlog, isAwaited, size);
+    return isAwaited ? backlog.awaited : backlog.events;
+  }
+
+  #count({ lane, account }: Backlog, isAwaited: boolean, bytes: number): void {
+    lane.bytes += bytes;
+    if (!isAwaited) lane.eventBytes += bytes;
+    else {
+      account.awaitedBytes += bytes;
+      this.awaitedBytes += bytes;
+    }
   }
 
   /** Replies are recognised by their own subject, without the prefix that routes them. */
-  #laneOf({ lanes }: Account, buf: Uint8Array): Lane {
+  #laneOf({ lanes }: WaitingAccount, buf: Uint8Array): Lane {
     const { subjectFrom, subjectTo } = this.#line;
     const from = subjectFrom + routingPrefixBytes(buf, subjectFrom, subjectTo);
     let at = 0;
@@ -181,29 +202,43 @@ export class LaneQueue {
     return lanes[at]!;
   }
 
-  #newAccount(id: number): Account {
-    if (id > 0) this.names.hold(id);
-    const name = this.names.text(id);
+  #newAccount(id: number): WaitingAccount {
+    if (id > 0) this.host.accounts.hold(id);
+    const name = this.host.accounts.text(id);
     const lanes = this.#lanes.filter((lane) => lane.takesAccount(name));
-    const account = { name, lanes, backlogs: new Map(), senders: new Map() };
+    const account = { id, name, lanes, backlogs: new Map(), senders: new Map(), awaitedBytes: 0 };
     this.#accounts.set(id, account);
     return account;
   }
 
-  #newBacklog({ name, backlogs, senders }: Account, lane: Lane): Backlog {
+  #newBacklog(account: WaitingAccount, lane: Lane): Backlog {
+    const { name, backlogs, senders } = account;
     const turns = this.#turns.find(({ priority }) => priority === lane.options.priority)!;
     const sender = senders.get(turns) ?? new LaneSender(name, this.#weights.get(name) ?? 1, turns);
     senders.set(turns, sender);
-    const backlog = { lane, sender, messages: new WaitingMessages(), isOverloaded: false, loss: null };
+    const backlog = new Backlog(account, lane, sender);
     backlogs.set(lane, backlog);
     return backlog;
   }
 
   /** The transport takes bytes, of what waits here or before. */
   moves(): void {
-    const now = this.now();
+    const now = this.host.now();
+    this.expireInStall(now);
     if (this.#stalls.add(this.#movedAt, now)) this.#stalls.forgetBefore(now - this.ageMillis());
     this.#movedAt = now;
+  }
+
+  /** While the link takes nothing, drops what is too old for a lane with its own `max_age`. */
+  expireInStall(now: Millis): void {
+    if (now - this.#movedAt <= STALL_MILLIS) return;
+    for (const { options, backlogs } of this.#lanes) {
+      if (!options.hasOwnMaxAge || options.maxAgeMillis === 0) continue;
+      for (const backlog of backlogs) {
+        while (backlog.count > 0 && now - backlog.since > options.maxAgeMillis)
+          this.#drop(backlog, backlog.withOldest, "oldest", "max_age");
+      }
+    }
   }
 
   /** Returns the next bytes to send, which stay valid until the next call; null if nothing waits. */
@@ -213,107 +248,110 @@ export class LaneQueue {
     to = this.#takeMessages(to);
     if (this.linesLast && this.bytes === this.lineBytes) to = this.#takeLines(to);
     if (this.bytes === 0) this.#forget();
-    this.#followRate(to);
-    return to === 0 ? null : this.#batch.subarray(0, to);
-  }
-
-  #followRate(bytes: number): void {
-    const millis = this.#movedAt - this.#rateSince;
-    if (millis >= RATE_MILLIS) {
-      const wanted = (this.#rateBytes / millis) * BATCH_MILLIS;
-      if (wanted >= this.#batchBytes * 2) this.#batchBytes = Math.min(this.#batchBytes * 2, BATCH_BYTES_MAX);
-      else if (wanted < this.#batchBytes) this.#batchBytes = Math.max(this.#batchBytes / 2, BATCH_BYTES_MIN);
-      this.#rateBytes = 0;
-      this.#rateSince = this.#movedAt;
-    }
-    this.#rateBytes += bytes;
+    this.#batch.followRate(to, this.#movedAt);
+    return to === 0 ? null : this.#batch.buf.subarray(0, to);
   }
 
   #takeLines(from: number): number {
     const lines = this.#lines;
     let to = from;
-    while (lines.count > 0 && this.#hasRoom(to, lines.nextBytes)) {
+    while (lines.count > 0 && this.#batch.hasRoom(to, lines.nextBytes)) {
       this.bytes -= lines.nextBytes;
-      to = lines.take(this.#batch, to);
+      to = lines.take(this.#batch.buf, to);
     }
     return to;
   }
 
   #takeMessages(from: number): number {
-    const now = this.#movedAt;
     let to = from;
     for (const turns of this.#turns) {
       while (!turns.isEmpty) {
         const sender = turns.current;
         const backlog = sender.next;
-        const { messages, lane } = backlog;
-        const { nextBytes, nextSince } = messages;
-        const { maxAgeMillis } = lane.options;
-        const most = backlog.isOverloaded ? maxAgeMillis * OVERLOADED : maxAgeMillis;
-        if (maxAgeMillis > 0 && this.#stalls.ageOf(nextSince, now) > most) {
+        const messages = backlog.withOldest;
+        const { nextBytes } = messages;
+        if (this.#isTooOld(backlog, messages)) {
           backlog.isOverloaded = true;
-          this.#drop(backlog, "oldest", "max_age");
+          this.#drop(backlog, messages, "oldest", "max_age");
           continue;
         }
-        if (!this.#hasRoom(to, nextBytes)) return to;
-        to = messages.take(this.#batch, to);
+        if (!this.#batch.hasRoom(to, nextBytes)) return to;
+        to = messages.take(this.#batch.buf, to);
         sender.sent(nextBytes);
-        this.#removed(backlog, nextBytes);
+        this.#removed(backlog, messages, nextBytes);
       }
     }
     return to;
   }
 
-  /** Whether `size` more bytes fit behind `to`. A message that is larger than a batch is sent alone. */
-  #hasRoom(to: number, size: number): boolean {
-    const wanted = Math.max(this.#batchBytes, size);
-    if (to === 0 && this.#batch.length !== wanted) {
-      if (this.#batch.length > BATCH_BYTES_MAX) freeBytes(this.#batch);
-      this.#batch = new Uint8Array(wanted);
-    }
-    return to + size <= this.#batch.length;
+  /** Whether the oldest of these messages of the backlog has waited for too long. */
+  #isTooOld({ lane, awaited, isOverloaded }: Backlog, messages: WaitingMessages): boolean {
+    const { maxAgeMillis, hasOwnMaxAge } = lane.options;
+    if (maxAgeMillis === 0 || (messages === awaited && !hasOwnMaxAge)) return false;
+    const { nextSince } = messages;
+    const age = hasOwnMaxAge ? this.#movedAt - nextSince : this.#stalls.ageOf(nextSince, this.#movedAt);
+    return age > (isOverloaded ? maxAgeMillis * OVERLOADED : maxAgeMillis);
   }
 
-  /** Drops messages over the limits of lanes, and then, of the least urgent lanes, over `bytesMax` for
-   *  everything that waits here. The account that uses most for its weight loses first. */
-  trim(bytesMax: number): void {
+  /** Drops any message over the limit of its lane, and then events over that of the link: first those of the
+   *  least urgent lane. The account that uses most for its weight loses first. `pendingMax` is the link's
+   *  `max_pending`, and `unsortedBytes` wait outside the lanes. */
+  trim(pendingMax: number, unsortedBytes: number): void {
+    let eventBytes = 0;
     for (const lane of this.#lanes) {
-      const { pendingMax } = lane.options;
-      if (pendingMax > 0) this.#shorten(lane, pendingMax);
+      if (lane.options.pendingMax > 0) this.#shorten(lane, "all", lane.bytes - lane.options.pendingMax);
+      eventBytes += lane.eventBytes;
     }
-    if (this.bytes <= bytesMax) return;
+    let surplus = eventBytes - eventBytesMax(pendingMax, this.bytes - eventBytes + unsortedBytes);
+    if (surplus <= 0) return;
     const least = [...this.#lanes].sort((a, b) => a.options.priority - b.options.priority);
-    for (const lane of least) this.#shorten(lane, lane.bytes - (this.bytes - bytesMax));
+    for (const lane of least) surplus -= this.#shorten(lane, "events", Math.min(surplus, lane.eventBytes));
   }
 
-  #shorten(lane: Lane, bytesMax: number): void {
-    while (lane.bytes > Math.max(0, bytesMax)) {
-      const { backlog, downTo } = lane.longest();
-      do this.#drop(backlog, lane.options.drops, "max_pending");
-      while (lane.bytes > bytesMax && backlog.messages.count > 0 && backlog.messages.bytes >= downTo);
+  /** Drops at least `bytes` of these messages of the lane. Returns how many bytes it has dropped. */
+  #shorten(lane: Lane, which: "all" | "events", bytes: number): number {
+    const { drops } = lane.options;
+    const before = lane.bytes;
+    const bytesOf = (backlog: Backlog): number => (which === "all" ? backlog : backlog.events).bytes;
+    while (before - lane.bytes < bytes) {
+      const { backlog, downTo } = lane.longest(bytesOf);
+      do {
+        const any = drops === "oldest" ? backlog.withOldest : backlog.withNewest;
+        this.#drop(backlog, which === "all" ? any : backlog.events, drops, "max_pending");
+      } while (before - lane.bytes < bytes && bytesOf(backlog) >= Math.max(1, downTo));
     }
+    return before - lane.bytes;
   }
 
-  #drop(backlog: Backlog, which: "oldest" | "newest", cause: LossCause): void {
-    const { messages, lane, sender } = backlog;
+  /** The backlog's newest message is awaited and over the limit, and its source cannot be paused. Drops it if
+   *  the surplus is used up, and from then on all that follow, until the link is within the limit again. So
+   *  the receiver sees one gap, and a small message does not pass where the large ones before it did not. */
+  refuseNewest(backlog: Backlog, limit: number): void {
+    if (this.awaitedBytes > limit * (1 + SURPLUS)) backlog.refusesAbove = limit;
+    if (this.awaitedBytes > backlog.refusesAbove && backlog.awaited.count > 0)
+      this.#drop(backlog, backlog.awaited, "newest", "max_pending");
+  }
+
+  #drop(backlog: Backlog, messages: WaitingMessages, which: "oldest" | "newest", cause: LossCause): void {
     const before = messages.bytes;
     if (which === "oldest") messages.dropOldest();
     else messages.dropNewest();
     const bytes = before - messages.bytes;
     if (backlog.loss?.cause !== cause)
-      backlog.loss = this.losses.of(lane.options.name, sender.account, cause);
-    this.losses.add(backlog.loss, 1, bytes);
+      backlog.loss = this.losses.of(backlog.lane.options.name, backlog.account.name, cause);
+    this.losses.add(backlog.loss, 1, bytes, this.host.now());
     this.counters[Count.Dropped]!++;
-    this.#removed(backlog, bytes);
+    this.#removed(backlog, messages, bytes);
   }
 
-  /** A message was taken from the backlog. */
-  #removed(backlog: Backlog, bytes: number): void {
-    const { lane, sender, messages } = backlog;
+  /** One of these messages was taken from the backlog. */
+  #removed(backlog: Backlog, messages: WaitingMessages, bytes: number): void {
+    const { lane, sender } = backlog;
     lane.messages--;
-    lane.bytes -= bytes;
+    this.#count(backlog, messages === backlog.awaited, -bytes);
     this.bytes -= bytes;
-    if (messages.count > 0) return;
+    if (this.awaitedBytes <= backlog.refusesAbove) backlog.refusesAbove = Number.POSITIVE_INFINITY;
+    if (backlog.count > 0) return;
     backlog.isOverloaded = false;
     lane.backlogs.delete(backlog);
     sender.end(backlog);
@@ -322,18 +360,18 @@ export class LaneQueue {
   /** The connection is closed: everything that waits is lost. */
   close(): void {
     for (const { options, backlogs } of this.#lanes) {
-      for (const { messages, sender } of backlogs) {
-        const loss = this.losses.of(options.name, sender.account, "closed");
-        this.losses.add(loss, messages.count, messages.bytes);
-        this.counters[Count.Dropped]! += messages.count;
-        messages.dropAll();
+      for (const { account, count, bytes, events, awaited } of backlogs) {
+        this.losses.add(this.losses.of(options.name, account.name, "closed"), count, bytes, this.host.now());
+        this.counters[Count.Dropped]! += count;
+        events.dropAll();
+        awaited.dropAll();
       }
     }
     // Cached receivers may refer to the session for long, so nothing here may refer to the messages.
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#turns = this.#turns.map(({ priority }) => new Turns(priority));
     this.#lines = new WaitingMessages();
-    this.bytes = 0;
+    this.bytes = this.awaitedBytes = 0;
     this.#forget();
   }
 
@@ -341,7 +379,7 @@ export class LaneQueue {
    *  sizes are no longer known. */
   addUnconfirmed(messages: number): void {
     if (messages <= 0) return;
-    this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0);
+    this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.host.now());
     this.counters[Count.Dropped]! += messages;
   }
 
@@ -350,9 +388,10 @@ export class LaneQueue {
     for (const account of this.#accounts.keys()) this.#release(account);
     this.#accounts.clear();
     this.#stalls.clear();
+    this.lastAwaited = null;
   }
 
   #release(account: number): void {
-    if (account > 0) this.names.release(account);
+    if (account > 0) this.host.accounts.release(account);
   }
 }

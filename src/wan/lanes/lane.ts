@@ -2,12 +2,14 @@
 
 import { SubjectList } from "../../accounts/permissions/subject-list.ts";
 import type { Millis } from "../../lib/clock.ts";
+import type { Backlog } from "./backlog.ts";
 import type { LaneOptions } from "./options.ts";
-import type { Backlog } from "./turns.ts";
 
 export class Lane {
   bytes = 0;
   messages = 0;
+  /** The part of `bytes` that events have. */
+  eventBytes = 0;
   /** The backlogs in which messages wait. */
   readonly backlogs = new Set<Backlog>();
   readonly #subjects: SubjectList | null;
@@ -28,15 +30,15 @@ export class Lane {
   /** Since when the oldest message waits; `now` if none does. */
   oldestSince(now: Millis): Millis {
     let since = now;
-    for (const { messages } of this.backlogs) since = Math.min(since, messages.nextSince);
+    for (const backlog of this.backlogs) since = Math.min(since, backlog.since);
     return since;
   }
 
   /** Returns the largest backlog for its weight, and the size below which another one is larger. */
-  longest(): { backlog: Backlog; downTo: number } {
+  longest(bytesOf: (backlog: Backlog) => number): { backlog: Backlog; downTo: number } {
     let [longest, most, second]: [Backlog | null, number, number] = [null, -1, 0];
     for (const backlog of this.backlogs) {
-      const size = backlog.messages.bytes / backlog.sender.weight;
+      const size = bytesOf(backlog) / backlog.sender.weight;
       if (size > most) {
         second = Math.max(0, most);
         most = size;

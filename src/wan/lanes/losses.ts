@@ -22,9 +22,12 @@ export class Losses {
   readonly #counts = new Map<string, Loss>();
   /** Number of dropped messages. */
   messages = 0;
+  /** When the last one was dropped. */
+  lastAt: Millis = Number.NEGATIVE_INFINITY;
 
   /** Adds to a count that `of` returned. */
-  add(count: Loss, messages: number, bytes: number): void {
+  add(count: Loss, messages: number, bytes: number, now: Millis): void {
+    this.lastAt = Math.max(this.lastAt, now);
     this.messages += messages;
     count.messages += messages;
     count.bytes += bytes;
@@ -32,7 +35,7 @@ export class Losses {
 
   addAll(other: Losses): void {
     for (const { lane, account, cause, messages, bytes } of other.counts())
-      this.add(this.of(lane, account, cause), messages, bytes);
+      this.add(this.of(lane, account, cause), messages, bytes, other.lastAt);
   }
 
   /** Numbers of messages. */

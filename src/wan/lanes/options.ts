@@ -9,11 +9,13 @@ export interface LaneOptions {
   readonly subjects: readonly string[] | null;
   /** Lanes with a higher priority are sent first. */
   readonly priority: number;
-  /** A message that waited longer is dropped; 0: however long. */
+  /** An event that waited longer is dropped; 0: no limit. */
   readonly maxAgeMillis: Millis;
-  /** Bytes that may wait in this lane; 0: as many as in all lanes together. */
+  /** The lane has that key itself. It then applies to awaited messages too, and while the link is stalled. */
+  readonly hasOwnMaxAge: boolean;
+  /** Bytes of all messages that may wait in this lane; 0: only the limit of the link applies. */
   readonly pendingMax: number;
-  /** What goes when more bytes wait. */
+  /** Which messages to drop when the lane is full. */
   readonly drops: "oldest" | "newest";
 }
 
@@ -24,6 +26,8 @@ export interface LinkOptions {
   readonly weights: ReadonlyMap<string, number>;
   /** Bytes a second that the connection may send; absent: no limit. */
   readonly rateMax?: number | undefined;
+  /** Every message counts as awaited, as between the servers of a cluster; absent: false. */
+  readonly awaitsAll?: boolean;
   /** Price of 10^9 bytes on the wire; 0: unknown. */
   readonly pricePerGb: number;
 }
@@ -35,6 +39,7 @@ export const DEFAULT_LANE: LaneOptions = {
   subjects: null,
   priority: 0,
   maxAgeMillis: 0,
+  hasOwnMaxAge: false,
   pendingMax: 0,
   drops: "oldest",
 };

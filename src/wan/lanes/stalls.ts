@@ -1,10 +1,10 @@
-// The periods in which a link sent nothing. Messages do not grow older meanwhile, so that none is lost when
+// The periods in which a link sent nothing. Events do not grow older meanwhile, so that none is lost when
 // the link stalls, or when its connection is replaced.
 
 import type { Millis } from "../../lib/clock.ts";
 
 /** Shorter periods count as waiting. */
-const STALL_MILLIS: Millis = 2_000;
+export const STALL_MILLIS: Millis = 2_000;
 
 interface Stall {
   readonly from: Millis;

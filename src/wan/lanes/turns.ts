@@ -1,23 +1,10 @@
 // Shares a link between accounts: each account in turn sends a number of bytes that depends on its weight.
 // Source: deficit round robin, Shreedhar and Varghese 1995.
 
-import type { Lane } from "./lane.ts";
-import type { Loss } from "./losses.ts";
-import type { WaitingMessages } from "./waiting-messages.ts";
+import type { Backlog } from "./backlog.ts";
 
 /** Bytes that an account of weight 1 sends in one turn. */
 const TURN_BYTES = 4 * 1024;
-
-/** The messages of one account in one lane. */
-export interface Backlog {
-  readonly lane: Lane;
-  readonly sender: LaneSender;
-  readonly messages: WaitingMessages;
-  /** A message waited for too long, and since then the backlog was never empty. */
-  isOverloaded: boolean;
-  /** The last count to which dropped messages were added. */
-  loss: Loss | null;
-}
 
 /** An account among those with messages of one priority. */
 export class LaneSender {

@@ -1,17 +1,15 @@
-// Messages that wait for a slow link, oldest first, each with its size and the time since when it waits.
+// Messages that wait for a slow link, oldest first, each with its size, sequence number and arrival time.
 
 import { copyBytes, freeBytes } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { grown } from "../../lib/grown.ts";
 
 /** Size of the first buffer, and of the largest one that holds several messages. They are not in the arena,
  *  whose blocks would be missing for links without a backlog. */
 const BUFFER_BYTES_MIN = 4 * 1024;
 const BUFFER_BYTES_MAX = 256 * 1024;
 
-/** Numbers stored for each message: its size and time. */
-const NUMBERS = 2;
-const NUMBERS_MIN = 16;
+/** Number of messages for which the rings have room at first. */
+const RING_MIN = 4;
 
 /** buf[from, to) is waiting. */
 interface Buffer {
@@ -25,25 +23,26 @@ export class WaitingMessages {
   bytes = 0;
   /** Messages are never split between buffers. */
   readonly #buffers: Buffer[] = [];
-  /** A ring of sizes and times, whose length is a power of two. */
-  #numbers = new Float64Array(NUMBERS_MIN);
-  /** Where in the ring the oldest message is. */
+  /** Rings with one entry for each message. Their length is a power of two. */
+  #sizes = new Uint32Array(RING_MIN);
+  #numbers = new Uint32Array(RING_MIN);
+  #times = new Float64Array(RING_MIN);
+  /** Where in the rings the oldest message is. */
   #first = 0;
 
   /** Size of the oldest message in bytes. */
   get nextBytes(): number {
-    return this.#numbers[this.#first]!;
+    return this.#sizes[this.#first]!;
   }
 
   /** Since when the oldest message waits. */
   get nextSince(): Millis {
-    return this.#numbers[this.#first + 1]!;
+    return this.#times[this.#first]!;
   }
 
-  /** Adds a copy of the message buf[from, to). */
-  add(buf: Uint8Array, from: number, to: number, since: Millis): void {
-    this.copy(buf, from, to);
-    this.note(to - from, since);
+  /** The sequence number of a message; index 0 is the oldest. */
+  numberAt(index: number): number {
+    return this.#numbers[this.#ringAt(index)]!;
   }
 
   /** Copies the bytes of messages that were noted, or are noted next. One copy of many costs less. */
@@ -53,11 +52,12 @@ export class WaitingMessages {
   }
 
   /** Adds a message of this size, without its bytes. */
-  note(size: number, since: Millis): void {
-    if (this.count * NUMBERS === this.#numbers.length) this.#growRing();
+  note(size: number, number: number, since: Millis): void {
+    if (this.count === this.#sizes.length) this.#growRings();
     const at = this.#ringAt(this.count);
-    this.#numbers[at] = size;
-    this.#numbers[at + 1] = since;
+    this.#sizes[at] = size;
+    this.#numbers[at] = number;
+    this.#times[at] = since;
     this.count++;
     this.bytes += size;
   }
@@ -81,7 +81,7 @@ export class WaitingMessages {
   }
 
   dropNewest(): void {
-    const size = this.#numbers[this.#ringAt(this.count - 1)]!;
+    const size = this.#sizes[this.#ringAt(this.count - 1)]!;
     const buffer = this.#buffers.at(-1)!;
     buffer.to -= size;
     this.#removed(size);
@@ -99,15 +99,22 @@ export class WaitingMessages {
   }
 
   #ringAt(index: number): number {
-    return (this.#first + index * NUMBERS) & (this.#numbers.length - 1);
+    return (this.#first + index) & (this.#sizes.length - 1);
   }
 
-  #growRing(): void {
-    const before = this.#numbers;
-    const ordered = grown(before.subarray(this.#first), before.length * 2);
-    ordered.set(before.subarray(0, this.#first), before.length - this.#first);
-    this.#numbers = ordered;
+  #growRings(): void {
+    const length = this.#sizes.length * 2;
+    this.#sizes = this.#copyRing(this.#sizes, new Uint32Array(length));
+    this.#numbers = this.#copyRing(this.#numbers, new Uint32Array(length));
+    this.#times = this.#copyRing(this.#times, new Float64Array(length));
     this.#first = 0;
+  }
+
+  /** Copies a full ring to the front of `target`, oldest first. */
+  #copyRing<Ring extends Uint32Array | Float64Array>(ring: Ring, target: Ring): Ring {
+    target.set(ring.subarray(this.#first));
+    target.set(ring.subarray(0, this.#first), ring.length - this.#first);
+    return target;
   }
 
   #bufferFor(size: number): Buffer {

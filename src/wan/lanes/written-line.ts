@@ -1,7 +1,7 @@
 // Reads the lines that this server has written for another server: which account and subject a message has,
 // and where it ends. The fast path and the slow path write them, so lanes need neither of the two to help.
 
-import { LF, SP, ZERO } from "../../lib/ascii.ts";
+import { LF, PIPE, SP, ZERO } from "../../lib/ascii.ts";
 import { assert } from "../../lib/assert.ts";
 
 const R = 0x52;
@@ -13,6 +13,8 @@ const G = 0x47;
 /** Length of `RMSG `, `LMSG ` and `HMSG `. */
 const VERB_BYTES = 5;
 const CRLF_BYTES = 2;
+/** Length of `NATS/1.0`, with which headers begin. A status follows after a space. */
+const VERSION_BYTES = 8;
 
 export class WrittenLine {
   /** False for protocol lines such as PING and RS+. */
@@ -22,6 +24,8 @@ export class WrittenLine {
   accountTo = 0;
   subjectFrom = 0;
   subjectTo = 0;
+  /** The message has a reply, or a status such as that of a consumer's heartbeat. */
+  hasReplyOrStatus = false;
   /** Where the next line begins. */
   end = 0;
 
@@ -41,9 +45,15 @@ export class WrittenLine {
     assert(this.subjectTo < newline, "a written message has no size");
     // The last number is the size of headers and payload together.
     let size = 0;
-    for (let digit = newline - 2, unit = 1; buf[digit] !== SP; unit *= 10)
-      size += (buf[digit--]! - ZERO) * unit;
+    let space = newline - 2;
+    for (let unit = 1; buf[space] !== SP; unit *= 10) size += (buf[space--]! - ZERO) * unit;
     this.end += size + CRLF_BYTES;
+    const hasHeaders = buf[at] === H;
+    if (hasHeaders) space = buf.lastIndexOf(SP, space - 1);
+    // Between subject and sizes is a reply, `+ reply groups` or `| groups`.
+    const isGroupsOnly = buf[this.subjectTo + 1] === PIPE && buf[this.subjectTo + 2] === SP;
+    const hasStatus = hasHeaders && buf[newline + 1 + VERSION_BYTES] === SP;
+    this.hasReplyOrStatus = (space > this.subjectTo && !isGroupsOnly) || hasStatus;
   }
 }
 

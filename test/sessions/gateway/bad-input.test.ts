@@ -208,7 +208,7 @@ test("a remote that reads no messages loses them, and stays connected when it se
   remote.send(start("B", "$G"), "RS+ $G foo", complete("B", "$G"));
   remote.readableBytes = 0;
   const client = server.client();
-  const message = `PUB foo 900000\r\n${"x".repeat(900_000)}`;
+  const message = `PUB foo _INBOX.1 900000\r\n${"x".repeat(900_000)}`;
   for (let i = 0; i < 4; i++) client.send(message);
   expect(remote.session.counters[Count.Dropped]).toBeGreaterThan(0);
   expect(remote.session.egress.pendingBytes).toBeGreaterThan(1024 * 1024);

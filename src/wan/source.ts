@@ -1,0 +1,61 @@
+// A connection as the source of messages: the full links for which it is not read at the moment.
+
+import type { ClusterBacklog } from "../border/cluster-backlog.ts";
+import type { LaneQueue } from "./lanes/lane-queue.ts";
+
+/** The output buffer of a link. Sizes are in bytes. */
+interface Output {
+  readonly pendingBytes: number;
+  readonly pendingMax: number;
+  readonly lanes: LaneQueue | null;
+}
+
+/** A connection that gets messages. */
+export interface Receiver {
+  readonly egress: Output;
+  /** False for a client, and for a server of our own cluster. */
+  readonly isLongDistance: boolean;
+}
+
+export class MessageSource {
+  /** Whether the transport can stop reading. Set by the driver. */
+  canPause = (): boolean => false;
+  /** True for a gateway or route, where a pause for one account would hold up all others. */
+  isShared = false;
+  /** For a gateway: what its region has sent, and our cluster has not read yet. */
+  clusterBacklog: ClusterBacklog | null = null;
+  /** The outputs in which an account is over the limit since a message of this source. */
+  readonly #pauses: { readonly output: Output; readonly account: number }[] = [];
+
+  get isPausable(): boolean {
+    return !this.isShared && this.canPause();
+  }
+
+  /** @hot Whether a message has paused it, and `isPaused` has not seen the end of the pause yet. */
+  get wasPaused(): boolean {
+    return this.#pauses.length > 0;
+  }
+
+  /** Whether no more input should be read for now. */
+  get isPaused(): boolean {
+    const pauses = this.#pauses;
+    while (pauses.length > 0) {
+      const { output, account } = pauses.at(-1)!;
+      if (output.lanes!.isOverLimit(account, output.pendingMax) && !output.lanes!.isStalled) return true;
+      pauses.pop();
+    }
+    return this.clusterBacklog?.isFull === true;
+  }
+
+  /** The pause lasts until the account is within the limit of this output, or the link has stalled. */
+  pauseFor(output: Output, account: number): void {
+    if (!this.#pauses.some((pause) => pause.output === output && pause.account === account))
+      this.#pauses.push({ output, account });
+  }
+
+  /** @hot */
+  deliveredTo(receiver: Receiver): void {
+    if (this.clusterBacklog === null || receiver.egress.lanes === null || receiver.isLongDistance) return;
+    this.clusterBacklog.note(receiver.egress);
+  }
+}

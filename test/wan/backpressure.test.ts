@@ -1,0 +1,278 @@
+// On a full link, requests, responses and JetStream's messages pause their source and are not dropped.
+
+import { describe, expect, test } from "bun:test";
+import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
+import { statusLines } from "../../src/cli/status.ts";
+import { Count } from "../../src/lib/counters.ts";
+import { INPUT_PAUSE_MILLIS } from "../../src/lib/limits.ts";
+import { statusz } from "../../src/monitoring/endpoints/statusz.ts";
+import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import type { Session } from "../../src/sessions/common/session.ts";
+import { DEFAULT_LANE, type LaneOptions, ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { RUNNING } from "../monitoring/support.ts";
+import type { Peer } from "../support/peer.ts";
+import { complete, start, TestServer, type TestServerOptions, url } from "../support/test-server.ts";
+
+const LIMIT = 2 * 1024 * 1024;
+const BODY_BYTES = 10_000;
+const MAX_AGE = 10_000;
+const LOGINS = { ACC: { user: "a", pass: "a" }, ACC2: { user: "b", pass: "b" } };
+
+const bodyOf = (id: number): string => `#${id}#`.padEnd(BODY_BYTES, ".");
+const idsOf = (text: string): number[] => [...text.matchAll(/#(\d+)#/g)].map(([, id]) => Number(id));
+const range = (count: number): number[] => [...Array(count).keys()];
+const dropped = ({ session }: Peer<Session>): number => session.counters[Count.Dropped]!;
+
+/** As the driver does for a TCP connection. */
+function pausable<P extends Peer<Session>>(peer: P): P {
+  peer.session.source.canPause = () => true;
+  return peer;
+}
+
+/** A server whose link to the region us takes nothing until the test lets it. */
+function fullLink(lanes: readonly LaneOptions[] = [], more: TestServerOptions = {}) {
+  const link = { ...ONE_LANE, lanes: [...lanes, { ...DEFAULT_LANE, maxAgeMillis: MAX_AGE }] };
+  const links = { others: link, remotes: new Map() };
+  const gateway = { remotes: [{ name: "us", urls: [url("us")] }], pendingMax: LIMIT, links, ...more.gateway };
+  const server = new TestServer({ ...more, gateway, gatewayWriteDeadlineMillis: 600_000 });
+  server.core.start(server.now);
+  const inbound = pausable(server.inbound("us"));
+  const us = server.outbound("us");
+  for (const account of ["ACC", "ACC2"])
+    us.send(start("us", account), `RS+ ${account} >`, complete("us", account));
+  us.readableBytes = 0;
+  const client = (account: keyof typeof LOGINS = "ACC") => pausable(server.client(LOGINS[account]));
+  /** The link takes this many bytes each second until nothing waits. Returns the ids that arrived. */
+  const drain = (bytesPerSecond: number): number[] => {
+    for (; us.session.egress.pendingBytes > 0; server.wait(1_000)) us.resumeReading(bytesPerSecond);
+    return idsOf(us.receivedRaw());
+  };
+  return { server, us, inbound, client, drain };
+}
+
+/** Sends messages with this line until the peer is paused, or `count` are sent. Returns how many it sent. */
+function sendUntilPaused(peer: Peer<Session>, line: string, count: number, first = 0): number {
+  let sent = 0;
+  for (; sent < count && !peer.session.awaitsRoom; sent++)
+    peer.send(`${line} ${BODY_BYTES}`, bodyOf(first + sent));
+  return sent;
+}
+
+describe.each([false, true])("with the fast path %p", (fastPath) => {
+  test("a sender of requests is read as fast as the link takes them, and none is lost", () => {
+    const { server, us, client, drain } = fullLink([], { fastPath });
+    const sender = client();
+    let most = 0;
+    for (let sent = 0; sent < 1_500; server.wait(1_000)) {
+      sent += sendUntilPaused(sender, "PUB orders _INBOX.1", 1_500 - sent, sent);
+      most = Math.max(most, us.session.egress.pendingBytes);
+      us.resumeReading(100_000);
+    }
+    expect(most).toBeWithin(LIMIT, LIMIT * 1.25);
+    expect(drain(100_000)).toEqual(range(1_500));
+  });
+
+  test("a response to an inbox with a custom prefix is not dropped, but an event beside it is", () => {
+    const { inbound, client, drain } = fullLink([], { fastPath });
+    const service = client();
+    service.send("SUB ask 1");
+    // Only the first ones take the slow path.
+    for (const reply of ["_INBOX.1", "_INBOX.2", "_INBOX.3", "shop.replies.abc.1"])
+      inbound.send(`RMSG ACC ask ${reply} 0`, "");
+    sendUntilPaused(service, "PUB orders _INBOX.1", 100, 1_000);
+    sendUntilPaused(service, "PUB shop.replies.abc.1", 1, 1);
+    sendUntilPaused(service, "PUB shop.replies.other.1", 1, 2);
+    sendUntilPaused(client("ACC2"), "PUB orders _INBOX.1", 100, 2_000);
+    sendUntilPaused(client("ACC2"), "PUB shop.replies.abc.1", 1, 3);
+    expect(drain(50_000).filter((id) => id < 1_000)).toEqual([1]);
+  });
+
+  test("a region is not read while its messages wait for our own cluster", () => {
+    const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 8 * LIMIT }, remotes: new Map() };
+    const { server, inbound } = fullLink([], { fastPath, gateway: { budgets }, route: {} });
+    const route = server.route("other");
+    route.send("RS+ ACC events");
+    route.readableBytes = 0;
+    const sent = sendUntilPaused(inbound, "RMSG ACC events", 1_000);
+    expect(sent * BODY_BYTES).toBeWithin(LIMIT * 0.9, LIMIT * 1.1);
+    route.resumeReading();
+    expect([idsOf(route.receivedRaw()), inbound.session.awaitsRoom]).toEqual([range(sent), false]);
+  });
+});
+
+test.each([
+  ["a request", "PUB orders _INBOX.1 5", true],
+  ["a request with headers", "HPUB orders _INBOX.1 18 23", true],
+  ["a response", "PUB _INBOX.abc.1 5", true],
+  ["a response to the inbox of one user", "PUB _INBOX_shop.abc.1 5", true],
+  ["an acknowledgement", "PUB $JS.ACK.ORDERS.worker.1.2.3.4.5 5", true],
+  ["a response to flow control", "PUB $JS.FC.ORDERS.worker.abc 5", true],
+  ["a consumer's heartbeat", "HPUB deliver 16 21", true],
+  ["an event", "PUB orders 5", false],
+  ["an event with headers", "HPUB orders 18 23", false],
+])("after twice max_age, %s", (_, line, arrives) => {
+  const { client, drain } = fullLink();
+  const sender = client();
+  sendUntilPaused(sender, "PUB bulk _INBOX.1", 100, 1_000);
+  const headers = line.endsWith("16 21") ? "NATS/1.0 100\r\n\r\n" : "NATS/1.0\r\nA: b\r\n\r\n";
+  sender.send(line, `${line.startsWith("H") ? headers : ""}#001#`);
+  expect(drain(50_000).includes(1)).toBe(arrives);
+});
+
+test("an event for a queue group is dropped, and a request for it is not", () => {
+  const { us, client, drain } = fullLink();
+  us.send("RS+ ACC jobs workers 1");
+  const sender = client();
+  sendUntilPaused(sender, "PUB bulk _INBOX.1", 100, 1_000);
+  sender.send("PUB jobs 3", "#1#", "PUB jobs _INBOX.1 3", "#2#");
+  expect(drain(50_000).filter((id) => id < 1_000)).toEqual([2]);
+});
+
+test("events and requests of one sender arrive in their order", () => {
+  const { client, drain } = fullLink();
+  const sender = client();
+  for (const id of range(100)) sendUntilPaused(sender, id % 3 === 0 ? "PUB a _INBOX.1" : "PUB a", 1, id);
+  expect(drain(500_000)).toEqual(range(100));
+});
+
+test("a flood of events pauses nobody, and displaces no request", () => {
+  const { us, client, drain } = fullLink();
+  const sender = client();
+  sendUntilPaused(sender, "PUB orders _INBOX.1", 100);
+  expect(sendUntilPaused(sender, "PUB events", 1_000, 1_000)).toBe(1_000);
+  expect(dropped(us)).toBeGreaterThan(700);
+  expect(drain(LIMIT).slice(0, 100)).toEqual(range(100));
+});
+
+test("another account is not paused and loses no event, and neither is a client that stays local", () => {
+  const { us, client, drain } = fullLink();
+  const [uploader, other, local] = [client(), client("ACC2"), client()];
+  const sent = sendUntilPaused(uploader, "PUB upload _INBOX.1", 1_000, 1_000);
+  expect(sendUntilPaused(other, "PUB pay _INBOX.1", 10)).toBe(10);
+  expect(sendUntilPaused(other, "PUB paid", 40, 10)).toBe(40);
+  expect([uploader, other, local].map(({ session }) => session.awaitsRoom)).toEqual([true, false, false]);
+  const ids = drain(LIMIT);
+  expect([ids.length, dropped(us)]).toEqual([sent + 50, 0]);
+  expect(ids.indexOf(49)).toBeLessThan(120);
+});
+
+test("the pause ends when the link closes", () => {
+  const { us, client } = fullLink();
+  const sender = client();
+  sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
+  us.disconnect();
+  expect(sender.session.awaitsRoom).toBe(false);
+});
+
+test("a reload keeps the pause, and the messages in their order", () => {
+  const { us, client, drain } = fullLink();
+  const sender = client();
+  const sent = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
+  us.session.egress.lanes!.configure(ONE_LANE);
+  expect(sender.session.awaitsRoom).toBe(true);
+  expect(drain(LIMIT)).toEqual(range(sent));
+});
+
+test("a stalled link pauses nobody, and loses the end of an upload as a whole", () => {
+  const { server, us, client, drain } = fullLink();
+  const sender = client();
+  const before = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
+  server.wait(INPUT_PAUSE_MILLIS);
+  expect(sendUntilPaused(sender, "PUB upload _INBOX.1", 500, before)).toBe(500);
+  // The metadata of an object: it would fit, and would replace the previous version.
+  sender.send("PUB upload _INBOX.1 6", "#9999#");
+  const ids = drain(LIMIT);
+  expect(ids).toEqual(range(ids.length));
+  expect([ids.length > before, ids.length + dropped(us)]).toEqual([true, before + 501]);
+});
+
+test("a region under an allow list pauses nobody, and what it does not take is dropped and counted", () => {
+  const budgets = { others: { ...DEFAULT_BUDGET, isUntrusted: true }, remotes: new Map() };
+  const { us, client, drain } = fullLink([], { gateway: { budgets } });
+  expect(sendUntilPaused(client(), "PUB orders _INBOX.1", 1_000)).toBe(1_000);
+  expect(us.session.egress.pendingBytes).toBeLessThan(LIMIT * 1.5);
+  expect(drain(50_000).length + dropped(us)).toBe(1_000);
+});
+
+describe("a full link to a leaf node", () => {
+  function fullLeaf() {
+    const limits = {
+      pingMillis: 120_000,
+      pingMax: 2,
+      pendingMax: LIMIT,
+      link: ONE_LANE,
+      maxControlLine: 65_536,
+    };
+    const all = fullLink([], { leaf: { limits } });
+    const leaf = all.server.spoke("edge", LOGINS.ACC);
+    leaf.send("LS+ edge", "LS+ jobs workers 1");
+    leaf.readableBytes = 0;
+    return { ...all, leaf };
+  }
+
+  test("does not pause a gateway, whose messages have a larger buffer instead", () => {
+    const { inbound, leaf } = fullLeaf();
+    expect(sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 700)).toBe(700);
+    expect(dropped(leaf)).toBe(0);
+    expect(sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 700)).toBe(700);
+    expect(leaf.session.egress.pendingBytes).toBeLessThan(LIMIT * 4);
+    expect(dropped(leaf)).toBeGreaterThan(500);
+  });
+
+  test("still gets the requests for a queue group that has no other member", () => {
+    const { inbound, leaf } = fullLeaf();
+    sendUntilPaused(inbound, "RMSG ACC jobs + _INBOX.1 workers", 500);
+    leaf.resumeReading();
+    expect(idsOf(leaf.receivedRaw())).toEqual(range(500));
+  });
+});
+
+describe("the keys of a lane apply to requests", () => {
+  const lane = (keys: Partial<LaneOptions>) => [
+    { ...DEFAULT_LANE, name: "calls", subjects: ["call"], ...keys },
+  ];
+
+  test("max_age, also while the link takes nothing", () => {
+    const { server, us, client, drain } = fullLink(lane({ maxAgeMillis: 5_000, hasOwnMaxAge: true }));
+    const sender = client();
+    sender.send("PUB other 100000", ".".repeat(100_000));
+    // No further message or flush follows the first one for a while.
+    sender.send("PUB call _INBOX.1 3", "#0#");
+    server.wait(20_000);
+    expect(dropped(us)).toBe(1);
+    for (let id = 1; id <= 10; id++, server.wait(1_100))
+      sender.send("PUB call _INBOX.1 4", `#${id}#`.padEnd(4));
+    expect(drain(LIMIT)).toEqual([7, 8, 9, 10]);
+  });
+
+  test("max_pending, so that the sender is never paused", () => {
+    const { us, client } = fullLink(lane({ pendingMax: 100_000 }));
+    expect(sendUntilPaused(client(), "PUB call _INBOX.1", 1_000)).toBe(1_000);
+    expect(dropped(us)).toBeGreaterThan(700);
+  });
+});
+
+describe("status", () => {
+  test("names a link on which requests wait for long", () => {
+    const { server, us, client } = fullLink();
+    sendUntilPaused(client(), "PUB upload _INBOX.1", 1_000);
+    for (let seconds = 0; seconds < 12; seconds++, server.wait(1_000)) us.resumeReading(10_000);
+    expect(problemsOf(server.core).filter(({ kind }) => kind === "link too slow")).toMatchObject([
+      { reason: "the link to us is slower than messages come: they wait for 12 s" },
+    ]);
+  });
+
+  test("still shows a loss when the link keeps up again, and after a reconnection", () => {
+    const { server, us, client, drain } = fullLink();
+    sendUntilPaused(client(), "PUB events", 1_000);
+    drain(LIMIT * 2);
+    server.wait(600_000);
+    us.disconnect();
+    const found = statusz({ core: server.core, running: () => RUNNING });
+    const lines = statusLines({ ...found, problems: [] }, { columns: 120, rows: 40 });
+    expect(lines[0]).toStartWith(`no problems now, ${dropped(us)} messages dropped since the start`);
+    expect(lines).toContain(
+      `dropped: ${dropped(us)} messages of ACC to us (max_pending), the last 10 min 1 s ago`,
+    );
+  });
+});
