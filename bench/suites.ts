@@ -1,5 +1,6 @@
 // All suites by name, and a run of some of them.
 
+import { run as bulk } from "./bulk/bulk.ts";
 import { run as capacity } from "./capacity/capacity.ts";
 import { run as polling } from "./capacity/polling.ts";
 import { run as forward } from "./forward/forward.ts";
@@ -20,6 +21,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
   link: [link, "a slow, metered or interrupted link between two regions"],
+  bulk: [bulk, "objects, mirrors and other transfers of JetStream over a full link; needs root"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   polling: [polling, "CPU time that a sidecar needs to poll the imports of 1,000 accounts"],

@@ -26,8 +26,8 @@ export interface WanLayout {
   readonly link?: JsonObject;
   /** Runs before any server starts, for faults and system settings that are there from the beginning. */
   readonly prepare?: (sites: Sites) => unknown;
-  /** Replaces the topology. `tls` returns a tls block for a server of a site. */
-  readonly describe?: (sites: Sites, tls: (site: Site) => JsonObject) => Description;
+  /** Replaces the topology. `tls` returns a tls block for a server of a site; `dir` is the world's folder. */
+  readonly describe?: (sites: Sites, tls: (site: Site) => JsonObject, dir: string) => Description;
 }
 
 /** Why a `WanWorld` cannot run on this machine; undefined if it can. */
@@ -51,14 +51,18 @@ export class WanWorld {
     const {
       roundTripMillis = 100,
       prepare,
-      describe = (sites, tls) => regionsOf(layout, sites, tls),
+      describe = (sites, tls): Description => regionsOf(layout, sites, tls),
     } = layout;
     const wan = await Wan.open(roundTripMillis, "east", "west");
     try {
       prepare?.(wan.sites);
       const world = await World.start((dir) => {
         const authority = new Authority(dir, "wan");
-        return describe(wan.sites, ({ hostName }) => authority.tls(hostName, { names: `DNS:${hostName}` }));
+        return describe(
+          wan.sites,
+          ({ hostName }) => authority.tls(hostName, { names: `DNS:${hostName}` }),
+          dir,
+        );
       });
       return new WanWorld(wan, world);
     } catch (error) {
